@@ -34,6 +34,11 @@ appender.c.target = SYSTEM_ERR
 appender.c.layout.type = PatternLayout
 appender.c.layout.pattern = %d %p %c: %m%n
 """
+# Drivers and executors have no archive of classes (see `jvm`). To take them unverified saves a fifth of their start.
+FAST_START = """
+    -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MetaspaceSize=256m
+    -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
+"""
 EXECUTOR_MB = 512
 SESSION = {
     "spark.executor.memory": f"{EXECUTOR_MB}m",
@@ -186,14 +191,7 @@ class Spark(JavaService):
         return SparkNode(self, directory, port, argv, **self._variables(directory))
 
     def _variables(self, directory: Path) -> dict[str, str]:
-        return {
-            "SPARK_HOME": str(self._home),
-            "SPARK_LOCAL_IP": "127.0.0.1",
-            "SPARK_LOCAL_DIRS": str(directory),
-            "SPARK_SCALA_VERSION": "2.13",
-            "JAVA_HOME": str(Path(os.path.realpath(self._runtime.path)).parent.parent),
-            "PYSPARK_PYTHON": sys.executable,
-        }
+        return {"SPARK_HOME": str(self._home), **variables(self._runtime.path, directory)}
 
     def _probe(self, node: ServiceNode, timeout_s: float) -> None:
         """The master says so: that it is there, or that a worker is."""
@@ -210,9 +208,20 @@ class Spark(JavaService):
         super()._clean_up()
 
 
+def variables(java: str, directory: Path) -> dict[str, str]:
+    """The environment of a process of Spark's that runs on this Java and has its files there."""
+    return {
+        "SPARK_LOCAL_IP": "127.0.0.1",
+        "SPARK_LOCAL_DIRS": str(directory),
+        "SPARK_SCALA_VERSION": "2.13",
+        "JAVA_HOME": str(Path(os.path.realpath(java)).parent.parent),
+        "PYSPARK_PYTHON": sys.executable,  # else tasks run in the python3 of PATH, which may be another version
+    }
+
+
 def java_settings(directory: Path) -> dict[str, str]:
     """Settings for the Java of the driver and of its executors, which leaves files behind when it is killed: there."""
-    options = f'-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.io.tmpdir="{directory}"'
+    options = " ".join([*FAST_START.split(), f'-Djava.io.tmpdir="{directory}"'])
     return dict.fromkeys(["spark.driver.extraJavaOptions", "spark.executor.extraJavaOptions"], options)
 
 

@@ -13,17 +13,16 @@ import pathlib
 from collections import Counter
 from typing import Any
 
-from labsupport import environment
 from labsupport.checks.answer import ChildEnded
 from labsupport.checks.child import Tell
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.errors import ServiceError
-from labsupport.services.spark import LOGGING, SESSION, Spark, java_settings, launch_driver
+from labsupport.services.spark import LOGGING, SESSION, Spark, java_settings, launch_driver, variables
 
-BEST = 3
-PARTS = (4, 8)  # of the lines of each case
-RARE, COMMON, SPREAD, EVERYWHERE = ["ant", "bee", "cat", "dog"], ["and", "but", "not", "or", "so", "yet"], "hub", "the"
+BEST, PARTS = (3, 4), (4, 8)  # of each case: how many pages are wanted, and the parts of its lines
+RARE, COMMON = ["ant", "bee", "cat", "other"], ["and", "but", "not", "or", "so"]
+SPREAD, ALONE, EVERYWHERE = "hub", "yet", "the"  # the second is on one page only, the last stands in "other", too
 SPARK_S = 600.0  # it starts in some seconds, and in minutes where many want the processor
 ANSWER_BYTES = 5_000  # of each task, that say how it went
 MOST_BYTES = 75_000  # that one task reads, or all together send to the driver
@@ -42,20 +41,20 @@ SETTINGS = SESSION | {
 }
 
 
-def run_index(given: Any, tell: Tell, java_home: str, cases: list[list[list[str]]]) -> list[dict[str, Any]]:
+def run_index(given: Any, tell: Tell, java: str, cases: list[list[list[str]]]) -> list[dict[str, Any]]:
     """In the child: what Spark and the learner's function make of the lines of each case, and what travels for it."""
     from pyspark import RDD, SparkConf, SparkContext
 
     here = pathlib.Path.cwd()
     (here / "log4j2.properties").write_text(LOGGING.replace("LEVEL", "off"))
-    os.environ.update(JAVA_HOME=java_home, SPARK_CONF_DIR=str(here), SPARK_LOCAL_IP="127.0.0.1")
-    settings = {**SETTINGS, **java_settings(here), "spark.eventLog.dir": here.as_uri(), "spark.local.dir": str(here)}
+    os.environ.update(variables(java, here), SPARK_CONF_DIR=str(here))
+    settings = {**SETTINGS, **java_settings(here), "spark.eventLog.dir": here.as_uri()}
     launch_driver(settings, here / "log")
     context = SparkContext(conf=SparkConf().setAll(list(settings.items())))
     made = []
     for number, lines in enumerate(cases):
         context.setJobGroup(str(number), "")
-        index = given.index(context.parallelize([tuple(line) for line in lines], PARTS[number]), BEST)
+        index = given.index(context.parallelize([tuple(line) for line in lines], PARTS[number]), BEST[number])
         has_run = bool(context.statusTracker().getJobIdsForGroup(str(number)))
         entries = json.loads(json.dumps(index.collect(), default=repr)) if isinstance(index, RDD) else None
         made.append({"kind": type(index).__name__, "has_run": has_run, "entries": entries})
@@ -92,9 +91,8 @@ class Indexes(Stage):
         draw = self.run.random
         pages = [(f"page-{number:04}", f"{EVERYWHERE} {draw.choice(RARE)}") for number in range(6000)]
         self.cases = [[line for part in range(PARTS[0]) for line in self.part(part)], pages]
-        environment.add("spark")
-        java_home = str(pathlib.Path(os.path.realpath(Spark.find_java().path)).parents[1])
-        self.child = self.launch("driver", run_index, java_home=java_home, cases=self.cases)
+        Spark.fetch()
+        self.child = self.launch("driver", run_index, java=Spark.find_java().path, cases=self.cases)
 
     @functools.cached_property
     def made(self) -> list[dict[str, Any]]:
@@ -119,7 +117,7 @@ class Indexes(Stage):
             whole[0],  # a page may say the same thing twice
             *long,
             *((f"page-{part}{letter}", " ".join([SPREAD] * 3)) for letter in "cde"),
-            ("page-all", " ".join([SPREAD] * 2)),
+            ("page-all", " ".join([SPREAD, SPREAD, ALONE])),
         ]
 
     @situation("pages that lie in one part")
@@ -133,8 +131,8 @@ class Indexes(Stage):
     @situation("pages whose lines lie in different parts")
     def spread(self) -> None:
         self.must_be_right(0, [SPREAD], "chooses_too_early")
-        self.must_be_right(0, COMMON)
-        more = len(self.made[0]["entries"]) - len([*RARE, SPREAD, *COMMON])
+        self.must_be_right(0, [ALONE, *COMMON])
+        more = len(self.made[0]["entries"]) - len([*RARE, SPREAD, ALONE, *COMMON])
         self.must(not more, "", f"the index has {more} entries more than there are words", "one for each word")
 
     @situation("long pages of few words")
@@ -161,9 +159,9 @@ class Indexes(Stage):
             for page, text in self.cases[number]:
                 counts[page] += text.split().count(word)
             ranked = sorted((-count, page) for page, count in counts.items() if count)
-            wanted = [page for _, page in ranked[:BEST]]
+            wanted = [page for _, page in ranked[: BEST[number]]]
             got = [entry[1:] for entry in entries if isinstance(entry, list) and entry[:1] == [word]]
-            evidence = [f"{word!r} stands {-count} times on {page}" for count, page in ranked[: BEST + 2]]
+            evidence = [f"{word!r} stands {-count} times on {page}" for count, page in ranked[: BEST[number] + 2]]
             what, shown = f"the index is wrong for {word!r}", [(word, *each) for each in got]
             name = "" if wanted[0] in str(got) else misconception  # which makes the best page vanish
             self.must(got == [[wanted]], name, what, (word, wanted), shown, *evidence)
