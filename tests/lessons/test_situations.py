@@ -48,9 +48,7 @@ def test_a_situation_is_the_same_run_for_the_same_seed(file):
 
 
 def test_a_run_that_went_wrong_says_so_when_it_is_seen_again():
-    world = Broadcasts.replay(
-        answer("wrong_answers/01.3/sends_once"), "a message gets lost, and so does one before another", 1
-    )
+    world = Broadcasts.replay(answer("wrong_answers/01.3/sends_once"), "a message gets lost, and so does one of two", 1)
     assert str(world.violation).startswith("sends_once: n2 has not got the value") and world.trace.of_kind("lose")
 
 

@@ -47,11 +47,13 @@ class Broadcasts(Trial):
             self.spread([(1.0, name)], 1.0 + WITHIN_S, missing="waits_for_the_next_round")
             self.judge_budget()
 
-    @situation("a message gets lost, and so does one before another")
+    @situation("a message gets lost, and so does one of two")
     def lost(self) -> None:
         self.spread([(1.0, "n1")], 30.0, Partition([["n1"]], 0.9, 0.2), nodes=2, missing="sends_once")
         told = [(1.0, "n1"), (1.05, "n1")]
         self.spread(told, 30.0, Partition([["n1"]], 0.9, 0.13), nodes=2, missing="one_answer_for_all")
+        slow, second = Link(delay_ms=100.0, distribution="constant"), Partition([["n1"]], 1.13, 0.05)
+        self.spread(told, 30.0, second, nodes=2, link=slow, missing="one_answer_for_all")
 
     @situation("forty values, one after the other")
     def forty(self) -> None:

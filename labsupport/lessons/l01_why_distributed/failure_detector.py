@@ -59,7 +59,7 @@ class Detection(Trial):
 
     @situation("a node dies and starts again")
     def restart(self) -> None:
-        self.watch(3, 7.0, Crash(self.any_of(3)[0], 3.0, 1.5), unrestored="restart_looks_old")
+        self.watch(3, 7.0, Crash(self.any_of(3)[0], 3.45, 1.5), unrestored="restart_looks_old")  # between two seconds
 
     @situation("a node dies for three seconds, and later for good")
     def dies_twice(self) -> None:

@@ -132,7 +132,7 @@ LESSON = Lesson(
                 "waits_too_long": "The network has healed, and the next try is still far away. A wait between two "
                 "tries needs a bound, whether it is always the same or doubles each time.",
                 "one_answer_for_all": "An acknowledgement says that one message has come, and nothing about the ones "
-                "before it. Cross off what it names, and go on sending the rest.",
+                "before or after it. Cross off what it names, and go on sending the rest.",
                 "timer_not_set_after_restart": "A crash takes the timers, too. What was to be sent again waits for a "
                 "timer that nobody has set since.",
                 "forgets_at_restart": "What is only in memory is gone after a crash, and the client was told that the "

@@ -189,11 +189,11 @@ class ShopStage(GrpcStage):
         budget_s = BOUNDS[-1] + 0.1  # the next wait does not fit
         # The next wait is twice as long. Who waits for just what is left has read another clock than ours.
         _, held = self.stopped(budget_s, longer_than_s=1.5 * budget_s)
-        longest_s = max(self.calls_of("sleep"), default=(0.0,))[0]
         said = "your Shop sleeps until long after its customer's time"
-        wanted, got = f"less than {_seconds(budget_s)}", _seconds(longest_s)
+        wanted, got = f"less than {_seconds(budget_s)}", _seconds(max(self.calls_of("sleep"), default=(0.0,))[0])
         told = "check: the waits before this one took no time"  # or the customer's seems to stand still
         self.must(not held.reached, "sleeps_past_the_end", said, wanted, got, told)
+        self.must(self.calls_of("Price")[len(DOWN) :] or not self.calls_of("Take"), "", "one was taken without a price")
 
     def stopped(self, timeout_s: float, longer_than_s: float = 0.0) -> tuple[Call, Stop]:
         """A customer comes while the depot is down, and the shop is held in its first wait that is longer than this."""

@@ -101,7 +101,7 @@ class TellerStage(RpcStage):
     def tries_until_it_knows(self) -> None:
         self.must_be_done()
         self.must_be_done("lost")
-        self.must_be_done("down", "lost")
+        self.must_be_done("down", "lost", attempts=3, timeout_s=60.0)
         self.must_be_done("silent", attempts=20, timeout_s=QUICK_S)
 
     @situation("a client whose deposit is refused")

@@ -101,9 +101,9 @@ class CalculatorStage(RpcStage):
         for operation in NAMES:
             self.must_be(operation, MARK, 3, refused=shared, wrong=shared)
 
-    @situation("a division by zero")
+    @situation("a division by zero, and calls that come in its middle")
     def does_not_divide_by_zero(self) -> None:
-        self.must_refuse(4, self.run.random.randrange(1, 99), 0, "a division by zero")
+        self.must_refuse(4, MARK, 0, "a division by zero")
 
     @situation("operations that the definition does not have")
     def knows_its_operations(self) -> None:
@@ -116,16 +116,16 @@ class CalculatorStage(RpcStage):
         from thrift.Thrift import TApplicationException
 
         got, ends = self.call(operation, left, right), self.calls_of("ends")
-        missing = getattr(got, "type", None) == TApplicationException.MISSING_RESULT
         results = [] if right == 0 else [left + right, left - right, left * right, left / right]
         known = isinstance(got, definition("calculator").CannotCalculate)
         mistakes = {
             "returns_the_exception": ("returns", "CannotCalculate") in ends,
             "text_in_the_first_field": ("CannotCalculate", "str") in ends,
-            "returns_null_for_errors": isinstance(got, TApplicationException) and missing,
+            "returns_null_for_errors": isinstance(got, TApplicationException) and got.type == got.MISSING_RESULT,
             "undeclared_exception": isinstance(got, TApplicationException),
             "unknown_operation_calculated": got in results,
             "returns_a_number_for_errors": isinstance(got, float),
+            "state_shared_between_calls": left == MARK and known and got.operation == 1,  # as the others want
             "exception_without_its_fields": known and None in (got.operation, got.reason),
         }
         right = known and got.operation == operation and got.reason

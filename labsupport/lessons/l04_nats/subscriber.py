@@ -56,7 +56,6 @@ class Listening(NatsStage):
     def begins(self) -> None:
         """All that it sends is held back: whoever is ready now cannot know that the server has heard of it."""
         self.one = self._begun("your client", ("SUB", "PUB", "PING"), "ready_before_flush")
-        self.until(self.one, lambda: self.heard(self.one, "ready", "returned"), "your function to call ready()")
         self._must_run()
         self.command(self.one, "flush")  # who was ready too early, but not by much, is found out later
 
@@ -137,7 +136,6 @@ class Listening(NatsStage):
         """Only the subscription is held back; an answer to what went ahead of it says nothing about it."""
         self.story(self.prefix, "PING", "PONG")
         quiet = self._begun("your client on a slow network", ("SUB",), "trusts_one_flush")
-        self.until(quiet, lambda: self.heard(quiet, "ready", "returned"), "your function to call ready()")
         self.command(quiet, "stop")
         self.until(quiet, lambda: self.heard(quiet, "returned"), "your function to return, where no message ever came")
 
@@ -155,6 +153,7 @@ class Listening(NatsStage):
         early = self.heard(actor, "ready")
         self.must(not early, misconception, what, "ready() after the answer to a ping that followed the subscription")
         held.release()
+        self.until(actor, lambda: self.heard(actor, "ready", "returned"), "your function to call ready()")
         return actor
 
     def _must_run(self) -> None:

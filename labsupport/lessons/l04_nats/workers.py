@@ -34,7 +34,7 @@ async def run_both(given: Any, tell: Tell, check: Peer, url: str) -> None:
 
     def compute(numbers: list[int]) -> int:
         if numbers == [13]:
-            raise ArithmeticError("bad luck")
+            raise ArithmeticError('"13" brings bad luck')
         return sum(numbers)
 
     async def ask(*question: Any) -> Any:

@@ -114,7 +114,7 @@ class Applying(RpcStage):
         self.hears_nothing(self.child, 10.5)  # who gives up does so after 1, 5 or 10 s
         self.topic.leave_a_gap()
         self.publish(1)
-        self.must_come(lambda: self.ledger.issuperset(self.jobs), "the job behind a transaction that was given up")
+        self.must_come(lambda: self.topic.committed > len(self.jobs), "the job behind the gap, and its commit")
 
     # ---------------------------------------------------------------- a consumer at work
 

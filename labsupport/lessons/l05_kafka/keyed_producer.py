@@ -69,8 +69,7 @@ class Sending(RpcStage):
         self.must(acks != "acks=0", "wants_no_answer", f"{what}it takes for kept what has only left", "acks=all", acks)
         self.must(acks == "acks=all", "trusts_the_leader", f"{what}the leader alone has to have it", "acks=all", acks)
         early = self.within(MOMENT_S, returned.done)
-        if not early:
-            self.within(PATIENT_S, returned.done)
+        self.within(PATIENT_S, returned.done)
         answer.release()
         kept = self.value_of(returned, "send_events")
         self.must(not early, "never_flushes", "your function returned before the broker had answered")

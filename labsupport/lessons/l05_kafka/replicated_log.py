@@ -33,6 +33,8 @@ class ReplicatedLog(Trial):
     @situation("messages are sent, and polled")
     def calm(self) -> None:
         self.logs([1.0, 1.1, 1.2, 2.0, AFTER_S], missing="poll_skips")
+        one, other = self.ask("kafka", 2, [(at_s, "n1", Step("send", "orders", 7)) for at_s in (1.0, 2.0)])
+        self.must(one.result != other.result, "", f"two messages that are alike were given one offset, {one.result}")
 
     @situation("an old commit comes after a newer one")
     def commits(self) -> None:
@@ -65,7 +67,7 @@ class ReplicatedLog(Trial):
     def parted(self) -> None:
         cut, back = Partition([["n1"]], 2.0, None), Crash("n1", 4.8, 0.1)
         patient: dict[str, Any] = {"silent": None, "patience_s": 2.5, "sure_s": READ_S}
-        self.logs([1.0, 3.0, 4.5], cut, back, DIES, missing="acks_before_the_copy", **patient)
+        self.logs([1.0, 2.1, 5.7], cut, DIES, missing="acks_before_the_copy", **patient)  # three tries later, too
         self.logs([1.0, 3.0, 4.5, AFTER_S], cut, back, DIES, silent=None, look=True)
 
     @situation("one message between the nodes is lost, later ones arrive, and n1 dies")
@@ -165,8 +167,8 @@ class ReplicatedLog(Trial):
         given = [{"orders": offset, "payments": 10 * turn} for turn, offset in enumerate(offsets, 1)]
         commits = [(1.0 + turn, "n1", Step("commit", value=each)) for turn, each in enumerate(given)]
         commits.append((AFTER_S, reader, Step("commit", value={"returns": 1})))  # who is left takes some, too
-        asked = (READ_S, reader, Step("committed", value=KEYS))
-        *told, other, last = self.ask("kafka", 2, [*commits, asked], *plan, **more)
+        asked = (READ_S, reader, Step("committed", value=KEYS))  # and before there is a commit
+        _, *told, other, last = self.ask("kafka", 2, [(0.5, "n1", asked[2]), *commits, asked], *plan, **more)
         sure = sum(one.ending is Ending.OK for one in told)  # the rest may be committed, or not
         wanted = [{key: max(each[key] for each in given[:end]) for key in KEYS} for end in range(sure, len(given) + 1)]
         what = f"{', then '.join(map(str, given))} were committed, then an offset of 'returns'"

@@ -38,7 +38,6 @@ class Orders(QueueStage):
         with self.queues.channel() as channel:
             channel.exchange_declare("shop", durable=True)
             channel.queue_bind(FULL, "shop", DONE)
-        self.lives = 0
 
     # ---------------------------------------------------------------- the situations
 
@@ -91,7 +90,8 @@ class Orders(QueueStage):
         """What was right on the first connection has to be so on the next ones, too."""
         orders = self.draw("order", "order", "order", "order")
         first, _, third, last = orders
-        held = {order: self.wire.stop_at(functools.partial(self.publishes, order)) for order in (third, last)}
+        breaks = ("Connection.Start", third, last)  # the first connection may be one that breaks
+        held = {order: self.wire.stop_at(functools.partial(self.publishes, order)) for order in breaks}
         child = self.start(orders, first)  # its twin comes when the connection has broken
         try:
             for order, stop in held.items():
@@ -140,8 +140,7 @@ class Orders(QueueStage):
 
     def start(self, orders: dict[str, str], *twins: str) -> Child:
         """Start the learner's publisher with these orders, and once more with some of them."""
-        self.lives += 1
-        who = f"publisher {self.lives}"
+        who = f"publisher {len(self._names) + 1}"
         given = [[orders[order], order] for order in (*orders, *twins)]
         return self.launch(who, run_publisher, rabbit_url=self.wire.relay(self.queues.url, who), orders=given)
 
@@ -157,7 +156,7 @@ class Orders(QueueStage):
         return stop.reached or self.wire.is_over(self._names[child])
 
     def publishes(self, order: str, event: WireEvent) -> bool:
-        return event.kind == "publish" and event.concerns([order])
+        return event.name == order or (event.kind == "publish" and event.concerns([order]))
 
     def sent(self, order: str) -> int:
         return sum(self.publishes(order, event) for event in self.events)

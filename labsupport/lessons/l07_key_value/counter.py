@@ -41,6 +41,6 @@ class Counting(Trial):
 
     @situation("a node is alone for a while, and is asked")
     def alone(self) -> None:
-        steps = [(2.0, "n1", Step("add", value=2)), (3.0, "n1", Step("read")), (20.0, "n2", Step("read"))]
-        *_, last = self.ask("pn-counter", 3, steps, Partition([["n1"]], 1.0, 9.0), silent="asks_the_others_first")
-        self.must(last.result == 2, "", "n1 was back for ten seconds, and n2 did not know its sum", 2, last.result)
+        asks = [(2.0, "n1", Step("add", value=2)), (3.0, "n1", Step("read")), (20.0, "n2", Step("read"))]
+        got = self.ask("pn-counter", 3, asks, Partition([["n1"]], 1, 9), silent="asks_the_others_first", patience_s=0.1)
+        self.must(got[-1].result == 2, "", "n1 was back for 10 s, and n2 did not know its sum", 2, got[-1].result)

@@ -95,8 +95,8 @@ class Registers(Trial):
 
     @situation("all nodes die, and start again")
     def all_die(self) -> None:
-        dead = [Crash(name, 2.0, 0.5) for name in ALL]
-        self.agree("forgets_at_restart", [at(1.0, "n1", 7), *(at(4.0, name) for name in ALL)], *dead)
+        steps = [at(1.0, "n1", 7), at(1.5, "n1", 8, key="y"), *(at(4.0, name) for name in ALL)]
+        self.agree("forgets_at_restart", steps, *(Crash(name, 2.0, 0.5) for name in ALL))
 
     @situation("three write at the same moment, two of them through one node")
     def three_write(self) -> None:

@@ -22,7 +22,7 @@ Kept = dict[str, list[str]]  # the nodes that keep each key
 
 def run_ring(given: Any, tell: Tell, nodes: list[str]) -> tuple[Kept, Kept]:
     """In the child: ask a new ring for all keys, and then, in another order, for the first copies alone."""
-    given.Ring(["other-ring-1", "other-ring-2"])  # another ring of this process has nothing to do with ours
+    given.Ring(["other-ring-1", "other-ring-2"]).owners(KEYS[0], 1)  # another ring has nothing to do with ours
     ring = given.Ring(nodes)
     kept = {key: list(ring.owners(key, COPIES)) for key in KEYS}
     return kept, {key: list(ring.owners(key, 1)) for key in reversed(KEYS)}

@@ -75,7 +75,7 @@ def run_versions(given: Any, tell: Tell, writes: list[Any], merges: list[Any]) -
 def check(answer: Answer, run: Run) -> str:
     seen = [_read(text) for text, _ in WRITES.values()]
     merged = [(_read(mine), _read(theirs)) for mine, theirs, _ in MERGES.values()]
-    merged += [(newest(_draw(run.random)), newest(_draw(run.random))) for _ in range(100)]
+    merged += [(newest(_draw(run.random)) if turn else [], newest(_draw(run.random))) for turn in range(100)]
     with answer.start(run_versions, writes=seen, merges=merged) as child:
         said = child.result(what="write and merge to return")
     cases = [  # of each its title, what it is given, what comes out of it, and what by misconceptions

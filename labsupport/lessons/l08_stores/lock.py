@@ -122,7 +122,7 @@ class Editors(Stage):
     @situation("somebody else has the lock for some seconds")
     def taken(self) -> None:
         self.store.set("lock", "somebody", px=TTL_MS)
-        ann = self.edits_again()
+        ann = self.edits_again(3_000)  # her own time to live is no reason to give up
         while not self.events or time.monotonic() < self.events[0].at + TAKEN_S:  # since her first word
             passed = len(self.events)
             asks = self.happens(ann, lambda: len(self.events) > passed or self.heard(ann, "returned"), PAUSE_S)  # noqa: B023

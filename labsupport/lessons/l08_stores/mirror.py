@@ -101,6 +101,7 @@ class Copies(Stage):
     @situation("meanwhile etcd forgets its history")
     def compacted(self) -> None:
         """And nobody answers for some time, which is another error than a broken connection."""
+        early = self.launch("an early mirror", run_mirror, url="http://127.0.0.1:1")  # there is nobody
         self.proxy.blackhole()
         self.proxy.reset()
         self.write("apples", "8")
@@ -118,13 +119,12 @@ class Copies(Stage):
         self.proxy.reset()  # now that it begins anew
         read.release()
         self.must_follow("goes_on_behind_the_gap", "what had happened was compacted, and the connection broke again")
+        self.must(early.running, "ends_at_a_break", "nobody answered when a mirror began, and it ended", "it goes on")
 
     # ---------------------------------------------------------------- the store and its copy
 
     def write(self, key: str, value: str | None) -> int:
-        if value is None:
-            return etcd.delete(self.url, PREFIX + key)
-        return etcd.put(self.url, PREFIX + key, value)
+        return etcd.delete(self.url, PREFIX + key) if value is None else etcd.put(self.url, PREFIX + key, value)
 
     def copy(self) -> dict[str, str]:
         told = self.heard(self.mirror, "table")

@@ -40,15 +40,7 @@ class Voters(Trial):
 
     @situation("nothing happens for a while")
     def calm(self) -> None:
-        ends_s = SOON_S + CALM_S
-        self.agree([(self.random.uniform(SOON_S, ends_s), ALL, TOP) for _ in range(20)])
-        trace = self.world.trace  # explained once, and not for each event
-        sent = [event for event in trace.of_kind("send") if SOON_S < event.at_s < ends_s]
-        sent = [event for event in sent if event.node in ALL and event.peer in ALL]
-        unasked = {(event.node, event.peer) for event in sent if trace[event.cause].kind != "deliver"}
-        name = "all_talk" if len(unasked) == len(ALL) * (len(ALL) - 1) else ""
-        what = f"nothing had happened for two seconds, and five nodes sent {len(sent) / CALM_S:.0f} messages a second"
-        self.must(len(sent) <= BUDGET * CALM_S, name, what, f"{BUDGET} at most", show=self.story(TOP, SOON_S, ends_s))
+        self.agree([(self.random.uniform(SOON_S, SOON_S + CALM_S), ALL, TOP) for _ in range(20)])
 
     @situation("nobody has ever heard n5")
     def never_there(self) -> None:
@@ -83,13 +75,21 @@ class Voters(Trial):
 
     @situation("the leader sleeps for a while")
     def sleeps(self) -> None:
-        asks = [(3 + SOON_S, ALL[:4], "n4"), (7 + SOON_S, ALL, TOP)]
+        calm_s, ends_s = 7 + SOON_S, 7 + SOON_S + CALM_S  # whatever it has set off is over by then
+        asks = [(3 + SOON_S, ALL[:4], "n4"), (calm_s, ALL, TOP), (ends_s, ALL, TOP)]
         self.agree(asks, Pause(TOP, 3.0, 4.0), wrong={"n4": RIVAL})
+        trace = self.world.trace  # explained once, and not for each event
+        sent = [event for event in trace.of_kind("send") if calm_s < event.at_s < ends_s]
+        sent = [event for event in sent if event.node in ALL and event.peer in ALL]
+        unasked = {(event.node, event.peer) for event in sent if trace[event.cause].kind != "deliver"}
+        name = "all_talk" if len(unasked) == len(ALL) * (len(ALL) - 1) else ""
+        what = f"nothing had happened for two seconds, and five nodes sent {len(sent) / CALM_S:.0f} messages a second"
+        self.must(len(sent) <= BUDGET * CALM_S, name, what, f"{BUDGET} at most", show=self.story(TOP, calm_s, ends_s))
 
     @situation("the network is cut in two, and heals")
     def cut(self) -> None:
-        for _ in range(2):
-            few = sorted(self.random.sample(ALL[:4], 2))
+        for size in (2, 2, 1):
+            few = sorted(self.random.sample(ALL[:4], size))
             many = [name for name in ALL if name not in few]
             asks = [(3 + SOON_S, few, few[-1]), (3 + SOON_S, many, TOP), (6 + SOON_S, ALL, TOP)]
             self.agree(asks, Partition([few], 3.0, 3.0), wrong={few[-1]: RIVAL})

@@ -24,13 +24,13 @@ SESSION_S = 3.0  # a client that hears nothing knows it after two thirds of that
 WORK_S = 0.1
 MORE = 5  # pieces of work show who does them
 MOST_ASKED = 4  # commands of somebody who waits, while a session ends
+logging.getLogger("kazoo").setLevel(logging.CRITICAL)  # it would tell of each connection that we break
 
 
 def run_line(given: Any, tell: Tell, hosts: str) -> None:
     """In the child: the learner's function, whose work is over after a SIGTERM."""
     over, told = threading.Event(), threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: over.set())
-    logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     client = KazooClient(hosts, timeout=SESSION_S)
     client.start(60)
 
@@ -54,7 +54,6 @@ class Queueing(Stage):
     def begin(self) -> None:
         self.server = self._open.enter_context(self.run.lend(ZooKeeper))
         self.proxy = self._open.enter_context(Proxy(self.server.hosts))
-        logging.getLogger("kazoo").setLevel(logging.CRITICAL)
         self.keeper = KazooClient(self.server.hosts)
         self.keeper.start(60)
         self._open.callback(self.keeper.stop)
@@ -83,7 +82,7 @@ class Queueing(Stage):
     def waiter_torn(self) -> None:
         self.wire.note("check: cid's connection breaks")
         self.proxy.reset()
-        self.settles(lambda: self.proxy.links, "cid's next connection")
+        self.until(self.people["cid"], lambda: self.proxy.links, "cid's next connection")
         self.must_work("ann", "takes_waking_for_its_turn")
 
     @situation("one who waits is killed")

@@ -113,7 +113,7 @@ class Voting(RaftTrial):
     def later_term(self) -> None:
         for said in (Appended(50, None, 0), RequestVote(50, 0, 0)):  # also from a candidate whose log is too old
             lines = [(0.1, "n2", AppendEntries(2, 0, 0, [D], 0)), (2.0, "n3", said)]
-            self.among(lines, answers=loyal("n2"), for_s=3.0)
+            self.among(lines, answers=when_asked(lambda name, asked: Vote(asked.term, name == "n3")), for_s=3.0)
             self.wrong(not self.said("append_entries"), "", "n1 has the votes of two of three, and does not lead")
             after = [event.fields["term"] for event in self.said("append_entries", after_s=2.01)]
             told = "n1 led, heard of term 50, and went on to lead"

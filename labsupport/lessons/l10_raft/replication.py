@@ -130,14 +130,14 @@ class Logs10(RaftTrial):
             sentence = f"{nodes} nodes, two have the entry, and it is committed"
             self.wrong(self.committed, "two_copies_are_enough", sentence)
 
-    @situation("a majority has two of three entries")
+    @situation("a majority has three of four entries")
     def majority(self) -> None:
-        """The second one is of n1's own term; the third is still under way."""
-        lines = [(0.1, "n2", AppendEntries(1, 0, 0, [A], 0)), *[(2.0, "ann", WriteKey("x", value)) for value in (1, 2)]]
-        lines += [(2.1, name, Appended(2, 2, 2)) for name in ("n2", "n3")]
+        """The second and the third, which come at once, are of n1's own term; the last is still under way."""
+        lines = [(0.1, "n2", AppendEntries(1, 0, 0, [A], 0)), *[(2.0, "ann", WriteKey("x", 1))] * 3]
+        lines += [(2.1, name, Appended(2, 3, 3)) for name in ("n2", "n3")]
         self.among(lines, answers=loyal("n2", "n3"), nodes=5, for_s=2.5)
-        sentence = "three of five nodes have the first two of n1's entries"
-        self.wrong(self.committed != 2, "", sentence, "2 committed", self.committed)
+        sentence = "three of five nodes have the first three of n1's entries"
+        self.wrong(self.committed != 3, "", sentence, "3 committed", self.committed)
 
     @situation("clients write, and everything goes wrong")
     def whatever(self) -> None:

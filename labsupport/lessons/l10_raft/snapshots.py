@@ -7,7 +7,8 @@ from labsupport.lessons.l10_raft.raft import AppendEntries, Entry, InstallSnapsh
 from labsupport.lessons.l10_raft.scripted import Line, RaftTrial
 from labsupport.node.faults import Crash, Partition
 
-MANY = [Entry(1, ["write", "x", number]) for number in range(1, 31)]  # more than a log may keep
+MANY = [Entry(1, ["cas", "x", number - 1 or None, number]) for number in range(1, 31)]  # more than a log may keep
+MANY[28:] = [Entry(1, ["cas", "x", *change]) for change in ((30, 99), (28, 30))]  # whoever does them twice has 99
 DIES = Crash("n1", at_s=0.35, restart_after_s=0.01)
 # n2 says that 25 entries are committed, then that all are; after each ann asks n1 for x.
 HEARTBEATS = [(0.4, "n2", AppendEntries(3, 30, 1, [], 25)), (0.5, "n2", AppendEntries(3, 30, 1, [], 30))]
@@ -25,7 +26,7 @@ class Compacting(RaftTrial):
     @situation("thirty entries are carried out")
     def long(self) -> None:
         self.among([*thirty(), (0.3, "ann", Peek("x"))])
-        self.wrong(self.told() != 30, "", "x was written thirty times", 30, self.told())
+        self.wrong(self.told() != 30, "", "the last of thirty entries has made x 30", 30, self.told())
         left = len(self.on_disk())
         sentence = f"all thirty entries have been carried out, and {left} of them are on the disk"
         self.wrong(left > 20, "never_cuts", sentence)
@@ -41,13 +42,13 @@ class Compacting(RaftTrial):
         self.among([*thirty(25), (0.3, "n2", AppendEntries(3, 30, 1, [], 30)), (0.4, "ann", Peek("x"))])
         sentence = "n1 had told the leader of thirty entries; since its snapshot of the first 25 it has fewer"
         self.wrong(self.matched("n2") != 30, "cuts_too_much", sentence)
-        self.wrong(self.told() != 30, "", "x was written thirty times", 30, self.told())
+        self.wrong(self.told() != 30, "", "the last of thirty entries has made x 30", 30, self.told())
 
     @situation("a node starts again")
     def restart(self) -> None:
         self.among([*thirty(), *LATER], DIES)
-        sentence = "the entries are gone, and after a crash so is what they wrote"
-        self.wrong(self.told() != 30, "forgets_the_state", sentence, 30, self.told())
+        sentence = "thirty entries were carried out, and after a crash x is not what they have made of it"
+        self.wrong(self.told() != 30, "" if self.told() else "forgets_the_state", sentence, 30, self.told())
         sentence = "after a crash n1 does not know any more which term its snapshot ends with"
         self.wrong(self.matched("n2", after_s=0.5) != 30, "forgets_the_last_term", sentence)
 
@@ -84,8 +85,7 @@ class Compacting(RaftTrial):
 
     @situation("a snapshot comes late")
     def late(self) -> None:
-        lines = [*thirty(25), (0.3, "n2", InstallSnapshot(3, 10, 1, {"x": 10})), (0.4, "ann", Peek("x"))]
-        self.among(lines)
+        self.among([*thirty(25), (0.3, "n2", InstallSnapshot(3, 10, 1, {"x": 10})), (0.4, "ann", Peek("x"))])
         sentence = "n1 had carried out 25 entries; then came an old snapshot"
         self.wrong(self.told() != 25, "goes_back", sentence, 25, self.told())
 

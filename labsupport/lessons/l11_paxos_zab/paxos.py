@@ -16,7 +16,7 @@ VALUES = ("red", "blue", "green", "white", "black", "grey", "pink", "gold", "bro
 
 # Ann's value has the promises of n1 and n2, and is on its way to be accepted.
 WAITING = "begin 3; alone n3; hold accept:*:*; offer n1 0; until_held accept n1; hold accept:n1:*; "
-ALONE = "alone n1; offer n1 3; propose n3; agree counts_messages; alone; answered ann asks_only_once; "
+ALONE = "alone n1; offer n1 20; propose n3; agree counts_messages; alone; wait ann 20; answered ann asks_only_once; "
 
 
 class Choosing(DirectedTrial):

@@ -49,7 +49,7 @@ class Sums(LedgerConsumer):
 
     @situation("bodies that are no jobs")
     def poison(self) -> None:
-        self.gets_poison(b"sum of \xbd and 2", b'{"id": "job-torn", "a": 1}', b'{"a": 4, "b": 6}', b"[4, 6]")
+        self.gets_poison(b"sum of \xbd and 2", b'{"id": "job-torn", "a": 1}', b'{"a": 4, "b": 6}', b"4.6")
 
     @situation("the ledger refuses to write for a moment")
     def full(self) -> None:

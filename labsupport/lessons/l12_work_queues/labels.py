@@ -103,11 +103,9 @@ class Labels(Stage):
 
     @situation("two labels that always fail, and one between them")
     def hopeless(self) -> None:
-        client = self.sends(self.always, self.good, self.never)
-        many = lambda: self.tries(self.always) > AGAIN_AND_AGAIN  # noqa: E731
-        self.until(client, lambda: self.heard(client, "returned") or many(), "an end")
-        self.must(not many(), "tries_without_end", "one label fails again and again", f"given up after {TRIES} tries")
-        self.must_end(client, {self.always: TRIES, self.good: 1, self.never: TRIES})
+        self.must_end(
+            self.sends(self.always, self.good, self.never), {self.always: TRIES, self.good: 1, self.never: TRIES}
+        )
 
     @situation("a label that ends whoever prints it")
     def poison(self) -> None:
@@ -156,6 +154,9 @@ class Labels(Stage):
     def end_of(self, client: Child) -> list[str]:
         """What send_labels returns in the end; until then a worker that ended is replaced."""
         while not (returned := self.heard(client, "returned")):  # each try has our patience anew
+            text = max(self.sent, key=self.tries)
+            name, what = "tries_without_end" * (text in (self.always, self.never)), f"{text!r} is tried again and again"
+            self.must(self.tries(text) <= AGAIN_AND_AGAIN, name, what, f"{TRIES} tries at most")
             self.until(client, functools.partial(self._goes_on, client, self.tries()), "send_labels to return")
         return returned[-1]["given_up"]
 

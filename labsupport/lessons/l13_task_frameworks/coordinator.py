@@ -20,7 +20,7 @@ PATIENCE_S = 30.0  # a job takes less than ten, even if a worker dies
 LOST_S = 8.0  # a job takes three, and waits for two if a task is lost
 AGAIN_S = 1.99  # somebody else gets a task after two seconds; the exercise says so
 TOLD = 8  # of the ten times that a worker asks in a second; an answer or two may be lost
-WORDS = ["ant", "bee", "cat", "dog", "eel", "fox", "gnu", "hen"]
+WORDS = ["ant", "bee", "cod", "dog", "eel", "fox", "gnu", "hen"]
 STORY = ("task", "done", "leave", "counted", "count")  # a verdict leaves out that somebody is free
 
 
@@ -102,7 +102,7 @@ class Coordinating(Trial):
             plan, more: as in `Trial.play`.
             texts: how many there are.
         """
-        drawn = [" ".join(self.random.choices(WORDS, k=8)) for _ in range(texts - 1)]
+        drawn = [" ".join(self.random.choices(WORDS[:texts], k=8)) for _ in range(texts - 1)]  # a part may have no word
         self.texts = [drawn[0], *drawn]  # one is there twice
         wanted = dict(sorted(Counter(" ".join(self.texts).split()).items()))
         workers = [type("Worker", (Worker,), {"takes_s": takes_s}) for takes_s in speeds]

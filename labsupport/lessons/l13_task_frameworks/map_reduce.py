@@ -9,6 +9,7 @@ from __future__ import annotations
 import zlib
 from collections import Counter
 
+from labsupport.errors import LearnerError
 from labsupport.node.contract import Node
 from labsupport.node.messages import message
 
@@ -91,7 +92,12 @@ class Worker(Node):
             await ctx.sleep(self.takes_s)
             self.busy = False
             do = map_words if message.step == "map" else reduce_words
-            ctx.send(sender, Done(message.id, do(message.data)))
+            try:
+                found = do(message.data)
+            except (TypeError, AttributeError):
+                what = f"{ctx.me} cannot do the step {message.step!r} with {message.data!r}."
+                raise LearnerError(what, do="give a map one text, and a reduce a list of dictionaries") from None
+            ctx.send(sender, Done(message.id, found))
 
     def on_leave(self, message, sender, ctx):
         self.gone = True

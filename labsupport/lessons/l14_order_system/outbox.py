@@ -11,8 +11,6 @@ from collections.abc import Mapping
 from labsupport.checks.run import situation
 from labsupport.lessons.l14_order_system import shop
 
-PROMISES = ("Basic.Ack", "Tx.CommitOk")  # the broker's word for what was published
-
 
 class Outbox(shop.Shop):
     """Orders, and at each step of one something breaks."""
@@ -21,9 +19,10 @@ class Outbox(shop.Shop):
 
     @situation("a calm day")
     def calm(self) -> None:
-        self.new_order()
-        self.pays()
-        self.must_hold("nobody died")
+        name = self.new_order()
+        for self.order in (f"{name}0", name):  # the second name is the beginning of the first
+            self.pays()
+            self.must_hold("nobody died")
 
     @situation("the front dies during a payment, and the customer goes away")
     def front_dies(self) -> None:
@@ -66,9 +65,9 @@ class Outbox(shop.Shop):
     def broken_line(self) -> None:
         self.strikes(shop.LINE_BREAKS)
         self.must_hold("the broker never got an event", {shop.PACKED: "marked_before_confirmed"})
-        promises = [event for event in self.wire.events if event.name in PROMISES and not event.sent]
+        promised = {"Basic.Ack", "Tx.CommitOk"} & {event.name for event in self.events if not event.sent}
         what = "events left the outbox, and the broker had promised nothing: it may have them in its memory only"
-        self.must(promises, "marked_before_confirmed", what, "a confirm, or a transaction")
+        self.must(promised, "marked_before_confirmed", what, "a confirm, or a transaction")
 
     @situation("the broker is restarted while an event waits there")
     def restarted(self) -> None:
