@@ -1,6 +1,9 @@
 """Convergence: what was added is there in the end, everywhere, for broadcasts, sets and counters.
 
-In the end means: when the faults are over and the nodes have had their time, every client reads once more.
+Such nodes promise nothing about any one moment, only about "eventually", and no finite run can refute that. So a run
+has an end that stands for it: when the faults are over and the nodes have had their time, every client reads once more.
+Adding commutes, so no order has to be found. What was acknowledged has to be in each final read, what was refused in
+none, and what got no answer may be there or not. For a counter that makes a set of possible totals.
 """
 
 from __future__ import annotations

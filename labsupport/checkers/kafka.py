@@ -1,5 +1,11 @@
 """Partitioned logs, as Kafka's: what is polled is what was sent, where it was sent, in order, with nothing skipped.
 
+Nothing has to be searched here: a log tells its order itself. Each answer to a send or a poll claims "this value lies
+at this offset of this key", and all claims together have to make one log, with one value at an offset and one offset
+for a value. Offsets may have gaps, so a gap alone proves nothing: a poll has skipped an offset only if some answer
+names it, and a write is lost only if it was acknowledged, nobody has polled it, and somebody has polled beyond it or
+was told that there is no more. A send without an answer may be there or not; one that was refused must not be.
+
 Source: Maelstrom's kafka workload and the names that Jepsen's checker for Kafka gives (lost write, inconsistent
 offsets, nonmonotonic poll, poll skip).
 """

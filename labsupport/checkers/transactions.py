@@ -1,7 +1,8 @@
 """Isolation of transactions: aborted and intermediate reads, and cycles of dependencies, found as Elle finds them.
 
-Source: K. Kingsbury and P. Alvaro, *Elle: Inferring Isolation Anomalies from Experimental Observations*, VLDB 2020,
-with A. Adya's names for the phenomena (1999).
+Transactions are serializable if they could have run one after the other. What they read and wrote says who has to come
+before whom (`dependencies`, which names the sources), and such an order exists unless these arrows make a cycle. Weaker
+models allow some cycles, by the kinds of their arrows: `FORBIDDEN` has them under Adya's names.
 
 A history consists of "txn" operations whose value is a list of steps [what, key, value] and whose result is the same
 list with what was read filled in: ["r", key, value], and ["append", key, value] or ["w", key, value], with values that

@@ -3,6 +3,10 @@
 What happens at a node is the business of `labsupport.node.runner`, as in the simulation. Here is only what the real
 world adds: an asyncio loop that waits for lines and for times, the bodies of the Maelstrom protocol, and what is said
 to clients that ask for something the node does not know.
+
+One thread does it all, so handlers still run one after the other. But the process may be killed at any instruction, and
+its next life finds what earlier ones have set off. So a save replaces one file in one step (`Disk`), and each life
+numbers its requests in a range of its own: a late answer to a dead life wakes nobody.
 """
 
 from __future__ import annotations

@@ -16,9 +16,8 @@ from typing import Any
 from labsupport.node.history import Ending, History, Operation
 from labsupport.node.messages import cut, packed_body
 
-# A message under way: (number, sender, receiver, message class, packed fields, msg_id, in_reply_to). Between real
-# processes the class is None, and its fields are the line that the sender wrote.
-Envelope = tuple
+# An envelope is a message under way: (number, sender, receiver, message class, packed fields, msg_id, in_reply_to).
+# Between real processes the class is None, and its fields are the line that the sender wrote.
 
 # The kinds of events. Those in STEPS are what a world chooses to do; the others follow from them.
 STEPS = ("deliver", "timer", "timeout", "wake", "crash", "restart", "pause", "resume", "partition", "heal")

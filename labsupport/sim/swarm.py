@@ -1,7 +1,14 @@
 """Guided random search: each seed draws its own cluster size, length and mixture of faults, zero included.
 
-Any fixed mixture has blind spots; a different one for each seed has none that we know of. Two thirds of the seeds aim
-at the leader; a quarter have no fault but delays; a quarter end in a calm network in which something good must happen.
+Where the states are too many to visit (`labsupport.sim.exhaustive`), runs are drawn by lot. One would think that the
+best runs have a little of every fault. But faults hide each other: where messages are lost all the time no log grows
+long, and a node that keeps crashing never leads for long enough to do harm. So any fixed mixture has blind spots, and
+each seed draws its own, in which some kinds of fault are left out altogether (A. Groce et al., *Swarm Testing*, 2012).
+
+Faults say what must never happen, and nothing about what has to: nodes that do nothing pass every such run. So a
+quarter of the seeds end in a calm network in which something good must happen, and the search adds up which of the
+scenario's goals it has *sometimes* reached. A quarter have no fault but delays, and two thirds of the others aim at the
+leader. The seed decides all of it, so a run that fails can be made again, and smaller (`labsupport.sim.shrink`).
 """
 
 from __future__ import annotations
