@@ -41,7 +41,7 @@ def move(client, transfer, source, target, amount):
         except client.exceptions.TransactionCanceledException as error:
             done, poor, _ = [r["Code"] == "ConditionalCheckFailed" for r in error.response["CancellationReasons"]]
             if poor and not done:
-                try:  # noqa: SIM105
+                try:
                     client.put_item(
                         TableName="transfers",
                         Item={**key, "moved": {"BOOL": False}},

@@ -1,0 +1,20 @@
+"""Each id is a random UUID, which has 122 bits of chance."""
+
+import uuid
+
+from labsupport import Node, message
+
+
+@message
+class Generate:
+    pass
+
+
+@message
+class GenerateOk:
+    id: object
+
+
+class Generator(Node):
+    def on_generate(self, message, sender, ctx):
+        ctx.reply(message, GenerateOk(str(uuid.uuid4())))

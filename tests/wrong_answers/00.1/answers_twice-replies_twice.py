@@ -1,0 +1,23 @@
+"""Replies twice to be on the safe side. Breaks "each once"."""
+
+from labsupport import Node, message
+
+
+@message
+class Echo:
+    number: int
+    payload: object
+    trace_id: str = ""
+
+
+@message
+class EchoOk:
+    number: int
+    payload: object
+    trace_id: str = ""
+
+
+class Echoer(Node):
+    def on_echo(self, message, sender, ctx):
+        ctx.reply(message, EchoOk(message.number, message.payload, message.trace_id))
+        ctx.reply(message, EchoOk(message.number, message.payload, message.trace_id))

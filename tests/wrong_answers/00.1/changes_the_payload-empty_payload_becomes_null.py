@@ -1,0 +1,22 @@
+"""Turns 0, false and empty payloads into null. Breaks "holds the same three fields"."""
+
+from labsupport import Node, message
+
+
+@message
+class Echo:
+    number: int
+    payload: object
+    trace_id: str = ""
+
+
+@message
+class EchoOk:
+    number: int
+    payload: object
+    trace_id: str = ""
+
+
+class Echoer(Node):
+    def on_echo(self, message, sender, ctx):
+        ctx.reply(message, EchoOk(message.number, message.payload or None, message.trace_id))

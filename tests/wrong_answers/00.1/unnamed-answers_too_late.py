@@ -1,0 +1,23 @@
+"""Sleeps a second and a half before it replies. Breaks "within a second"."""
+
+from labsupport import Node, message
+
+
+@message
+class Echo:
+    number: int
+    payload: object
+    trace_id: str = ""
+
+
+@message
+class EchoOk:
+    number: int
+    payload: object
+    trace_id: str = ""
+
+
+class Echoer(Node):
+    async def on_echo(self, message, sender, ctx):
+        await ctx.sleep(1.5)
+        ctx.reply(message, EchoOk(message.number, message.payload, message.trace_id))

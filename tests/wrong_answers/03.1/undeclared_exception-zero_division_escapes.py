@@ -1,0 +1,18 @@
+"""Lets ZeroDivisionError escape. Breaks 'raise CannotCalculate for a division by zero'."""
+
+
+class Calculator:
+    def __init__(self, api):
+        self.api = api
+
+    def calculate(self, operation, left, right):
+        kinds = self.api.Operation
+        if operation == kinds.ADD:
+            return float(left + right)
+        if operation == kinds.SUBTRACT:
+            return float(left - right)
+        if operation == kinds.MULTIPLY:
+            return float(left * right)
+        if operation == kinds.DIVIDE:
+            return left / right
+        raise self.api.CannotCalculate(operation=operation, reason="unknown operation")

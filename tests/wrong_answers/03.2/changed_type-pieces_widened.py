@@ -1,0 +1,18 @@
+"""Widens pieces to i64, so the other version skips it. Breaks 'old and new understand each other'."""
+
+
+def new_version():
+    return """
+struct Order {
+  1: string item,
+  2: i64 pieces,
+  // 3 was coupon: never use this number again
+  4: i32 customer,
+  5: string note = "",
+  6: string customer_name,
+}
+
+service Orders {
+  Order place(1: Order order),
+}
+"""

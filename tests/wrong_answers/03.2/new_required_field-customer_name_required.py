@@ -1,0 +1,18 @@
+"""Makes customer_name required, which no old program sends. Breaks 'also when an order lacks a field'."""
+
+
+def new_version():
+    return """
+struct Order {
+  1: string item,
+  2: i32 pieces,
+  // 3 was coupon: never use this number again
+  4: i32 customer,
+  5: string note = "",
+  6: required string customer_name,
+}
+
+service Orders {
+  Order place(1: Order order),
+}
+"""

@@ -1,0 +1,18 @@
+"""Gives pieces a default of 1. Breaks 'when an order lacks a field: any other field None or empty'."""
+
+
+def new_version():
+    return """
+struct Order {
+  1: string item,
+  2: i32 pieces = 1,
+  // 3 was coupon: never use this number again
+  4: i32 customer,
+  5: string note = "",
+  6: string customer_name,
+}
+
+service Orders {
+  Order place(1: Order order),
+}
+"""

@@ -1,0 +1,11 @@
+"""Leaves with unsubscribe(), which throws away waiting messages. Breaks 'finish what the server has already sent
+you'."""
+
+
+async def subscriber(nc, prefix, handle, ready, stop):
+    subscription = await nc.subscribe(f"{prefix}.>", cb=handle)
+    await nc.flush()
+    await nc.flush()
+    ready()
+    await stop.wait()
+    await subscription.unsubscribe()

@@ -1,0 +1,10 @@
+"""Uses * and so gets only one level. Breaks 'everything below the prefix, at any depth'."""
+
+
+async def subscriber(nc, prefix, handle, ready, stop):
+    subscription = await nc.subscribe(f"{prefix}.*", cb=handle)
+    await nc.flush()
+    await nc.flush()
+    ready()
+    await stop.wait()
+    await subscription.drain()
