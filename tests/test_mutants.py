@@ -25,9 +25,9 @@ def test_every_kind_of_change_is_made_once():
         "queue.pop(0, strict=True)  =>  queue.pop(None, strict=True)",
         "queue.pop(0, strict=True)  =>  queue.pop(0)",
         "len(queue)  =>  len(None)",
-        "3  =>  4",
-        "0  =>  1",
-        "True  =>  False",
+        "len(queue) < 3  =>  len(queue) < 4",
+        "queue.pop(0, strict=True)  =>  queue.pop(1, strict=True)",
+        "strict=True  =>  strict=False",
     ]
 
 

@@ -26,30 +26,31 @@ GOAL = 0.95
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     """For each exercise, how many of its mutants are caught; the others are told as they are found."""
-    lines = EQUIVALENT.read_text("utf-8").splitlines()
-    equivalent = {line.partition("  # ")[0] for line in lines}
     with side_by_side() as judged:
         for exercise, given, solution in solutions():
             if not exercise.id.startswith(part):
                 continue
-            made = [one for one in mutants(solution, given) if f"{exercise.id}: {one}" not in equivalent]
+            made = list(mutants(solution, given))
             if quick:
                 made = random.Random(exercise.id).sample(made, min(SAMPLE, len(made)))
-            found = sum(judged(functools.partial(caught, exercise), made))
+            counted = [one for one in judged(functools.partial(caught, exercise), made) if one is not None]
             yield {
                 "case": exercise.id,
-                "value": found,
+                "value": sum(counted),
                 "unit": "caught",
                 "baseline": "mutants",
-                "baseline_value": len(made),
+                "baseline_value": len(counted),
                 "goal": f"ratio >= {GOAL}",
-                "holds": found >= GOAL * len(made),
+                "holds": sum(counted) >= GOAL * len(counted),
             }
 
 
-def caught(exercise: Exercise, judge: Judge, mutant: Mutant) -> bool:
+def caught(exercise: Exercise, judge: Judge, mutant: Mutant) -> bool | None:
+    """None for one that passes as it may. It is tried although it is listed: the same change may be made elsewhere."""
     answer = Answer(exercise.takes, "source", mutant.source.encode(), "mutant.py")
     verdict = judge.verdict(exercise, answer, seed=1)
+    if verdict.outcome is Outcome.PASS and f"{exercise.id}: {mutant}  # " in EQUIVALENT.read_text("utf-8"):
+        return None
     if verdict.outcome in (Outcome.PASS, Outcome.UNKNOWN):
         print(f"    {verdict.outcome.value}: {exercise.id}: {mutant}", file=sys.stderr, flush=True)
     return verdict.outcome not in (Outcome.PASS, Outcome.UNKNOWN)

@@ -58,8 +58,10 @@ def mutants(source: str, given: str = "") -> Iterator[Mutant]:
     """Every program that differs from this one in one place; what is given before it stays as it is."""
     tree = ast.parse(given + source)
     first = given.count("\n")
+    around = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
     for node in [one for part in tree.body if part.lineno > first for one in ast.walk(part)]:
         for shown, holder, key, new in list(_changes(node)):
+            shown = around[shown] if isinstance(shown, ast.Constant) else shown  # a number alone may be any of several
             old, before = holder[key], _in_a_line(shown)
             holder[key] = new
             yield Mutant(before, _in_a_line(new if shown is old else shown), ast.unparse(tree))
@@ -80,8 +82,9 @@ def _changes(node: ast.AST) -> Iterator[Change]:
         case ast.Constant(value=int() | float()):
             yield Change(node, vars(node), "value", node.value + 1)
         case ast.Call():
-            for number in range(len(node.args)):
-                yield Change(node, node.args, number, ast.Constant(None))
+            for number, argument in enumerate(node.args):
+                if ast.unparse(argument) != "None":
+                    yield Change(node, node.args, number, ast.Constant(None))
             for keyword in node.keywords:
                 yield Change(node, vars(node), "keywords", [one for one in node.keywords if one is not keyword])
     for body in (getattr(node, name, None) for name in ("body", "orelse", "finalbody")):
