@@ -140,7 +140,7 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
 
 
 def _offer_contributors(command: Callable[..., argparse.ArgumentParser]) -> None:
-    command("test", "tests.suite", "install what is missing, then run the whole test suite", passes_on=True)
+    command("test", "tests.suite", "install what is missing, then run the test suite", passes_on=True)
 
     bench = command("bench", "tests.bench.run", "measure; every row that has a goal must hold it")
     bench.add_argument("names", nargs="*", metavar="NAME", help="which benchmarks (default: all)")

@@ -10,7 +10,7 @@ from jupyter_client.provisioning.local_provisioner import LocalPortCache
 from labsupport.node.messages import KNOWN, Message
 from labsupport.services import ports
 
-TO_A_CORE = 2  # processes: most tests wait for brokers and nodes more than they compute
+TO_A_CORE = 3  # processes: most tests wait for brokers and nodes more than they compute
 
 # Jupyter gives a kernel any ports that are free; until it has started, tests beside it may have taken them.
 LocalPortCache.find_available_port = lambda self, ip: ports.draw(1)[0]

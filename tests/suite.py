@@ -1,4 +1,4 @@
-"""The whole test suite, or the part of it that is asked for: ``python3 -m labsupport test``."""
+"""The test suite, or the part of it that is asked for: ``python3 -m labsupport test``."""
 
 from __future__ import annotations
 
@@ -12,16 +12,24 @@ from labsupport.environment import ROOT
 from labsupport.environment.programs import SystemPackage
 from labsupport.services import prefetch
 
-CHROMIUM = SystemPackage("Chromium", commands=("chromium", "chromium-browser", "google-chrome"), apt="chromium")
+# The first is Chromium without its window, which takes a third less of the processor.
+BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+CHROMIUM = SystemPackage("Chromium", commands=BROWSERS, apt="chromium-headless-shell")
+# Over several processes, in the order of the files: the last ones have short tests. conftest.py says more.
+OPTIONS = ["-n", "auto", "--dist", "loadgroup", "--no-loadscope-reorder", "--durations", "10"]
 
 
 def main(words: Sequence[str]) -> int:
-    """Bring what any test needs, then run pytest with the words that follow ``test``; its exit status."""
+    """Bring what any test needs, then run pytest with the words that follow ``test``; its exit status.
+
+    The long tests run where they are asked for: by ``-m long``, or by a file or a folder that has some.
+    """
     prefetch.bring_all("dev", also=[CHROMIUM])
-    spread = ["-n", "auto", "--dist", "loadgroup"]  # over several processes; conftest.py says how
+    asked = _from_here(words)
+    quick = [] if any(map(os.path.isabs, asked)) else ["-m", "not long"]
     # The suite starts thousands of Pythons, and each would compile the package anew if nothing were kept.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
-    return subprocess.call([sys.executable, "-m", "pytest", *spread, *_from_here(words)], cwd=ROOT, env=environ)
+    return subprocess.call([sys.executable, "-m", "pytest", *OPTIONS, *quick, *asked], cwd=ROOT, env=environ)
 
 
 def _from_here(words: Sequence[str]) -> list[str]:

@@ -29,7 +29,16 @@ def test_the_suite_runs_on_all_cores_and_its_status_counts(runs):
     calls, statuses = runs
     statuses += [0, 1]
     assert [suite.main([]), suite.main([])] == [0, 1]
-    assert calls == [["-n", "auto", "--dist", "loadgroup"]] * 2
+    assert calls == [[*suite.OPTIONS, "-m", "not long"]] * 2
+    assert calls[0][:2] == ["-n", "auto"]
+
+
+def test_the_long_tests_run_when_they_are_asked_for(runs):
+    calls, _statuses = runs
+    suite.main(["-m", "long"])
+    suite.main([str(ROOT / "tests" / "services")])
+    assert calls[0][-2:] == ["-m", "long"]  # of two the last one counts
+    assert "-m" not in calls[1]
 
 
 def test_arguments_go_to_pytest_with_paths_from_where_they_were_typed(runs, monkeypatch):
@@ -37,7 +46,7 @@ def test_arguments_go_to_pytest_with_paths_from_where_they_were_typed(runs, monk
     monkeypatch.chdir(ROOT / "tests")
     suite.main(["-k", "environment", "test_cli.py"])
     suite.main(["test_cli.py::test_help_needs_no_environment", "-x"])
-    assert [call[4:] for call in calls] == [
+    assert [call[len(suite.OPTIONS) :] for call in calls] == [
         ["-k", "environment", "tests/test_cli.py"],
         ["tests/test_cli.py::test_help_needs_no_environment", "-x"],
     ]

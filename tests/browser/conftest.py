@@ -22,9 +22,9 @@ from nbformat.v4 import new_code_cell, new_notebook
 from playwright.sync_api import expect, sync_playwright
 
 from labsupport.processes.owned import OwnedProcess
+from tests.suite import BROWSERS
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-CHROMIUM_NAMES = ("chromium", "chromium-browser", "google-chrome")
 CHROMIUM_OPTIONS = [
     "--no-sandbox",  # a container's root has no other way
     "--disable-gpu",
@@ -101,7 +101,7 @@ def lab(tmp_path_factory):
 
 @pytest.fixture(scope="package")
 def chromium():
-    program = next(filter(None, map(shutil.which, CHROMIUM_NAMES)), None)
+    program = next(filter(None, map(shutil.which, BROWSERS)), None)
     assert program, "no Chromium on PATH: install the package chromium"
     expect.set_options(timeout=WAIT_MS)
     with sync_playwright() as playwright:

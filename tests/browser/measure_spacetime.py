@@ -23,6 +23,7 @@ sys.path.insert(0, str(ROOT))
 
 from labsupport.node.trace import Trace  # noqa: E402
 from labsupport.view.spacetime_picture import SpaceTime  # noqa: E402
+from tests.suite import BROWSERS  # noqa: E402
 
 ROUNDS = 5
 FIRST_PAINT = """async html => {
@@ -69,7 +70,7 @@ def main() -> None:
     began = time.perf_counter()
     html = SpaceTime(trace).html()
     figures = {"events": len(trace), "html_kB": len(html) // 1000, "python_s": round(time.perf_counter() - began, 2)}
-    program = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))))
+    program = next(filter(None, map(shutil.which, BROWSERS)))
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=["--no-sandbox", "--disable-gpu"])
         page = browser.new_page(viewport={"width": 1200, "height": 800})

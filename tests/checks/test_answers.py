@@ -1,7 +1,8 @@
 """The checks are tested by the answers that learners give: a right one passes, each mistake is caught by its name.
 
-Of the right answers, and of the wrong ones with the same name, one is judged here, and all by `bench answers`. What the
-solutions get, `tests/lessons/` looks at; tests/judging.py says more.
+Of the right answers, and of the wrong ones with the same name, one is judged here, and all by `bench answers`. The
+right one is among the long tests: it plays every situation, as the solution does in `tests/lessons/`. tests/judging.py
+says more.
 """
 
 from __future__ import annotations
@@ -21,8 +22,12 @@ def one_of_each() -> list:
     """A right answer, and one for each misconception. Those to one exercise stay together, and share their judge."""
     kinds = {(path.parent, misconception(path)): path for path in answer_files()}
     return [
-        pytest.param(path, id=f"{path.parent.name}-{path.stem}", marks=pytest.mark.xdist_group(path.parent.name))
-        for path in kinds.values()
+        pytest.param(
+            path,
+            id=f"{folder.name}-{path.stem}",
+            marks=[pytest.mark.xdist_group(folder.name), *([pytest.mark.long] if wrong is None else [])],
+        )
+        for (folder, wrong), path in kinds.items()
     ]
 
 

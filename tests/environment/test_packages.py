@@ -118,6 +118,7 @@ def test_extras_come_once(begun):
     assert "Packages for more" not in begun.run("fetch").stderr
 
 
+@pytest.mark.long
 def test_a_pip_that_installs_for_the_user_by_default_is_no_obstacle(course):
     settings = course.root / "home" / "pip.conf"
     settings.write_text("[global]\nuser = true\n")
@@ -161,6 +162,7 @@ def test_after_a_command_that_was_stopped_nothing_runs_and_the_next_one_goes_on(
     assert answer(begun.run("progress")) == [str(begun.venv), 2]
 
 
+@pytest.mark.long
 def test_the_very_first_command_may_be_killed_as_well(course):
     stopped(course, "uv", signal.SIGKILL)
     assert answer(course.run("progress")) == [str(course.venv), 1]
@@ -210,6 +212,7 @@ def test_of_two_notebooks_that_need_an_extra_one_installs_it(begun):
 # --------------------------------------------------------------------------------------------- a learner's own .venv
 
 
+@pytest.mark.long
 def test_what_you_have_made_is_kept_and_installed_into(course):
     venv.create(course.venv, symlinks=True)
     (course.venv / "letter.txt").write_text("Dear Ada")

@@ -32,7 +32,11 @@ def servers(root):
     return [name for name in leftovers(root) if "server" in name]
 
 
-@pytest.mark.parametrize("group", [False, True], ids=["the owner", "its whole group, as a restarted kernel"])
+@pytest.mark.parametrize(
+    "group",
+    [pytest.param(False, marks=pytest.mark.long), True],
+    ids=["the owner", "its whole group, as a restarted kernel"],
+)
 def test_four_clusters_die_with(group, tmp_path):
     with Owner(tmp_path, f"{CLUSTERS}; {STARTED}") as owner:
         assert len(owner.hear()) == 12
@@ -41,6 +45,7 @@ def test_four_clusters_die_with(group, tmp_path):
         wait_until_nothing_is_left(tmp_path)
 
 
+@pytest.mark.long
 def test_the_systems_written_in_java_die_with_the_owner(tmp_path):
     with Owner(tmp_path, f"{JAVA}; {STARTED}") as owner:
         assert len(owner.hear()) == 8

@@ -208,11 +208,13 @@ def test_who_dies_in_a_group_of_the_new_protocol_is_missed_in_seconds(single):
     assert time.monotonic() - died < 45, "as long as Kafka's own settings wait"
 
 
+@pytest.mark.long
 def test_it_listens_on_the_loopback_interface_only(cluster):
     listeners = listeners_of(cluster._directory)
     assert len(listeners) >= 6 and all(each.startswith("127.0.0.1:") for each in listeners), listeners
 
 
+@pytest.mark.long
 def test_a_killed_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster):
     topic = create(cluster, "orders")
     produce(cluster, topic, "before", acks="all")
@@ -226,6 +228,7 @@ def test_a_killed_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster)
     assert consume(cluster, topic, 2) == ["before", "meanwhile"]
 
 
+@pytest.mark.long
 def test_a_frozen_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster):
     topic = create(cluster, "cold")
     produce(cluster, topic, "before", acks="all")
@@ -238,6 +241,7 @@ def test_a_frozen_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster)
     assert consume(cluster, topic, 2) == ["before", "meanwhile"]
 
 
+@pytest.mark.long
 def test_too_few_copies_in_sync_refuse_what_wants_all(cluster):
     topic = create(cluster, "careful", **{"min.insync.replicas": "3"})
     victim = next(node for node in cluster.nodes if node is not cluster.leader_of(topic))
@@ -250,6 +254,7 @@ def test_too_few_copies_in_sync_refuse_what_wants_all(cluster):
     victim.restart()
 
 
+@pytest.mark.long
 def test_without_a_majority_nobody_leads_and_a_node_still_restarts(cluster):
     for node in cluster.nodes:
         node.kill()
@@ -272,6 +277,7 @@ def known(nodes, topic):
     return {kafka.metadata(node.port, topic, timeout_s=10)[1][0] for node in nodes}
 
 
+@pytest.mark.long
 def test_a_leader_that_is_cut_off_acknowledges_alone_what_is_lost_when_it_joins_the_others(parted):
     topic = create(parted, "parted")
     hasty = producer_of(parted, acks="1", retries=0)
@@ -289,6 +295,7 @@ def test_a_leader_that_is_cut_off_acknowledges_alone_what_is_lost_when_it_joins_
     assert consume(parted, topic, 4) == ["first", "before", "during", "after"]
 
 
+@pytest.mark.long
 def test_a_leader_is_told_when_every_broker_that_is_not_cut_off_from_it_knows_it(parted):
     topic = create(parted, "told")
     first, before = parted.leader_of(topic), known(parted.nodes, topic)
@@ -301,6 +308,7 @@ def test_a_leader_is_told_when_every_broker_that_is_not_cut_off_from_it_knows_it
     assert not before & known(parted.nodes, topic)
 
 
+@pytest.mark.long
 def test_brokers_and_controllers_that_call_each_other_again_are_behind_the_relay_still(parted):
     relay = parted._between
     relay.call(lambda: [link.reset() for link in list(relay.links)])

@@ -146,6 +146,7 @@ def test_a_node_that_runs_can_be_restarted_at_once(server):
     ("kind", "lock"),
     [(Kafka, "data/.lock"), (RabbitMQ, "var/lib/rabbitmq/mnesia/rabbit-0@localhost.pid"), (Gearman, "pid")],
 )
+@pytest.mark.long
 def test_a_lock_file_that_a_killed_node_leaves_does_not_keep_it_from_coming_back(kind, lock):
     with kind() as service:
         node = service.nodes[0]

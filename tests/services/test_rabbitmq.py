@@ -72,15 +72,14 @@ def test_somebody_elses_broker_is_not_looked_into(single, monkeypatch):
         theirs.gauge("jobs")
 
 
-def test_a_namespace_ends_with_its_connections_and_its_account():
-    with RabbitMQ() as rabbit:
-        with rabbit.namespace() as url:
-            held = pika.BlockingConnection(pika.URLParameters(url)).channel()
-            fill(held, "left behind", 3)
-        with pytest.raises(pika.exceptions.AMQPError):
-            held.queue_declare("more")
-        with pytest.raises(pika.exceptions.ProbableAuthenticationError):
-            pika.BlockingConnection(pika.URLParameters(url))
+def test_a_namespace_ends_with_its_connections_and_its_account(single):
+    with single.namespace() as url:
+        held = pika.BlockingConnection(pika.URLParameters(url)).channel()
+        fill(held, "left behind", 3)
+    with pytest.raises(pika.exceptions.AMQPError):
+        held.queue_declare("more")
+    with pytest.raises(pika.exceptions.ProbableAuthenticationError):
+        pika.BlockingConnection(pika.URLParameters(url))
 
 
 def test_a_namespace_has_so_many_connections_and_queues_and_no_more(monkeypatch):
@@ -161,6 +160,7 @@ def test_what_was_confirmed_survives_a_kill_and_a_restart(arguments):
         assert service.queue_depth("jobs", timeout_s=20, vhost=urlsplit(url).path[1:]) == (20, 0)
 
 
+@pytest.mark.long
 def test_a_queue_declared_a_moment_before_the_kill_survives_it():
     with RabbitMQ() as service:
         for number in range(4):
@@ -197,6 +197,7 @@ def test_a_frozen_node_answers_when_it_goes_on(single):
     assert channel_to(single).is_open
 
 
+@pytest.mark.long
 def test_a_quorum_queue_outlives_its_leader(cluster):
     fill(channel_to(cluster), "orders", 10, **QUORUM)
     first = cluster.leader("orders")
@@ -209,6 +210,7 @@ def test_a_quorum_queue_outlives_its_leader(cluster):
     assert channel_to(first).basic_get("orders", auto_ack=True)[2] == b"1", "any node serves the queue"
 
 
+@pytest.mark.long
 def test_a_quorum_queue_outlives_a_leader_that_is_terminated(cluster):
     fill(channel_to(cluster), "planned", 3, **QUORUM)
     first = cluster.leader("planned")
@@ -224,6 +226,7 @@ def test_several_can_ask_a_node_at_the_same_time(single):
     assert depths == [3] * 40
 
 
+@pytest.mark.long
 def test_a_classic_queue_has_no_leader(cluster):
     fill(channel_to(cluster), "a", 1)
     for name in ("a", "nowhere"):
@@ -231,6 +234,7 @@ def test_a_classic_queue_has_no_leader(cluster):
             cluster.leader(name)
 
 
+@pytest.mark.long
 def test_stop_leaves_no_process_at_once():
     with RabbitMQ(nodes=3) as cluster:
         directory = cluster._directory
@@ -245,6 +249,7 @@ def test_a_version_that_nobody_tried_boots_plainly(monkeypatch):
         fill(channel_to(service), "plain", 1)
 
 
+@pytest.mark.long
 def test_a_cluster_that_was_killed_as_a_whole_comes_back_node_by_node():
     with RabbitMQ(nodes=3) as cluster:
         fill(channel_to(cluster), "kept", 3, **QUORUM)

@@ -51,11 +51,13 @@ def job(cluster, tmp_path):
     finish()
 
 
+@pytest.mark.long
 def test_work_is_shared_by_the_executors_of_both_workers(cluster, job):
     results, ran = job()
     assert results == [56] and sorted(map(int, ran)) == list(range(8))
 
 
+@pytest.mark.long
 def test_what_was_lost_with_an_executor_is_computed_again(cluster, job):
     victim = cluster.nodes[0]
     (lost,) = victim.executors
@@ -65,6 +67,7 @@ def test_what_was_lost_with_an_executor_is_computed_again(cluster, job):
     assert results == [56] and len(ran) > 8, "some of it ran twice"
 
 
+@pytest.mark.long
 def test_what_was_lost_with_a_worker_is_computed_again_and_the_worker_comes_back(cluster, job):
     victim = cluster.nodes[1]
     victim.kill()
@@ -76,6 +79,7 @@ def test_what_was_lost_with_a_worker_is_computed_again_and_the_worker_comes_back
     until(lambda: victim.executors)
 
 
+@pytest.mark.long
 def test_a_frozen_worker_is_missed_and_known_again_when_it_goes_on(cluster):
     node = cluster.nodes[0]
 
@@ -92,6 +96,7 @@ def test_a_frozen_worker_is_missed_and_known_again_when_it_goes_on(cluster):
     until(known)
 
 
+@pytest.mark.long
 def test_there_is_one_session(cluster):
     assert cluster.session() is cluster.session()
     with Spark(nodes=1) as second, pytest.raises(ServiceError, match="already"):
@@ -99,6 +104,7 @@ def test_there_is_one_session(cluster):
     assert cluster.url == cluster.master.url
 
 
+@pytest.mark.long
 def test_it_leaves_nothing(cluster):
     from pyspark import SparkContext
 

@@ -319,6 +319,7 @@ def test_the_order_of_what_a_property_hears_is_tried_both_ways():
     assert [step.node for step in done.steps] == ["n2"]
 
 
+@pytest.mark.long
 def test_stages_lead_to_figure_8(raft, scenario):
     figure_8 = raft("figure_8")
     given = {"nodes": 3, "clients": {"c1": figure_8.Writer}, "properties": scenario["properties"][:2]}
@@ -327,6 +328,7 @@ def test_stages_lead_to_figure_8(raft, scenario):
     assert done.finding.replay().violation.sentence == done.finding.sentence
 
 
+@pytest.mark.long
 def test_a_right_raft_survives_figure_8(raft, scenario):
     figure_8 = raft("figure_8")
     given = {"nodes": 3, "clients": {"c1": figure_8.Writer}, "properties": scenario["properties"][:2]}
