@@ -322,11 +322,7 @@ class StreamConsumer(NatsStage, Consumer):
         first = next(event for event in self.events if event.kind == "deliver" and busy.body in event.bodies)
         self.source.give_back(first, after_s=60)  # or the next one who asks may get it, and not the old one
         self.publish(old)
-        with wire_nats.NatsConnection(self.wire.relay(self.url, "a process that dies"), SERVERS_S) as dying:
-            dying.subscribe("taken")
-            asked = f"$JS.API.CONSUMER.MSG.NEXT.{self.source.stream}.{self.source.consumer['name']}"
-            dying.publish(asked, b'{"batch": 1}', "taken")
-            self.settles(lambda: self.delivered(old), f"{old} to be taken")
+        self._is_taken_by_who_dies(old)
         taken = next(event for event in self.wire.events if event.kind == "deliver" and old.body in event.bodies)
         if taken.who != self._names[self.worker]:  # which may have asked for more than one
             self.source.give_back(taken, after_s=60)
@@ -339,3 +335,20 @@ class StreamConsumer(NatsStage, Consumer):
         name = "ignores_the_revision" if newer else ""
         name = name if self.has(old) or written else misconception  # what was written and is gone was written over
         self.must_be_right(name, f"{old} came back from a process that had died")
+
+    def _is_taken_by_who_dies(self, job: Job) -> None:
+        """A process asks until it has this job: on a busy machine another one may come again first."""
+        who, requests = "a process that dies", 0
+        asked = f"$JS.API.CONSUMER.MSG.NEXT.{self.source.stream}.{self.source.consumer['name']}"
+
+        def is_taken() -> int:
+            nonlocal requests
+            given = sum(event.kind == "deliver" and event.who == who for event in self.events)
+            if not (times := self.delivered(job)) and given == requests:
+                requests += 1
+                dying.publish(asked, b'{"batch": 1}', "taken")
+            return times
+
+        with wire_nats.NatsConnection(self.wire.relay(self.url, who), SERVERS_S) as dying:
+            dying.subscribe("taken")
+            self.settles(is_taken, f"{job} to be taken")
