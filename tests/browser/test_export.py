@@ -14,6 +14,8 @@ from nbclient import NotebookClient
 from nbconvert import HTMLExporter
 from playwright.sync_api import expect
 
+pytestmark = pytest.mark.long  # it runs a lesson once more
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LESSON = "00_start_here"
 THEMES = ("light", "dark")

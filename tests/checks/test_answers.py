@@ -1,8 +1,8 @@
 """The checks are tested by the answers that learners give: a right one passes, each mistake is caught by its name.
 
 Of the right answers, and of the wrong ones with the same name, one is judged here, and all by `bench answers`. The
-right one is among the long tests: it plays every situation, as the solution does in `tests/lessons/`. tests/judging.py
-says more.
+right one is among the long tests, as `tests/lessons/` shows by the solution that a check can be passed; so is the one
+whose mistake has no name. tests/judging.py says more.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import pathlib
 import pytest
 
 from labsupport.checks.answer import Answer, Child
+from labsupport.checks.nats import Streams
 from labsupport.lessons import catalogue
 from labsupport.node.history import Verdict
 from labsupport.view.cards import VerdictCard
@@ -25,7 +26,7 @@ def one_of_each() -> list:
         pytest.param(
             path,
             id=f"{folder.name}-{path.stem}",
-            marks=[pytest.mark.xdist_group(folder.name), *([pytest.mark.long] if wrong is None else [])],
+            marks=[pytest.mark.xdist_group(folder.name), *([pytest.mark.long] if not wrong else [])],
         )
         for (folder, wrong), path in kinds.items()
     ]
@@ -54,3 +55,15 @@ def test_a_worker_that_is_dead_before_the_check_looks_again_is_caught_as_well(mo
     monkeypatch.setattr(Child, "terminate", lambda child: (terminate(child), child.wait(1)))
     verdict = verdict_on(TESTS / "wrong_answers" / "12.1" / "dies_at_sigterm.py", judge)
     assert verdict.misconception == "dies_at_sigterm", VerdictCard(verdict).text()
+
+
+@pytest.mark.xdist_group("04.3")
+def test_an_order_that_comes_again_too_early_as_on_a_busy_machine_spoils_no_verdict(monkeypatch, judge):
+    give_back, delays_s = Streams.give_back, iter([0])  # the first one that was to stay away comes at once
+
+    def too_early(streams, delivery, after_s=0):
+        give_back(streams, delivery, after_s and next(delays_s, after_s))
+
+    monkeypatch.setattr(Streams, "give_back", too_early)
+    verdict = verdict_on(TESTS / "right_answers" / "04.3" / "context_manager_and_receipts.py", judge)
+    assert is_right(verdict, None), VerdictCard(verdict).text()

@@ -18,6 +18,9 @@ SMALL = Pristine.of(grading_course.LESSON, grading_course.FOLDER)
 RING = RIGHT["99.5"]
 RENAMED = re.sub(r"\bkey\b", "item", re.sub(r"\bplace\b", "where", re.sub(r"\bring\b", "circle", RING)))
 RENAMED = RENAMED.replace("    ring", "    # I thought of this\n\n    ring").replace("import bisect, hashlib\n", "")
+MESSAGE = re.compile(
+    r"^@message\nclass .*\n(?:    .*\n)+", re.M
+)  # a file has them; in a notebook other cells give them
 APART = '''from hashlib import sha256
 
 def owner(key, nodes):
@@ -72,7 +75,7 @@ def test_our_solution_does_not_count():
 @pytest.mark.parametrize("exercise", [one.id for lesson in catalogue.lessons() for one in lesson.exercises])
 def test_right_answers_that_were_written_apart_are_not_alike(exercise):
     folder = pathlib.Path(__file__).parents[1] / "right_answers" / exercise
-    answers = {path.stem: path.read_text("utf-8") for path in folder.glob("*.py")}
+    answers = {path.stem: MESSAGE.sub("", path.read_text("utf-8")) for path in folder.glob("*.py")}
     assert found(Pristine.of(catalogue.lesson(exercise[:2])), exercise, **answers) == ()
 
 

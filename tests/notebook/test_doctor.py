@@ -26,6 +26,7 @@ def few_systems(monkeypatch):
     monkeypatch.setattr(services, "kinds", lambda: [Nats, Redis, RabbitMQ, Etcd, CeleryWorkers])
 
 
+@pytest.mark.long
 def test_it_starts_every_system_and_leaves_none():
     found = list(doctor.report())
     assert [each.system for each in found] == TITLES

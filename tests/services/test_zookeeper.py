@@ -88,11 +88,13 @@ def test_a_single_server_leads_itself(single):
     assert single.leader() is single.nodes[0]
 
 
+@pytest.mark.long
 def test_it_listens_on_the_loopback_interface_only(ensemble):
     listeners = listeners_of(ensemble._directory)
     assert len(listeners) >= 7 and all(each.startswith("127.0.0.1:") for each in listeners), listeners
 
 
+@pytest.mark.long
 def test_a_killed_leader_is_replaced_and_nothing_is_lost(ensemble):
     first = ensemble.leader()
     with client(ensemble.hosts) as session:
@@ -108,6 +110,7 @@ def test_a_killed_leader_is_replaced_and_nothing_is_lost(ensemble):
         assert session.get("/meanwhile")[0] == b"without the first"
 
 
+@pytest.mark.long
 def test_a_frozen_leader_is_replaced_although_it_does_not_know(ensemble):
     first = ensemble.leader()
     with client(ensemble.hosts) as session:
@@ -121,6 +124,7 @@ def test_a_frozen_leader_is_replaced_although_it_does_not_know(ensemble):
     assert ensemble.leader(timeout_s=30) is not first
 
 
+@pytest.mark.long
 def test_what_a_dead_client_held_is_released_when_its_session_ends(ensemble):
     with client(ensemble.hosts) as watcher:
         with client(ensemble.hosts) as holder:
@@ -131,6 +135,7 @@ def test_what_a_dead_client_held_is_released_when_its_session_ends(ensemble):
         assert watcher.exists("/lock") is None
 
 
+@pytest.mark.long
 def test_without_a_majority_nobody_leads_and_a_server_still_restarts(ensemble):
     with client(ensemble.hosts) as session:
         session.ensure_path("/kept")
