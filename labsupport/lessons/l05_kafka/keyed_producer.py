@@ -59,8 +59,7 @@ class Sending(RpcStage):
         request = self.wire.stop_at(lambda event: event.kind == "publish")
         answer = self.wire.stop_at(lambda event: event.name == ANSWER)
         returned = self.peer.ask("send_events", events)
-        self.comes(lambda: request.reached)  # perhaps after it has returned
-        if not request.reached:
+        if not self.comes(lambda: request.reached):  # perhaps after it has returned
             self.value_of(returned, "send_events")
             self.must(False, "never_flushes", "your function returned, and nothing had been sent")
         acks, *_ = request.event.words

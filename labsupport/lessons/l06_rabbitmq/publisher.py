@@ -13,7 +13,7 @@ from labsupport.checks.answer import Child, ChildEnded
 from labsupport.checks.child import Tell
 from labsupport.checks.rabbitmq import QueueStage
 from labsupport.checks.run import situation
-from labsupport.checks.wire import Stop, WireEvent
+from labsupport.checks.wire import WireEvent
 
 FULL, DONE = "archive", "done"  # a queue that takes no more, and the key to which it is bound
 AGAIN_AND_AGAIN, AWAY_S = 10, 3.0  # times that one order is sent; for how long the broker is gone, at least
@@ -97,7 +97,7 @@ class Orders(QueueStage):
             for order, stop in held.items():
                 self.happens(child, functools.partial(self.is_held, stop, child))
                 if self.heard(child, "returned") and not stop.reached:  # its last order may be on its way
-                    self.settles(functools.partial(self._has_come, stop, child), "all that was sent to arrive")
+                    self.settles(lambda: stop.reached or self.wire.is_over(self._names[child]), "all to arrive")  # noqa: B023
                 if stop.reached:
                     self.wire.note(f"check: the connection breaks, and {order} never arrives")
                     with self.queues.down() if order == last else contextlib.nullcontext():
@@ -151,9 +151,6 @@ class Orders(QueueStage):
         self.settles(lambda: self.wire.is_over(self._names[child]), "the broker to have all that was sent")
         self.round_trip()
         return told["sure"]
-
-    def _has_come(self, stop: Stop, child: Child) -> bool:
-        return stop.reached or self.wire.is_over(self._names[child])
 
     def publishes(self, order: str, event: WireEvent) -> bool:
         return event.name == order or (event.kind == "publish" and event.concerns([order]))

@@ -63,9 +63,6 @@ class Scheduling(Stage):
     def before_each(self) -> None:
         self.story("")
 
-    def round_trip(self) -> None:
-        leases.get(self.url, "leader")
-
     def facts(self) -> list[str]:
         return [f"store: leader is {self.place()[0]!r}, schedule is {self.schedule()!r}"]
 

@@ -16,6 +16,9 @@ VALUES = ("red", "blue", "green", "white", "black", "grey", "pink", "gold", "bro
 
 # Ann's value has the promises of n1 and n2, and is on its way to be accepted.
 WAITING = "begin 3; alone n3; hold accept:*:*; offer n1 0; until_held accept n1; hold accept:n1:*; "
+# Meanwhile n2 accepts bob's, and has never heard that n3 asked for promises; then ann's comes to it.
+UNASKED = f"{WAITING} alone; hold accept:n1:* prepare:n3:n2 accept:n3:n1; offer n3 0.1; "
+OLDER = "alone n3; hold prepare:n3:n2 accept:n3:n1; wait ann 5; "
 ALONE = "alone n1; offer n1 20; propose n3; agree counts_messages; alone; wait ann 20; answered ann asks_only_once; "
 
 
@@ -79,8 +82,7 @@ class Choosing(DirectedTrial):
     )
     accepts_unasked = scene(
         "a node accepts what it has never been asked to promise, and then something older",
-        f"{WAITING} alone; hold accept:n1:* prepare:n3:n2 accept:n3:n1; offer n3 0.1; "
-        "alone n3; hold prepare:n3:n2 accept:n3:n1; wait ann 5; agree accepting_is_no_promise",
+        f"{UNASKED} {OLDER} agree accepting_is_no_promise; {UNASKED} reboot n2; {OLDER} agree forgets_its_promise",
     )
     late_promise = scene(  # in the two seconds n3 tries higher ballots
         "a promise comes late, when its node has accepted something",
@@ -99,6 +101,12 @@ class Choosing(DirectedTrial):
         "alone n1 n2; hold accept:n1:* accept:n5:n3 accept:n5:n4; offer n5 0.02; "
         "alone n4 n5; hold accept:n1:n2 accept:n5:n3 accept:n5:n4 accepted:*:n2; wait ann 3; "
         "crash n1; alone n3; hold accept:n1:n2 accepted:*:n2; propose n4; agree counts_messages",
+    )
+    late_vote = scene(  # n2 has accepted red alone; blue is chosen, and n1 proposes that under its next ballots
+        "a vote comes late, when its proposer has another ballot and another value",
+        "begin; alone n3; hold accept:n1:n1 accepted:n2:n1; offer n1 0; until_held accepted n2; alone n2; "
+        "hold red:*:* accepted:n2:* accept:n1:n3 chosen:*:n1; propose n3; wait ann 0.9; alone n3; "
+        "hold accept:n1:n2 prepare:n1:n2 chosen:*:n1; wait ann 0.01; alone; hold; answered ann; agree counts_messages",
     )
     earlier_life = scene(  # red has two votes, n2's and n3's; then blue has those of n3, n4 and n5
         "a proposer dies before it has a majority, and starts again",
@@ -154,8 +162,7 @@ class Choosing(DirectedTrial):
         strange = told.keys() - set(self.asked.values())
         self.must(not strange, "", f"nobody has proposed {', '.join(strange)}", show=self.tells)
         sentence = " and ".join(f"{person} was told {value}" for value, person in told.items())
-        name = misconception if len(told) < 2 else self.same_ballot() or misconception
-        self.must(len(told) < 2, name, sentence, "one value for all", show=self.tells)
+        self.must(len(told) < 2, self.same_ballot() or misconception, sentence, "one value for all", show=self.tells)
 
     def same_ballot(self) -> str:
         """The name of what has happened if two nodes have used one ballot for two values."""
