@@ -82,6 +82,16 @@ def test_a_namespace_ends_with_its_connections_and_its_account(single):
         pika.BlockingConnection(pika.URLParameters(url))
 
 
+def test_a_namespace_has_all_kinds_of_queues_whatever_the_one_before_it_took_with_it(single):
+    single._ask(single.nodes[0], "supervisor:terminate_child(rabbit_sup, rabbit_fifo_dlx_sup)")
+    at_least_once = {"x-dead-letter-exchange": "", "x-dead-letter-strategy": "at-least-once"}
+    with single.namespace() as url:
+        channel = pika.BlockingConnection(pika.URLParameters(url)).channel()
+        channel.confirm_delivery()
+        fill(channel, "waits", 1, **QUORUM, **at_least_once, **{"x-overflow": "reject-publish"})
+        assert single.queue_depth("waits", vhost=urlsplit(url).path[1:]) == (1, 0)
+
+
 def test_a_namespace_has_so_many_connections_and_queues_and_no_more(monkeypatch):
     monkeypatch.setattr(rabbitmq_module, "MOST_IN_NAMESPACE", 3)
     with RabbitMQ() as rabbit, rabbit.namespace() as url:
