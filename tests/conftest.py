@@ -10,7 +10,7 @@ from jupyter_client.provisioning.local_provisioner import LocalPortCache
 from labsupport.node.messages import KNOWN, Message
 from labsupport.services import ports
 
-TO_A_CORE = 3  # processes: most tests wait for brokers and nodes more than they compute
+TO_A_CORE = 2.5  # processes: many tests wait more than they compute; two leave the cores idle for a tenth of the time
 
 # Jupyter gives a kernel any ports that are free; until it has started, tests beside it may have taken them.
 LocalPortCache.find_available_port = lambda self, ip: ports.draw(1)[0]
@@ -18,7 +18,7 @@ LocalPortCache.find_available_port = lambda self, ip: ports.draw(1)[0]
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers() -> int:
-    return TO_A_CORE * (os.cpu_count() or 1)
+    return int(TO_A_CORE * (os.cpu_count() or 1))
 
 
 @pytest.hookimpl(tryfirst=True)
