@@ -18,9 +18,8 @@ SMALL = Pristine.of(grading_course.LESSON, grading_course.FOLDER)
 RING = RIGHT["99.5"]
 RENAMED = re.sub(r"\bkey\b", "item", re.sub(r"\bplace\b", "where", re.sub(r"\bring\b", "circle", RING)))
 RENAMED = RENAMED.replace("    ring", "    # I thought of this\n\n    ring").replace("import bisect, hashlib\n", "")
-MESSAGE = re.compile(
-    r"^@message\nclass .*\n(?:    .*\n)+", re.M
-)  # a file has them; in a notebook other cells give them
+# An answer's file has its message classes; in a notebook other cells give them.
+MESSAGE = re.compile(r"^@message\nclass .*\n(?:    .*\n)+", re.M)
 APART = '''from hashlib import sha256
 
 def owner(key, nodes):

@@ -80,9 +80,8 @@ class EvolutionStage(Stage):
             sent, read = (old, new) if old_client else (new, old)
             now, kind_now = self.fields[new]
             there = next((name for name, (other, _) in self.fields.items() if other == number), old)
-            name = (
-                "changed_type" if now == number else "renamed_as_a_new_field" if there == old != new else "renumbering"
-            )
+            moved = "renamed_as_a_new_field" if there == old and old != new else "renumbering"
+            name = "changed_type" if now == number else moved
             said = f"{old} of the old version and your {new} are not the same any more"
             wanted, got = f"{number}: {kind} {new}", f"{now}: {kind_now} {new}"
             self.must(met["read"].get(read) == met["sent"][sent], name, said, wanted, got)

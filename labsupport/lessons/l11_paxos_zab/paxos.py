@@ -162,7 +162,8 @@ class Choosing(DirectedTrial):
         strange = told.keys() - set(self.asked.values())
         self.must(not strange, "", f"nobody has proposed {', '.join(strange)}", show=self.tells)
         sentence = " and ".join(f"{person} was told {value}" for value, person in told.items())
-        self.must(len(told) < 2, self.same_ballot() or misconception, sentence, "one value for all", show=self.tells)
+        name = misconception if len(told) < 2 else self.same_ballot() or misconception
+        self.must(len(told) < 2, name, sentence, "one value for all", show=self.tells)
 
     def same_ballot(self) -> str:
         """The name of what has happened if two nodes have used one ballot for two values."""

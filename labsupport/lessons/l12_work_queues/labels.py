@@ -103,9 +103,8 @@ class Labels(Stage):
 
     @situation("two labels that always fail, and one between them")
     def hopeless(self) -> None:
-        self.must_end(
-            self.sends(self.always, self.good, self.never), {self.always: TRIES, self.good: 1, self.never: TRIES}
-        )
+        client = self.sends(self.always, self.good, self.never)
+        self.must_end(client, {self.always: TRIES, self.good: 1, self.never: TRIES})
 
     @situation("a label that ends whoever prints it")
     def poison(self) -> None:
