@@ -20,7 +20,7 @@ from confluent_kafka import (
     Producer,
     TopicPartition,
 )
-from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
+from confluent_kafka.admin import AdminClient, OffsetSpec
 
 from labsupport.checks.run import Run
 from labsupport.checks.stage import LOOK_S, PATIENCE_S, SERVERS_S
@@ -44,19 +44,11 @@ class Topic:
         server: the broker.
         name: of the topic.
         partitions: how many it has.
-        settings: of the topic, as Kafka names them.
     """
 
-    def __init__(self, server: Kafka, name: str, partitions: int, settings: dict[str, str]) -> None:
+    def __init__(self, server: Kafka, name: str, partitions: int) -> None:
         self.server, self.name, self.partitions = server, name, partitions
         self._admin = AdminClient(server.options)
-        new = NewTopic(name, partitions, config=settings)
-        try:  # its answer comes when the topic is there; by default it comes at once
-            self._admin.create_topics([new], operation_timeout=SERVERS_S)[name].result(2 * SERVERS_S)
-        except KafkaException as refusal:  # a busy broker has answered late, and the client has asked again
-            if refusal.args[0].code() != KafkaError.TOPIC_ALREADY_EXISTS:
-                raise
-        server.leader_of(name, partitions - 1)
         self._producer = Producer({**server.options, "enable.idempotence": True})
 
     @classmethod
@@ -64,7 +56,8 @@ class Topic:
     def of(cls, run: Run, partitions: int = 1, **settings: str) -> Iterator[Topic]:
         with run.lend(Kafka) as server:
             name = f"events-{run.random.randrange(16**4):04x}"
-            topic = cls(server, name, partitions, {name.replace("_", "."): value for name, value in settings.items()})
+            server.create_topic(name, partitions, **settings)
+            topic = cls(server, name, partitions)
             with topic._admin, topic._producer:  # each has threads and pipes of its own
                 yield topic
 

@@ -581,7 +581,8 @@ def _words_of(method: Any) -> tuple[str, ...]:
     if isinstance(method, pika.spec.Basic.Publish):
         return ("to", method.exchange or "the queue", method.routing_key)
     if isinstance(method, pika.spec.Queue.Declare):
-        return () if method.passive else (method.queue,)
+        settings = (f"{name}={value}" for name, value in (method.arguments or {}).items())
+        return () if method.passive else (method.queue, *settings)
     if isinstance(method, pika.spec.Exchange.Declare):
         return (method.exchange, method.type)
     if isinstance(method, pika.spec.Basic.Consume):

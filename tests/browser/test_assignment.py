@@ -9,13 +9,11 @@ from playwright.sync_api import expect
 START = """
 import threading
 from confluent_kafka import Consumer, Producer
-from confluent_kafka.admin import AdminClient, NewTopic
 from labsupport import Assignment, Kafka
 
 kafka = Kafka().start()
 place = {"bootstrap.servers": kafka.bootstrap_servers}
-admin = AdminClient(place)
-admin.create_topics([NewTopic("orders", 4)], operation_timeout=30)["orders"].result(60)
+kafka.create_topic("orders", 4)
 ends = {}
 
 def read(name):

@@ -11,7 +11,7 @@ import time
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient
 
 from labsupport.errors import ServiceError
 from labsupport.services import Kafka, notebook_errors
@@ -25,10 +25,7 @@ REFUSED = (KafkaError.NOT_ENOUGH_REPLICAS, KafkaError.NOT_ENOUGH_REPLICAS_AFTER_
 
 def create(service, topic, **settings):
     """A topic of one partition, copied to every broker."""
-    admin = AdminClient(service.options)
-    new = NewTopic(topic, num_partitions=1, replication_factor=len(service.nodes), config=settings)
-    admin.create_topics([new], operation_timeout=30)[topic].result(60)
-    service.leader_of(topic, timeout_s=30)
+    service.create_topic(topic, **settings)
     return topic
 
 
@@ -124,6 +121,11 @@ def test_one_that_somebody_else_runs_is_used_and_left_alone(single, monkeypatch)
         with pytest.raises(ServiceError, match="not ours"):
             other.nodes[0].kill()
     assert single.nodes[0].state == "running"
+
+
+def test_a_topic_that_is_created_again_keeps_what_it_has(single):
+    produce(single, create(single, "twice"), "one")
+    assert consume(single, create(single, "twice"), 1) == ["one"]
 
 
 def test_a_topic_that_nobody_has_created_has_no_leader(single):
@@ -243,7 +245,7 @@ def test_a_frozen_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster)
 
 @pytest.mark.long
 def test_too_few_copies_in_sync_refuse_what_wants_all(cluster):
-    topic = create(cluster, "careful", **{"min.insync.replicas": "3"})
+    topic = create(cluster, "careful", min_insync_replicas="3")
     victim = next(node for node in cluster.nodes if node is not cluster.leader_of(topic))
     victim.kill()
     until(lambda: victim not in in_sync(cluster, topic))

@@ -38,7 +38,7 @@ class ReplicatedLog(Trial):
 
     @situation("an old commit comes after a newer one")
     def commits(self) -> None:
-        self.commit("n1", [2, 5], "")
+        self.commit("n1", [0], "")
         self.commit("n1", [2, 5, 3], "commit_moves_back")
 
     @situation("n1 dies and starts again, and more is sent")
@@ -172,4 +172,5 @@ class ReplicatedLog(Trial):
         sure = sum(one.ending is Ending.OK for one in told)  # the rest may be committed, or not
         wanted = [{key: max(each[key] for each in given[:end]) for key in KEYS} for end in range(sure, len(given) + 1)]
         what = f"{', then '.join(map(str, given))} were committed, then an offset of 'returns'"
-        self.must(last.result in wanted, name, what, wanted[0], last.result, show=self.during(told[-1], other, last))
+        right = dict.fromkeys(KEYS, 0) | (last.result or {}) in wanted  # without an offset a reader begins at 0, too
+        self.must(right, name, what, wanted[0], last.result, show=self.during(told[-1], other, last))

@@ -65,11 +65,7 @@ def _nats(service: Any, queue: str) -> list[str]:
 
 
 def _kafka(service: Any, queue: str) -> dict[str, Any]:
-    from confluent_kafka.admin import AdminClient, NewTopic
-
-    topic = NewTopic(queue, 1, service.size, config={"min.insync.replicas": "2"})
-    admin = AdminClient(service.options)
-    admin.create_topics([topic], operation_timeout=15)[queue].result(15)
+    service.create_topic(queue, min_insync_replicas="2")
     return service.options
 
 

@@ -22,7 +22,8 @@ WANTS = {
     "europe": lambda region, kind, severity, *_: region == "eu",
     "on-call": lambda region, kind, severity, *_: severity == "error" or kind == "fire",
 }
-MANY, MOMENT_S = 110, 2.5  # so much may come while nobody reads, and wait for so long
+MANY = 110  # events that come while nobody reads
+EXPIRES = ("x-expires=", "x-message-ttl=")  # after so many milliseconds a queue is gone, or what waits in it
 
 
 def run_workers(given: Any, tell: Tell, urls: list[tuple[str, str]]) -> None:
@@ -82,9 +83,10 @@ class Departments(QueueStage):
         self.read.clear()
         events = self.publish(*["eu.payment.error"] * MANY)
         waits = all(map(self.queues.waiting, queues))
-        self.within(MOMENT_S, lambda: not all(map(self.queues.waiting, queues)))
         self.open()
         self.judge(events, missing="" if waits else "gone_with_its_readers")
+        ends = [str(event) for event in self.wire.events if event.concerns(EXPIRES)]
+        self.must(not ends, "", "events wait for a time only, and the next worker may come later", "", "", *ends[:1])
 
     # ---------------------------------------------------------------- workers and events
 

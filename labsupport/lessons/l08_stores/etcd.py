@@ -57,7 +57,7 @@ def read(url: str, prefix: str, serializable: bool = False) -> tuple[dict[str, s
 
     A serializable read is answered by that node alone; another one only if it still belongs to a majority.
     """
-    answer = ask(url, "kv/range", **_range(prefix), serializable=serializable)
+    answer = ask(url, "kv/range", **keys_with(prefix), serializable=serializable)
     found = {text(pair["key"]): text(pair.get("value", "")) for pair in answer.get("kvs", ())}
     return found, int(answer["header"]["revision"])
 
@@ -74,7 +74,7 @@ def changes(url: str, prefix: str, revision: int = 0) -> Iterator[tuple[int, str
         OSError: the connection has broken, or nobody answers.
         Compacted: what was asked for is gone.
     """
-    wanted = {"create_request": {**_range(prefix), "start_revision": revision}}
+    wanted = {"create_request": {**keys_with(prefix), "start_revision": revision}}
     with _post(url, "watch", wanted) as (connection, answer):
         for line in answer:
             connection.sock.settimeout(None)
@@ -105,7 +105,8 @@ def _post(
         connection.close()
 
 
-def _range(prefix: str) -> dict[str, Any]:
+def keys_with(prefix: str) -> dict[str, Any]:
+    """How a request names all keys that begin with a prefix."""
     return {"key": coded(prefix), "range_end": coded(prefix[:-1] + chr(ord(prefix[-1]) + 1))}
 
 

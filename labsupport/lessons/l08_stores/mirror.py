@@ -67,12 +67,17 @@ class Copies(Stage):
             name = "watches_from_now" if watch.event.concerns(['"start_revision": 0']) else ""
         self.must_follow(name, "two keys were there when mirror began, and a third one came before its watch")
 
-    @situation("a key is written, another one deleted")
+    @situation("keys are written, and deleted")
     def changed(self) -> None:
         self.write("apples", "4")
         self.must_follow("", "apples were written anew")
-        self.write("pears", None)
+        self.delete("pears")
         self.must_follow("ignores_deletes", "pears were deleted")
+        self.write("peas", "9")
+        self.write("peaches", "2")
+        self.must_follow("", "peas and peaches were written")
+        self.delete("pea")
+        self.must_follow("", "peas and peaches were deleted in one step, which has one revision")
 
     @situation("the connection breaks, and keys change meanwhile")
     def broken(self) -> None:
@@ -81,15 +86,14 @@ class Copies(Stage):
         self.proxy.reset()
         self.story()
         self.write("apples", "7")
-        self.write("plums", None)
+        self.delete("plums")
         self.proxy.heal()
         self.must_follow("misses_what_came_meanwhile", "a key was written and one deleted during a broken connection")
 
     @situation("every connection breaks for a while, and all is deleted")
     def all_gone(self) -> None:
         self.proxy.cut_after(1)
-        for key in etcd.read(self.url, PREFIX)[0]:
-            etcd.delete(self.url, key)
+        self.delete("")
         time.sleep(AWAY_S)
         tried = self.proxy.bytes["server"]  # one more for each try
         self.within(2 * AWAY_S, lambda: self.proxy.bytes["server"] > tried)
@@ -105,7 +109,7 @@ class Copies(Stage):
         self.proxy.blackhole()
         self.proxy.reset()
         self.write("apples", "8")
-        self.write("pears", None)
+        self.delete("pears")
         etcd.compact(self.url, self.write("plums", "1"))
         time.sleep(SILENT_S)
         watch = self.wire.stop_at(lambda event: event.name == "watch")
@@ -123,8 +127,11 @@ class Copies(Stage):
 
     # ---------------------------------------------------------------- the store and its copy
 
-    def write(self, key: str, value: str | None) -> int:
-        return etcd.delete(self.url, PREFIX + key) if value is None else etcd.put(self.url, PREFIX + key, value)
+    def write(self, key: str, value: str) -> int:
+        return etcd.put(self.url, PREFIX + key, value)
+
+    def delete(self, beginning: str) -> None:
+        etcd.ask(self.url, "kv/deleterange", **etcd.keys_with(PREFIX + beginning))
 
     def copy(self) -> dict[str, str]:
         told = self.heard(self.mirror, "table")

@@ -8,44 +8,23 @@ from __future__ import annotations
 
 import functools
 import itertools
-import logging
 import struct
 from collections.abc import Iterator
 from typing import Any
-from urllib.parse import urlsplit
 
 from labsupport.checks.answer import Child
 from labsupport.checks.child import Tell
 from labsupport.checks.run import situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.checks.wire import WireEvent
-from labsupport.services import Cassandra
+from labsupport.services.cassandra import Cassandra, open_session
 
 ANSWER_S = 3.0  # then the driver gives up; a right answer asks again
 
 
-def connect(url: str, patience_s: float = SERVERS_S) -> Any:
-    """A session with one node, which does not look for others, and says nothing by the log."""
-    # The driver brings numpy, whose threads a grading process must not have when it forks: each check has its own.
-    from cassandra.cluster import EXEC_PROFILE_DEFAULT, Cluster, ExecutionProfile
-    from cassandra.policies import WhiteListRoundRobinPolicy
-
-    logging.getLogger("cassandra").setLevel(logging.CRITICAL)
-    node = urlsplit(url)
-    profile = ExecutionProfile(WhiteListRoundRobinPolicy([node.hostname]), request_timeout=patience_s)
-    cluster = Cluster(
-        [(node.hostname, node.port)],
-        execution_profiles={EXEC_PROFILE_DEFAULT: profile},
-        protocol_version=4,
-        connect_timeout=SERVERS_S,  # a busy machine is no reason to have no session
-        control_connection_timeout=SERVERS_S,
-    )
-    return cluster.connect()
-
-
 def run_booking(given: Any, tell: Tell, url: str, seat: str, person: str, patience_s: float, times: int) -> None:
     """In the child: one booking by the learner's function, with a session that is open; she may ask several times."""
-    session = connect(url, patience_s)
+    session = open_session(url, patience_s)
     session.execute("USE theatre", timeout=SERVERS_S)
     tell("returned", ours=all([given.book(session, seat, person) for _ in range(times)]))
 
@@ -67,7 +46,7 @@ class Seats(Stage):
 
     def begin(self) -> None:
         self.url = self._open.enter_context(self.run.lend(Cassandra)).nodes[0].url
-        self.session = connect(self.url)
+        self.session = open_session(self.url)
         self._open.callback(self.session.cluster.shutdown)
         copies = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
         self.session.execute(f"CREATE KEYSPACE theatre WITH replication = {copies}")

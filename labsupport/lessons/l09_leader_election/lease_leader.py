@@ -154,8 +154,8 @@ class Scheduling(Stage):
         return ann
 
     def must_have_run(self) -> None:
-        """Nothing can be said of a leader who got no processor for so long that its lease may be over."""
-        times = [*self.begun, time.monotonic()]
+        """Nothing can be said of a leader who neither worked nor spoke for so long that its lease may be over."""
+        times = sorted([*self.begun, *(event.at for event in self.events if event.sent), time.monotonic()])
         if max((after - before for before, after in itertools.pairwise(times)), default=0.0) > STALL_S:
             self.run.unknown("your leader could not run for a second: the machine may be too busy, run it again")
 

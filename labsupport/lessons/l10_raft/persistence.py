@@ -8,7 +8,7 @@ from labsupport.lessons.l10_raft.replication import A, B, D, E
 from labsupport.lessons.l10_raft.scripted import RaftTrial, loyal
 from labsupport.node.faults import Crash
 
-DIES = Crash("n1", at_s=0.25, restart_after_s=0.01)
+DIES = [Crash("n1", at_s, restart_after_s=0.01) for at_s in (0.25, 0.27)]  # a start must not spoil the disk
 
 
 class Remembering(RaftTrial):
@@ -24,13 +24,13 @@ class Remembering(RaftTrial):
     @situation("a node that knew a later term has crashed")
     def term(self) -> None:
         lines = [(0.1, "n2", AppendEntries(5, 0, 0, [], 0)), (0.3, "n3", AppendEntries(4, 0, 0, [], 0))]
-        self.among(lines, DIES)
+        self.among(lines, *DIES)
         sentence = "n1 followed the leader of term 5; after a crash it follows that of term 4, who is none any more"
         self.wrong(self.matched("n3") is not None, "forgets_its_term", sentence)
 
     @situation("a node that has voted has crashed")
     def vote(self) -> None:
-        self.among([(0.1, "n2", RequestVote(5, 0, 0)), (0.3, "n3", RequestVote(5, 0, 0))], DIES)
+        self.among([(0.1, "n2", RequestVote(5, 0, 0)), (0.3, "n3", RequestVote(5, 0, 0))], *DIES)
         self.wrong(not self.votes("n2"), "", "n2 asked first, and did not get n1's vote")
         self.wrong(self.votes("n3"), "forgets_its_vote", "n1 voted for n2 and, after a crash, for n3 in the same term")
         self.among([(0.9, "n3", RequestVote(1, 0, 0))], Crash("n1", at_s=0.85, restart_after_s=0.01))
@@ -39,14 +39,14 @@ class Remembering(RaftTrial):
 
     @situation("a node has thrown an entry away")
     def shorter(self) -> None:
-        self.among([(0.1, "n2", AppendEntries(1, 0, 0, [A, B], 0)), (0.2, "n3", AppendEntries(2, 2, 2, [], 0))], DIES)
+        self.among([(0.1, "n2", AppendEntries(1, 0, 0, [A, B], 0)), (0.2, "n3", AppendEntries(2, 2, 2, [], 0))], *DIES)
         log = self.on_disk()
         self.wrong(B in log, "", "n1's second entry was not the leader's, and is on the disk still", [A], log)
 
     @situation("a node that has taken entries has crashed")
     def log(self) -> None:
         lines = [(0.1, "n2", AppendEntries(1, 0, 0, [A, B], 0)), (0.2, "n3", AppendEntries(2, 1, 1, [D], 0))]
-        self.among([*lines, (0.3, "n3", AppendEntries(2, 2, 2, [], 2)), (0.4, "ann", Peek("x"))], DIES)
+        self.among([*lines, (0.3, "n3", AppendEntries(2, 2, 2, [], 2)), (0.4, "ann", Peek("x"))], *DIES)
         sentence = "n1 had told the leader that it has two entries; after a crash it has not"
         self.wrong(self.matched("n3", after_s=0.3) != 2, "forgets_its_log", sentence)
         self.wrong(self.told() != "d", "", "two entries are committed, and n1 does not say what the second wrote", "d")

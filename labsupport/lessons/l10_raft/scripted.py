@@ -133,7 +133,7 @@ class RaftTrial(Trial):
     def wrong(
         self, is_wrong: object, misconception: str, sentence: str, expected: object = "", got: object = ""
     ) -> None:
-        """Reject the answer if this is so, with what n1 saved, heard and told others; heartbeats only once."""
+        """Reject the answer if this is so, with what n1 saved, heard and told; what goes to all only once."""
         told: dict[str, int | None] = {}
 
         def is_new(event: Event) -> bool:
@@ -141,7 +141,9 @@ class RaftTrial(Trial):
             if not happened and not (event.kind == "deliver" and "n1" in (event.node, event.peer)):
                 return False
             what = {**event.fields, "msg_id": None, "in_reply_to": None}
-            return told.setdefault(f"{event.kind} {event.node} {event.peer} {what}", event.message) == event.message
+            to_all = event.peer == "n1" and (event.label == "request_vote" or what.get("entries") == [])
+            words = f"{event.kind} {'' if to_all else event.node} {event.peer} {what}"
+            return told.setdefault(words, event.message) == event.message
 
         self.must(not is_wrong, misconception, sentence, expected, got, show=is_new)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+
 from labsupport.checks.run import situation
 from labsupport.lessons.l10_raft.raft import AppendEntries, Entry, InstallSnapshot, Peek
 from labsupport.lessons.l10_raft.scripted import Line, RaftTrial
@@ -60,14 +62,15 @@ class Compacting(RaftTrial):
         what = "25 of 30 entries were committed when n1 crashed; after a while the leader says that all are"
         self.wrong(told != [25, 30], "", what, "x is 25, then 30", f"x is {told}")
 
-    @situation("a node crashes while it saves")
+    @situation("a node crashes while it saves a snapshot, its own or the leader's")
     def torn(self) -> None:
-        lines = [*thirty(25), *((at_s, *HEARTBEATS[1][1:]) for at_s in (0.5, 0.55)), (0.6, "ann", Peek("x"))]
-        for _ in self.whenever_it_dies(lambda: self.among(lines)):
-            promised = any(event.fields["match"] == 30 for event in self.said("appended", "n2"))
-            kept = self.matched("n2", after_s=0.5) == 30 and self.told() == 30
-            sentence = "n1 crashed between two saves, and its snapshot and its log do not belong together"
-            self.wrong(promised and not kept, "saves_one_by_one", sentence)
+        later = [*((at_s, *HEARTBEATS[1][1:]) for at_s in (0.5, 0.55)), (0.6, "ann", Peek("x"))]
+        for lines in (thirty(25), [*thirty(0), (0.3, "n2", InstallSnapshot(3, 20, 1, {"x": 20}))]):
+            for _ in self.whenever_it_dies(functools.partial(self.among, [*lines, *later])):
+                promised = any(event.fields["match"] == 30 for event in self.said("appended", "n2"))
+                kept = self.matched("n2", after_s=0.5) == 30 and self.told() == 30
+                sentence = "n1 crashed between two saves, and its snapshot and its log do not belong together"
+                self.wrong(promised and not kept, "saves_one_by_one", sentence)
 
     @situation("a snapshot comes")
     def comes(self) -> None:

@@ -33,6 +33,7 @@ LINKS = {
     "bad": Link(delay_ms=8.0, loss=0.1, duplicate=0.1, straggle=0.1),
 }
 PEOPLE = ("ann", "bob", "cleo", "dora", "emil", "finn", "gina", "hans", "ines", "jack", "kira", "lars")
+LAST = 18  # events of a wait without an end
 CLIENT, ELECTION = "client", "election"  # they may ask again and again
 
 
@@ -206,3 +207,27 @@ class DirectedTrial(Trial):
         return event.kind == "return" or (
             event.kind == "deliver" and event.node != event.peer and event.node not in PEOPLE
         )
+
+    def way_to(self, *people: str) -> Callable[[Event], bool]:
+        """The story of some answers, until the last of them; for `must`.
+
+        A promise or a vote says that it was asked for. A copy says nothing new, unless a client is answered upon it.
+        """
+        trace = self.world.trace
+        last = [event for event in trace.of_kind("return") if event.node in people][-1]
+        firsts: dict[str, Event] = {}
+        for event in filter(self.tells, trace[: last.index + 1]):
+            firsts.setdefault(f"{event.node} {event.peer} {event.label} {event.fields}", event)
+        sends = {event.message: event for event in trace.of_kind("send")}
+        asked = {sends[event.message].cause for event in firsts.values() if event.label == "accepted"}
+        shown = {event.index for event in firsts.values() if event.label != "prepare" and event.index not in asked}
+        upon = {event.cause for event in sends.values() if event.peer in people}
+        return lambda event: event.index in shown or (event.index in upon and self.tells(event))
+
+    def wait_of(self, person: str) -> Callable[[Event], bool]:
+        """The story of a client without an answer: her question, and what her node has heard and said last."""
+        trace = self.world.trace
+        asked = [event for event in trace.of_kind("send") if event.node == person][-1]
+        told = [event for event in trace[asked.index :] if self.tells(event) and asked.peer in (event.node, event.peer)]
+        shown = {event.index for event in (*told[:1], *told[-LAST:])}
+        return lambda event: event.index in shown

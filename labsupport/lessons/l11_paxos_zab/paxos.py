@@ -43,6 +43,11 @@ class Choosing(DirectedTrial):
         "n1 is cut off, and is asked, and each message comes twice",
         f"begin 3 doubled; {ALONE} agree counts_messages",
     )
+    duel = scene(
+        "five nodes are asked at once",
+        "begin 5 uneven; offer n1 0; offer n2 0; offer n3 0; offer n4 0; offer n5 0; answered ann duels_for_ever; "
+        "answered bob duels_for_ever; answered cleo duels_for_ever",
+    )
     adopted = scene(
         "a value is chosen, and its proposer dies before the third node has heard of it",
         "begin; alone n3; propose n1; alone n1; propose n3; agree ignores_what_was_accepted",
@@ -53,8 +58,10 @@ class Choosing(DirectedTrial):
         "hold accept:n1:*; propose n3; agree tells_too_soon",
     )
     counted_again = scene(
-        "the same, and it has asked again and again",
-        "begin; hold accept:n1:n2 accept:n1:n3; offer n1 4; crash n1; propose n3; agree counts_messages",
+        "the same, and it has asked again and again, or a vote comes twice",
+        "begin; hold accept:n1:n2 accept:n1:n3; offer n1 4; crash n1; propose n3; agree counts_messages; "
+        "begin 5 doubled; hold accept:n1:n3 accept:n1:n4 accept:n1:n5; offer n1 0.02; alone n1 n2; propose n5; "
+        "agree counts_messages",
     )
     voters_die = scene(
         "those who have chosen a value die, and start again",
@@ -105,8 +112,14 @@ class Choosing(DirectedTrial):
     late_vote = scene(  # n2 has accepted red alone; blue is chosen, and n1 proposes that under its next ballots
         "a vote comes late, when its proposer has another ballot and another value",
         "begin; alone n3; hold accept:n1:n1 accepted:n2:n1; offer n1 0; until_held accepted n2; alone n2; "
-        "hold red:*:* accepted:n2:* accept:n1:n3 chosen:*:n1; propose n3; wait ann 0.9; alone n3; "
+        "hold red:*:* accepted:n2:* accept:n1:n3 chosen:*:n1; offer n3 1; wait ann 0.9; alone n3; "
         "hold accept:n1:n2 prepare:n1:n2 chosen:*:n1; wait ann 0.01; alone; hold; answered ann; agree counts_messages",
+    )
+    earlier_promise = scene(  # nobody promises a ballot twice, but the promises for red come once more
+        "a proposer whose value is chosen starts again, and old promises come again",
+        "begin 3 doubled; hold again:*:n1 prepare:n1:n1 accept:n1:n1; offer n1 0; answered ann; reboot n1; "
+        "offer n1 0.002; hold prepare:n1:n1 accept:n1:n1; answered bob; wait nobody 0.01; alone n1; "
+        "propose n3; agree ballot_used_again",
     )
     earlier_life = scene(  # red has two votes, n2's and n3's; then blue has those of n3, n4 and n5
         "a proposer dies before it has a majority, and starts again",
@@ -116,16 +129,9 @@ class Choosing(DirectedTrial):
         "hold prepare:n1:n2 prepare:n1:n3 accept:n1:n1 accept:n1:n2; wait bob 0.05; "
         "crash n1; reboot n2; propose n2; agree ballot_used_again",  # n2 may have counted those votes itself
     )
-    earlier_promise = scene(  # nobody promises a ballot twice, but the promises for red come once more
-        "a proposer whose value is chosen starts again, and old promises come again",
-        "begin 3 doubled; hold again:*:n1 prepare:n1:n1 accept:n1:n1; offer n1 0; answered ann; reboot n1; "
-        "offer n1 0.002; hold prepare:n1:n1 accept:n1:n1; answered bob; wait nobody 0.01; alone n1; "
-        "propose n3; agree ballot_used_again",
-    )
-    duel = scene(
-        "five nodes are asked at once",
-        "begin 5 uneven; offer n1 0; offer n2 0; offer n3 0; offer n4 0; offer n5 0; answered ann duels_for_ever; "
-        "answered bob duels_for_ever; answered cleo duels_for_ever; agree -",
+    far_behind = scene(
+        "n1 has tried alone for long, then n2 is asked",
+        "begin; alone n1; offer n1 20; alone; wait ann 20; propose n2",
     )
 
     @situation("whatever goes wrong")
@@ -153,17 +159,20 @@ class Choosing(DirectedTrial):
 
     def answered(self, person: str, misconception: str = "") -> None:
         """A client must be told something in time."""
-        sentence = f"{person} had no answer within {ANSWER_S:g} s"
-        self.must(self.told(ANSWER_S, person), misconception, sentence, show=self.tells)
+        if not self.told(ANSWER_S, person):
+            self.must(False, misconception, f"{person} had no answer within {ANSWER_S:g} s", show=self.wait_of(person))
 
     def agree(self, misconception: str = "") -> None:
         """All that were told something must have been told the same."""
-        told = {str(value): person for person, value in self.world.answers.items()}
+        told: dict[str, str] = {}
+        for person, value in self.world.answers.items():
+            told.setdefault(str(value), person)
         strange = told.keys() - set(self.asked.values())
         self.must(not strange, "", f"nobody has proposed {', '.join(strange)}", show=self.tells)
-        sentence = " and ".join(f"{person} was told {value}" for value, person in told.items())
-        name = misconception if len(told) < 2 else self.same_ballot() or misconception
-        self.must(len(told) < 2, name, sentence, "one value for all", show=self.tells)
+        if len(told) > 1:
+            (one, first), (other, second), *_ = told.items()
+            sentence, name = f"{first} was told {one} and {second} was told {other}", self.same_ballot()
+            self.must(False, name or misconception, sentence, "one value for all", show=self.way_to(first, second))
 
     def same_ballot(self) -> str:
         """The name of what has happened if two nodes have used one ballot for two values."""

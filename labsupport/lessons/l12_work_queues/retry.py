@@ -179,7 +179,7 @@ class Retries(QueueConsumer):
     def _own_queues(self) -> list[str]:
         """The queues that the workers have declared beside those that were there."""
         declared = self.wire.events[self._used :]
-        own = {word for event in declared if event.name == "Queue.Declare" for word in event.words}
+        own = {word for event in declared if event.name == "Queue.Declare" for word in event.words[:1]}
         foreign = [name for name in own if not name.startswith(self.queue)]
         what = f"workers of other queues would use {foreign}, too"
         self.must(not foreign, "", what, f"names that begin with {self.queue}.")

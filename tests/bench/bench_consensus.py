@@ -1,0 +1,107 @@
+"""What lessons 10 and 11 are held to: the classic mistakes are found soon and told briefly, and our Raft runs for real.
+
+A part of it: ``bench consensus/mistakes``, ``bench consensus/failovers``, ``bench consensus/histories``.
+"""
+
+from __future__ import annotations
+
+import functools
+import re
+import statistics
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from labsupport.checks.answer import Answer
+from labsupport.cluster.cluster import Cluster
+from labsupport.lessons import catalogue
+from labsupport.lessons.l10_raft.raft import Raft, WriteKey
+from tests.judging import TESTS, Judge, is_right, misconception, side_by_side
+from tests.waiting import until
+
+MISTAKES = {
+    "10.1": "votes_twice counts_old_votes two_are_enough any_message_calms_it ignores_later_terms",
+    "10.2": "longer_is_newer trusts_heartbeats commits_unseen cuts_always keeps_the_tail counts_old_entries "
+    "counts_what_it_sent",
+    "10.3": "forgets_its_vote forgets_its_term",
+    "10.4": "forgets_the_last_term",
+    "10.5": "answers_too_early believes_it_leads",
+    "11.1": "ignores_what_was_accepted not_the_highest_ballot forgets_its_promise accepts_lower_ballots "
+    "accepting_is_no_promise two_nodes_one_ballot ballot_used_again counts_messages-across_ballots duels_for_ever",
+}
+SEEDS, FOUND_S, EVENTS = 20, 20.0, 25
+FAILOVERS = 50
+NEMESES = ("partition", "kill", "pause", "partition,kill,pause")
+
+
+def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
+    """See `tests.bench.run`."""
+    if part in ("", "mistakes"):
+        yield from _mistakes(1 if quick else SEEDS)
+    if part in ("", "failovers"):
+        yield _failovers(3 if quick else FAILOVERS)
+    if part in ("", "histories"):
+        yield from map(_history, NEMESES[-1:] if quick else NEMESES)
+
+
+def _mistakes(seeds: int) -> Iterator[dict]:
+    with side_by_side() as judged:
+        for exercise, names in MISTAKES.items():
+            for name in names.split():
+                path = TESTS / "wrong_answers" / exercise / f"{name}.py"
+                found, times, events = zip(*judged(functools.partial(_found, path), range(1, seeds + 1)), strict=True)
+                yield {
+                    "case": f"{exercise} {name}: {max(times):.1f} s and {max(events)} events at most",
+                    "value": sum(found),
+                    "unit": "named",
+                    "goal": f"{seeds}, in {FOUND_S:g} s, by {EVENTS} events",
+                    "holds": all(found) and max(times) < FOUND_S and max(events) <= EVENTS,
+                }
+
+
+def _found(path: Path, judge: Judge, seed: int) -> tuple[bool, float, int]:
+    """Whether a wrong answer is rejected by its name, after how many seconds, and by a story of how many events."""
+    exercise, began = catalogue.find(path.parent.name), time.monotonic()
+    verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed)
+    story = "\n".join(verdict.evidence)
+    shown, left_out = re.findall(r"(?m)^ *\d+\.\d+ ", story), re.findall(r"(\d+) events are not shown", story)
+    return is_right(verdict, misconception(path)), time.monotonic() - began, len(shown) + sum(map(int, left_out))
+
+
+def _failovers(rounds: int) -> dict:
+    """The leader of three processes is killed, and starts again when there is another one."""
+    times = []
+    with Cluster(Raft, nodes=3) as cluster:
+        client = cluster.client()
+        for number in range(rounds):
+            leader = until(lambda: cluster.trace().notes("leader"))[-1]
+            client.rpc(leader["node"], WriteKey("x", number))
+            killed_s = cluster.now_s
+            cluster.kill(leader["node"])
+            times.append(until(functools.partial(_leads_since, cluster, killed_s)) - killed_s)
+            cluster.restart(leader["node"])
+            client.rpc(leader["node"], WriteKey("y", number))  # it follows again
+    limit_s = 2 * max(Raft.PATIENCE_S)
+    return {
+        "case": f"a new leader after SIGKILL: median {statistics.median(times):.2f} s, at most {max(times):.2f} s",
+        "value": sum(time_s <= limit_s for time_s in times),
+        "unit": "in time",
+        "goal": f"{rounds}, within two election timeouts, {limit_s:g} s",
+        "holds": max(times) <= limit_s,
+    }
+
+
+def _leads_since(cluster: Cluster, killed_s: float) -> float | None:
+    notes = cluster.trace().of_kind("note")
+    return next((event.at_s for event in notes if event.label == "leader" and event.at_s > killed_s), None)
+
+
+def _history(nemesis: str) -> dict:
+    """The command with which lesson 10 ends, on five processes."""
+    words = f"maelstrom run -w lin-kv --nemesis {nemesis} --nemesis-interval 2 --time-limit 20 --rate 30".split()
+    program = f"{TESTS / 'right_answers' / '10.5' / 'ask_is_a_coroutine.py'}:Clients"
+    run = subprocess.run([sys.executable, "-m", "labsupport", *words, "--bin", program], stdout=sys.stderr, check=False)
+    holds = run.returncode == 0
+    return {"case": f"lin-kv, {nemesis}", "value": int(holds), "unit": "valid", "goal": "linearizable", "holds": holds}
