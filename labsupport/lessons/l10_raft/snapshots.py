@@ -62,16 +62,6 @@ class Compacting(RaftTrial):
         what = "25 of 30 entries were committed when n1 crashed; after a while the leader says that all are"
         self.wrong(told != [25, 30], "", what, "x is 25, then 30", f"x is {told}")
 
-    @situation("a node crashes while it saves a snapshot, its own or the leader's")
-    def torn(self) -> None:
-        later = [*((at_s, *HEARTBEATS[1][1:]) for at_s in (0.5, 0.55)), (0.6, "ann", Peek("x"))]
-        for lines in (thirty(25), [*thirty(0), (0.3, "n2", InstallSnapshot(3, 20, 1, {"x": 20}))]):
-            for _ in self.whenever_it_dies(functools.partial(self.among, [*lines, *later])):
-                promised = any(event.fields["match"] == 30 for event in self.said("appended", "n2"))
-                kept = self.matched("n2", after_s=0.5) == 30 and self.told() == 30
-                sentence = "n1 crashed between two saves, and its snapshot and its log do not belong together"
-                self.wrong(promised and not kept, "saves_one_by_one", sentence)
-
     @situation("a snapshot comes")
     def comes(self) -> None:
         lines = [(0.1, "n2", AppendEntries(1, 0, 0, MANY[:5], 0)), (0.2, "n3", InstallSnapshot(2, 40, 2, {"x": 40}))]
@@ -104,6 +94,16 @@ class Compacting(RaftTrial):
         asked = self.said("request_vote", "n3")
         sentence = "the snapshot's last entry is of term 2, and n1's twentieth was not; it kept those that followed it"
         self.wrong(asked and asked[-1].fields["length"] > 20, "keeps_what_does_not_follow", sentence)
+
+    @situation("a node crashes while it saves a snapshot, its own or the leader's")
+    def torn(self) -> None:
+        later = [*((at_s, *HEARTBEATS[1][1:]) for at_s in (0.5, 0.55)), (0.6, "ann", Peek("x"))]
+        for lines in (thirty(25), [*thirty(0), (0.3, "n2", InstallSnapshot(3, 20, 1, {"x": 20}))]):
+            for _ in self.whenever_it_dies(functools.partial(self.among, [*lines, *later])):
+                promised = any(event.fields["match"] == 30 for event in self.said("appended", "n2"))
+                kept = self.matched("n2", after_s=0.5) == 30 and self.told() == 30
+                sentence = "n1 crashed between two saves, and its snapshot and its log do not belong together"
+                self.wrong(promised and not kept, "saves_one_by_one", sentence)
 
     @situation("a node is away for long, and nodes crash")
     def whatever(self) -> None:

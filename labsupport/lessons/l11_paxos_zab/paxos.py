@@ -43,11 +43,6 @@ class Choosing(DirectedTrial):
         "n1 is cut off, and is asked, and each message comes twice",
         f"begin 3 doubled; {ALONE} agree counts_messages",
     )
-    duel = scene(
-        "five nodes are asked at once",
-        "begin 5 uneven; offer n1 0; offer n2 0; offer n3 0; offer n4 0; offer n5 0; answered ann duels_for_ever; "
-        "answered bob duels_for_ever; answered cleo duels_for_ever",
-    )
     adopted = scene(
         "a value is chosen, and its proposer dies before the third node has heard of it",
         "begin; alone n3; propose n1; alone n1; propose n3; agree ignores_what_was_accepted",
@@ -56,6 +51,10 @@ class Choosing(DirectedTrial):
         "a proposer dies before anybody else has accepted its value",
         "begin; hold accept:n1:n2 accept:n1:n3; offer n1 0.05; hold accept:*:*; offer n1 0.01; crash n1; "
         "hold accept:n1:*; propose n3; agree tells_too_soon",
+    )
+    two_of_five = scene(
+        "two of five nodes are cut off together",
+        "begin 5; alone n3 n4 n5; offer n1 0.5; alone n1 n2; propose n5; agree two_are_a_majority",
     )
     counted_again = scene(
         "the same, and it has asked again and again, or a vote comes twice",
@@ -67,10 +66,6 @@ class Choosing(DirectedTrial):
         "those who have chosen a value die, and start again",
         "begin; alone n3; hold accept:n1:n2; offer n1 0; until_held accept n1; reboot n2:before; hold chosen:*:n2; "
         "answered ann; reboot n1 n2; alone n1; propose n3; agree forgets_at_restart",
-    )
-    two_of_five = scene(
-        "two of five nodes are cut off together",
-        "begin 5; alone n3 n4 n5; offer n1 0.5; alone n1 n2; propose n5; agree two_are_a_majority",
     )
     two_values = scene(  # the older one is on two nodes, and the newer one is chosen by the other three
         "a proposer hears of two values",
@@ -102,6 +97,11 @@ class Choosing(DirectedTrial):
         "until_held accept n3; hold accept:*:*; wait bob 0.01; hold accept:n1:*; answered bob; "
         "propose n2; agree proposes_twice",
     )
+    duel = scene(
+        "five nodes are asked at once",
+        "begin 5 uneven; offer n1 0; offer n2 0; offer n3 0; offer n4 0; offer n5 0; answered ann duels_for_ever; "
+        "answered bob duels_for_ever; answered cleo duels_for_ever",
+    )
     votes_of_two_ballots = scene(  # n1 and n2 accept red, then n5 blue, then n1 and n3 red: for n2 and n5 blue is newer
         "a value has votes under two ballots, and a majority under none",
         "begin 5; hold accept:n1:n3 accept:n1:n4 accept:n1:n5; offer n1 0.02; "
@@ -129,10 +129,8 @@ class Choosing(DirectedTrial):
         "hold prepare:n1:n2 prepare:n1:n3 accept:n1:n1 accept:n1:n2; wait bob 0.05; "
         "crash n1; reboot n2; propose n2; agree ballot_used_again",  # n2 may have counted those votes itself
     )
-    far_behind = scene(
-        "n1 has tried alone for long, then n2 is asked",
-        "begin; alone n1; offer n1 20; alone; wait ann 20; propose n2",
-    )
+    at_once = scene("n1 and n3 ask n2 at once", "begin; hold *:n1:n3 *:n3:n1; offer n1 0; offer n3 1; agree -")
+    behind = scene("n2's ballots are far behind", "begin; alone n1; offer n1 20; alone; wait ann 20; propose n2")
 
     @situation("whatever goes wrong")
     def anything(self) -> None:
