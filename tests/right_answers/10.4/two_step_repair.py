@@ -1,0 +1,33 @@
+"""Saves the snapshot first, then the cut log with its start; a restart finishes a cut that a crash interrupted."""
+
+from labsupport.lessons.l10_raft.raft import Log, WithoutSnapshots
+
+
+class Snapshots(WithoutSnapshots):
+    def compact(self, ctx):
+        self.adopt_snapshot(self.state, self.applied, self.log.term_at(self.applied), ctx)
+
+    def restore(self, ctx):
+        start, start_term = ctx.load("log_start", [0, 0])
+        self.log = Log(list(self.log), start, start_term)
+        state, count, term = ctx.load("snapshot", [{}, 0, 0])
+        if count > start:
+            self.cut_log(count, term, ctx)
+        self.state = dict(state)
+        self.applied = self.commit = count
+
+    def install(self, message, ctx):
+        if message.count > self.applied:
+            self.adopt_snapshot(message.state, message.count, message.last_term, ctx)
+
+    def adopt_snapshot(self, state, count, term, ctx):
+        ctx.save(snapshot=[dict(state), count, term])
+        self.cut_log(count, term, ctx)
+        self.state = dict(state)
+        self.applied = count
+        self.commit = max(self.commit, count)
+
+    def cut_log(self, count, term, ctx):
+        rest = self.log[count:] if self.log.term_at(count) == term else []
+        self.log = Log(rest, count, term)
+        ctx.save(log=list(self.log), log_start=[count, term])

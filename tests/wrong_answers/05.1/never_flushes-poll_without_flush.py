@@ -1,0 +1,17 @@
+"""Only polls, never flushes: it returns before the events have left the buffer, and they are lost."""
+
+from confluent_kafka import Producer
+
+
+def send_events(options, topic, events):
+    producer = Producer({**options, "acks": "all", "enable.idempotence": True})
+    kept = []
+
+    def report(error, message):
+        if error is None:
+            kept.append((message.key().decode(), message.value().decode()))
+
+    for account, text in events:
+        producer.produce(topic, text, key=account, on_delivery=report)
+        producer.poll(0)
+    return kept

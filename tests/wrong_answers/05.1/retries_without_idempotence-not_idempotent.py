@@ -1,0 +1,17 @@
+"""Thinks acks=all is enough: when an answer is lost, the client sends again and events are there twice."""
+
+from confluent_kafka import Producer
+
+
+def send_events(options, topic, events):
+    producer = Producer({**options, "acks": "all"})
+    kept = []
+
+    def report(error, message):
+        if error is None:
+            kept.append((message.key().decode(), message.value().decode()))
+
+    for account, text in events:
+        producer.produce(topic, text, key=account, on_delivery=report)
+    producer.flush()
+    return kept

@@ -1,0 +1,17 @@
+"""Takes Java's hash, though the older events came from confluent_kafka: accounts change partitions."""
+
+from confluent_kafka import Producer
+
+
+def send_events(options, topic, events):
+    producer = Producer({**options, "acks": "all", "enable.idempotence": True, "partitioner": "murmur2_random"})
+    kept = []
+
+    def report(error, message):
+        if error is None:
+            kept.append((message.key().decode(), message.value().decode()))
+
+    for account, text in events:
+        producer.produce(topic, text, key=account, on_delivery=report)
+    producer.flush()
+    return kept

@@ -1,0 +1,22 @@
+"""Makes up a new group at each start, and so begins again with the first job."""
+
+import uuid
+
+from confluent_kafka import Consumer
+
+
+def consume(options, topic, apply):
+    settings = {
+        "group.id": uuid.uuid4().hex,
+        "auto.offset.reset": "earliest",
+        "enable.auto.commit": False,
+        "max.poll.interval.ms": 120_000,
+    }
+    consumer = Consumer({**options, **settings})
+    consumer.subscribe([topic])
+    while True:
+        message = consumer.poll(0.5)
+        if message is None or message.error():
+            continue
+        apply(message.value())
+        consumer.commit(message, asynchronous=False)

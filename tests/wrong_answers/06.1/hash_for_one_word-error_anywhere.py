@@ -1,0 +1,15 @@
+"""On-call binds #.error.#, and also gets events of other severities that have this word elsewhere."""
+
+PATTERNS = {
+    "billing": ["*.payment.#"],
+    "europe": ["eu.#"],
+    "on-call": ["#.error.#", "*.fire.#"],
+}
+
+
+def subscribe(channel, department):
+    channel.exchange_declare("events", "topic")
+    channel.queue_declare(department, durable=True)
+    for pattern in PATTERNS[department]:
+        channel.queue_bind(department, "events", pattern)
+    return department

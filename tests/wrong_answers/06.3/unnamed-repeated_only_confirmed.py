@@ -1,0 +1,17 @@
+"""Looks for repetitions among confirmed messages only: an unconfirmed one that came twice is missed."""
+
+from collections import Counter
+
+
+def audit(sent, received):
+    counts = Counter(received)
+    place = {message: (key, number) for number, (key, message, _) in enumerate(sent)}
+    lost = [message for _, message, confirmed in sent if confirmed and message not in counts]
+    repeated = [message for _, message, confirmed in sent if confirmed and counts[message] > 1]
+    late, newest = [], {}
+    for message in dict.fromkeys(received):
+        key, number = place[message]
+        if number < newest.get(key, -1):
+            late.append(message)
+        newest[key] = max(number, newest.get(key, -1))
+    return {"lost": lost, "repeated": repeated, "late": late}

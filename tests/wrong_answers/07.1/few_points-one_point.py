@@ -1,0 +1,24 @@
+"""Gives each node one point: luck decides, and some get far more than their share."""
+
+import bisect
+import hashlib
+
+
+def number(text):
+    return int.from_bytes(hashlib.sha256(text.encode()).digest()[:8], "big")
+
+
+class Ring:
+    def __init__(self, nodes):
+        self.points = sorted((number(node), node) for node in nodes)
+
+    def owners(self, key, count):
+        start = bisect.bisect(self.points, (number(key), ""))
+        found = []
+        for step in range(len(self.points)):
+            node = self.points[(start + step) % len(self.points)][1]
+            if node not in found:
+                found.append(node)
+            if len(found) == count:
+                break
+        return found

@@ -1,0 +1,21 @@
+"""Does not look for doubles: a version in both lists is kept twice."""
+
+
+def write(seen, writer, value):
+    clock = {}
+    for other, _ in seen:
+        for name, count in other.items():
+            clock[name] = max(clock.get(name, 0), count)
+    clock[writer] = clock.get(writer, 0) + 1
+    return clock, value
+
+
+def covers(one, other):
+    return all(one.get(name, 0) >= count for name, count in other.items())
+
+
+def merge(mine, theirs):
+    both = mine + theirs
+    return [
+        (clock, value) for clock, value in both if not any(other != clock and covers(other, clock) for other, _ in both)
+    ]

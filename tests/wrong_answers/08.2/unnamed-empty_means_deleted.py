@@ -1,0 +1,29 @@
+"""Takes an empty value for a deletion: such a key is missing from the copy."""
+
+import time
+
+from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
+
+
+def replace(table, fresh):
+    for key in set(table) - set(fresh):
+        del table[key]
+    table.update(fresh)
+
+
+def apply(table, key, value):
+    if not value:
+        table.pop(key, None)
+    else:
+        table[key] = value
+
+
+def mirror(url, prefix, table):
+    while True:
+        try:
+            fresh, revision = read(url, prefix)
+            replace(table, fresh)
+            for _, key, value in changes(url, prefix, revision + 1):
+                apply(table, key, value)
+        except (Compacted, OSError):
+            time.sleep(0.1)

@@ -1,0 +1,32 @@
+"""Takes a change whose revision it has seen for a double: of several keys changed in one step only the first is
+copied."""
+
+import time
+
+from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
+
+
+def replace(table, fresh):
+    for key in set(table) - set(fresh):
+        del table[key]
+    table.update(fresh)
+
+
+def apply(table, key, value):
+    if value is None:
+        table.pop(key, None)
+    else:
+        table[key] = value
+
+
+def mirror(url, prefix, table):
+    while True:
+        try:
+            fresh, revision = read(url, prefix)
+            replace(table, fresh)
+            for at, key, value in changes(url, prefix, revision + 1):
+                if at > revision:
+                    apply(table, key, value)
+                    revision = at
+        except (Compacted, OSError):
+            time.sleep(0.1)

@@ -1,0 +1,20 @@
+"""Ignores what keep_alive and put_if say: once deposed it works on for ever and never runs again."""
+
+import time
+
+from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+
+
+def lead(url, me, work):
+    while True:
+        lease = grant(url, ttl_s=2)
+        token = create(url, "leader", me, lease)
+        while token:
+            keep_alive(url, lease)
+            text = work()
+            if text is None:
+                revoke(url, lease)
+                return
+            put_if(url, "schedule", text, "leader", token)
+        revoke(url, lease)
+        time.sleep(0.2)

@@ -1,0 +1,19 @@
+"""Writes the defaults to the disk after reading it: a second crash loses the term and the vote."""
+
+from labsupport.lessons.l10_raft.raft import Log, WithoutPersistence
+
+
+class Persistence(WithoutPersistence):
+    def recall(self, ctx):
+        self.term = ctx.load("term", 0)
+        self.vote = ctx.load("vote", None)
+        self.log = Log(ctx.load("log", []))
+        ctx.save(term=0, vote=None)
+
+    def change_term(self, term, vote, ctx):
+        self.term, self.vote = term, vote
+        ctx.save(term=term, vote=vote)
+
+    def change_log(self, count, entries, ctx):
+        self.log[count:] = entries
+        ctx.save(log=list(self.log))

@@ -1,0 +1,19 @@
+"""Saves only when the term changes: a vote given later in the same term is forgotten."""
+
+from labsupport.lessons.l10_raft.raft import Log, WithoutPersistence
+
+
+class Persistence(WithoutPersistence):
+    def recall(self, ctx):
+        self.term = ctx.load("term", 0)
+        self.vote = ctx.load("vote", None)
+        self.log = Log(ctx.load("log", []))
+
+    def change_term(self, term, vote, ctx):
+        if term != self.term:
+            ctx.save(term=term, vote=vote)
+        self.term, self.vote = term, vote
+
+    def change_log(self, count, entries, ctx):
+        self.log[count:] = entries
+        ctx.save(log=list(self.log))

@@ -1,0 +1,17 @@
+"""Checks that it leads instead of the term: elected again, it gives an old client the answer of another's entry."""
+
+from labsupport.lessons.l10_raft.raft import WithoutClients
+
+
+class Clients(WithoutClients):
+    def on_start(self, ctx):
+        self.waiting = {}
+        super().on_start(ctx)
+
+    def ask(self, message, command, ctx):
+        self.waiting[self.propose(command, ctx)] = message
+
+    def done(self, number, term, answer, ctx):
+        message = self.waiting.pop(number, None)
+        if message is not None and self.role == "leader":
+            ctx.reply(message, answer)

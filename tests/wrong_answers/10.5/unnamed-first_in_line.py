@@ -1,0 +1,17 @@
+"""Answers the longest waiting client for any entry: after a change of leader, clients get others' answers."""
+
+from labsupport.lessons.l10_raft.raft import WithoutClients
+
+
+class Clients(WithoutClients):
+    def on_start(self, ctx):
+        self.waiting = []
+        super().on_start(ctx)
+
+    def ask(self, message, command, ctx):
+        self.propose(command, ctx)
+        self.waiting.append(message)
+
+    def done(self, number, term, answer, ctx):
+        if self.waiting:
+            ctx.reply(self.waiting.pop(0), answer)

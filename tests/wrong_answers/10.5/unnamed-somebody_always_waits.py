@@ -1,0 +1,15 @@
+"""Takes for granted that a client waits for each entry: followers die of a KeyError."""
+
+from labsupport.lessons.l10_raft.raft import WithoutClients
+
+
+class Clients(WithoutClients):
+    def on_start(self, ctx):
+        self.waiting = {}
+        super().on_start(ctx)
+
+    def ask(self, message, command, ctx):
+        self.waiting[self.propose(command, ctx), self.term] = message
+
+    def done(self, number, term, answer, ctx):
+        ctx.reply(self.waiting.pop((number, term)), answer)
