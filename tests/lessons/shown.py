@@ -84,7 +84,7 @@ CLAIMS = {
         "star-run-saw": ["the queue does not get it"],
         "nowhere-run": ["acknowledged · None"],
         "mandatory": ["UnroutableError"],
-        "many-run-saw": ["none, or nearly none"],
+        "many-run-saw": ["far fewer, or none"],
         "queues-run-saw": ["the quorum queue"],
         "publisher-run-saw": ["a message comes twice"],
         "consumer-run-saw": ["in RabbitMQ and NATS"],
