@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from labsupport.lessons.l08_stores.seat import connect
 from labsupport.services import Cassandra, notebook_errors
+from labsupport.services.cassandra import open_session
 from tests.services.owners import listeners_of
 
 
@@ -17,7 +17,7 @@ def service():
 
 @pytest.fixture(scope="module")
 def table(service):
-    client = connect(service.url)
+    client = open_session(service.url)
     client.execute("CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
     client.execute("CREATE TABLE shop.stock (k text PRIMARY KEY, v text)")
     client.cluster.shutdown()
@@ -25,14 +25,14 @@ def table(service):
 
 
 def test_of_two_who_set_it_if_it_is_not_there_one_does(service, table):
-    client = connect(service.url)
+    client = open_session(service.url)
     tries = [f"INSERT INTO {table} (k, v) VALUES ('lock', '{who}') IF NOT EXISTS" for who in "ab"]
     assert [client.execute(each).one().applied for each in tries] == [True, False]
     client.cluster.shutdown()
 
 
 def test_what_was_acknowledged_survives_a_kill_and_a_restart(service, table):
-    client = connect(service.url)
+    client = open_session(service.url)
     client.execute(f"INSERT INTO {table} (k, v) VALUES ('a', '1')")
     service.nodes[0].kill()
     with pytest.raises(Exception) as caught:  # the driver has several for it
@@ -41,7 +41,7 @@ def test_what_was_acknowledged_survives_a_kill_and_a_restart(service, table):
     assert "cassandra-0 of Cassandra does not run" in shown.what and "store.nodes[0].restart()" in shown.do
     client.cluster.shutdown()
     service.nodes[0].restart()
-    client = connect(service.url)
+    client = open_session(service.url)
     assert client.execute(f"SELECT v FROM {table} WHERE k = 'a'").one().v == "1"
     client.cluster.shutdown()
 
