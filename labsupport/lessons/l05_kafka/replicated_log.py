@@ -39,6 +39,7 @@ class ReplicatedLog(Trial):
     @situation("an old commit comes after a newer one")
     def commits(self) -> None:
         self.commit("n1", [0], "")
+        self.commit("n1", [2, 5], "")
         self.commit("n1", [2, 5, 3], "commit_moves_back")
 
     @situation("n1 dies and starts again, and more is sent")

@@ -57,7 +57,7 @@ class Choosing(DirectedTrial):
         "begin 5; alone n3 n4 n5; offer n1 0.5; alone n1 n2; propose n5; agree two_are_a_majority",
     )
     counted_again = scene(
-        "the same, and it has asked again and again, or a vote comes twice",
+        "a proposer without a majority asks again and again, or a vote comes twice",
         "begin; hold accept:n1:n2 accept:n1:n3; offer n1 4; crash n1; propose n3; agree counts_messages; "
         "begin 5 doubled; hold accept:n1:n3 accept:n1:n4 accept:n1:n5; offer n1 0.02; alone n1 n2; propose n5; "
         "agree counts_messages",

@@ -12,7 +12,7 @@ def send_events(options, topic, events):
             topic,
             text,
             key=account,
-            on_delivery=lambda error, message: error or kept.append((account, text)),  # noqa: B023
+            on_delivery=lambda error, message: error or kept.append((account, text)),
         )
     producer.flush()
     return kept

@@ -16,7 +16,7 @@ def consume(options, topic, apply):
         done = threading.Event()
 
         def stay_alive():
-            while not done.wait(1):  # noqa: B023
+            while not done.wait(1):
                 consumer.poll(0)
 
         helper = threading.Thread(target=stay_alive)

@@ -9,7 +9,7 @@ def place(text):
 
 
 class Ring:
-    points = []  # noqa: RUF012
+    points = []
 
     def __init__(self, nodes):
         for node in nodes:

@@ -9,5 +9,5 @@ from labsupport.lessons.l08_stores.etcd import read
 def mirror(url, prefix, table):
     while True:
         with suppress(OSError):
-            table, _ = read(url, prefix)  # noqa: RUF059
+            table, _ = read(url, prefix)
         time.sleep(0.5)
