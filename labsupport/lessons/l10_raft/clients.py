@@ -53,14 +53,14 @@ class Telling(RaftTrial):
     @situation("a leader is cut off, and is asked")
     def read_alone(self) -> None:
         """What it has seems to answer not only a read, but also a write and a comparison that would change nothing."""
-        asked = [ReadKey("x"), WriteKey("x", 1), CompareAndSet("x", 5, 6)]
-        lines = [(2.0, "ann", WriteKey("x", 1)), *[(2.5, "ann", question) for question in asked]]
-        self.among(lines, answers=loyal(*BOTH, keeps=BOTH, until_s=2.3), for_s=4.0)
-        self.wrong(not self.told("write_ok"), "", "all three nodes have the write, and ann was told nothing")
-        told = [event for kind in ("read_ok", "write_ok", "error") for event in self.said(kind, "ann", after_s=2.4)]
-        sure = [event.label for event in told if event.fields.get("code") in (None, 22)]
-        sentence = "nobody has answered n1 for a while: there may be a new leader, and a new x; and it answered ann"
-        self.wrong(sure, "believes_it_leads", sentence, "silence", sure)
+        for question in (ReadKey("x"), WriteKey("x", 1), CompareAndSet("x", 5, 6)):
+            lines = [(2.0, "ann", WriteKey("x", 1)), (2.5, "ann", question)]
+            self.among(lines, answers=loyal(*BOTH, keeps=BOTH, until_s=2.3), for_s=4.0)
+            self.wrong(not self.told("write_ok"), "", "all three nodes have the write, and ann was told nothing")
+            told = [event for kind in ("read_ok", "write_ok", "error") for event in self.said(kind, "ann", after_s=2.4)]
+            sure = [event.label for event in told if event.fields.get("code") in (None, 22)]
+            sentence = "nobody has answered n1 for a while: there may be a new leader, and a new x; and it answered ann"
+            self.wrong(sure, "believes_it_leads", sentence, "silence", sure)
 
     @situation("a leader was replaced, and is asked before it knows")
     def read_twice(self) -> None:

@@ -21,20 +21,23 @@ from labsupport.services import Gearman
 TRIES = 3
 AGAIN_AND_AGAIN = 10  # tries of one label that nobody can take for a wrong count
 RETURNS_S = 2.5  # in which a client is back that does not wait for an end, or not long enough
-LAST_WORD_S = 2.0  # in which we have read what a worker has told
 AWAY_S = 1.0  # for which the server is gone
+NAMES = ("Zoë", "Jürgen", "Łukasz", "Tomáš", "Siân", "Renée", "Jiří", "Åsa", "Inês", "Björn")
+
+# The town on a label decides what becomes of the tries that one worker makes at it; any further one prints it.
+FINE, ONCE, TWICE, ALWAYS, DEADLY, MIXED = "Bath", "Derby", "Ely", "Hull", "Leeds", "York"
+FATES = {ONCE: ["raises"], TWICE: ["raises"] * 2, ALWAYS: ["raises"] * 99, DEADLY: ["dies"], MIXED: ["raises", "dies"]}
 
 
-def run_worker(given: Any, tell: Tell, hosts: list[str], once: str, always: list[str], deadly: list[str]) -> None:
+def run_worker(given: Any, tell: Tell, hosts: list[str]) -> None:
     """In the child: the learner's worker, with a printer that fails for some labels."""
-    tried = set()
+    fates: dict[str, list[str]] = {}
 
     def label(text: Any) -> None:
         tell("try", text=str(text))
-        if text in deadly:
-            os.kill(os.getpid(), signal.SIGKILL)
-        if text in always or (text == once and text not in tried):
-            tried.add(text)
+        if fate := fates.setdefault(str(text), [*FATES.get(str(text).rpartition(" ")[2], [])]):
+            if fate.pop(0) == "dies":
+                os.kill(os.getpid(), signal.SIGKILL)
             raise RuntimeError("the printer has no paper")
 
     given.label_worker(hosts, label)
@@ -59,10 +62,7 @@ class Labels(Stage):
 
     def begin(self) -> None:
         self.server = self._open.enter_context(self.run.lend(OneLife))
-        names = ("Zoë", "Jürgen", "Łukasz", "Tomáš", "Siân", "Renée", "Jiří", "Åsa")
-        self.first, self.good, self.once, self.always, self.never, self.deadly, self.late, self.last = (
-            f"{name}, {self.run.random.randrange(1, 1000)} High Street" for name in names
-        )
+        self.people = iter(NAMES)
         self.team: list[Child] = []
 
     def round_trip(self) -> None:
@@ -82,41 +82,39 @@ class Labels(Stage):
 
     @situation("a label is sent before anybody is at work")
     def early(self) -> None:
-        client = self.sends(self.first)
+        client = self.sends(FINE)
         self.waits_in_the_queue(client)
         left = self.within(RETURNS_S, lambda: self.heard(client, "returned"))
         name = "" if left and left[0]["given_up"] else "takes_accepted_for_done"
         self.must(not left, name, "send_labels returned, and no worker had been there yet", "it waits for the end")
         self.supervise()
         self.until(self.team[0], self.tries, "the worker to call label()")
-        got = self.heard(self.team[0], "try")[0]["text"]
-        self.must(got == self.first, "bytes_for_text", "label() did not get the text that was sent", self.first, got)
-        self.must_end(client, {self.first: 1})
+        (sent,), got = self.sent, self.heard(self.team[0], "try")[0]["text"]
+        self.must(got == sent, "bytes_for_text", "label() did not get the text that was sent", sent, got)
+        self.must_end(client)
 
     @situation("the printer fails once")
     def once_more(self) -> None:
-        client = self.sends(self.once)
+        client, before = self.sends(ONCE), len(self.team)
         given_up = self.end_of(client)
         what = "label() raised, as it may, and the worker's process ended"
-        self.must(len(self.team) == 1, "ends_to_get_a_retry", what, "it takes the next job", "it ended")
-        self.must_end(client, {self.once: 2}, "expects_a_retry" if given_up else "takes_failed_for_done")
+        self.must(len(self.team) == before + 1, "ends_to_get_a_retry", what, "it takes the next job", "it ended")
+        self.must_end(client, "expects_a_retry" if given_up else "takes_failed_for_done")
 
-    @situation("two labels that always fail, and one between them")
+    @situation("two labels that always fail, one that fails twice, and one that is fine")
     def hopeless(self) -> None:
-        client = self.sends(self.always, self.good, self.never)
-        self.must_end(client, {self.always: TRIES, self.good: 1, self.never: TRIES})
+        self.must_end(self.sends(ALWAYS, FINE, TWICE, ALWAYS))
 
-    @situation("a label that ends whoever prints it")
+    @situation("a label that ends whoever prints it, and one that fails in both ways")
     def poison(self) -> None:
-        self.must_end(self.sends(self.deadly), {self.deadly: TRIES}, "counts_in_the_worker")
+        self.must_end(self.sends(DEADLY), "counts_in_the_worker")
+        self.must_end(self.sends(MIXED))
 
     @situation("the server is killed while a label waits, and comes back")
     def restarted(self) -> None:
-        for worker in self.team:
-            worker.kill()
-        client = self.sends(self.late, self.last)
+        client = self.sends(DEADLY, FINE)
         self.supervise()
-        self.until(client, lambda: self.tries(self.late) and not self.team[-1].running, "the first try")
+        self.until(client, lambda: self.tries(self.sent[0]) and not self.team[-1].running, "the first try")
         self.waits_in_the_queue(client)
         time.sleep(AWAY_S)  # the client has heard of the first failure
         self.wire.note("check: the server is killed, and comes back with an empty memory")
@@ -124,22 +122,21 @@ class Labels(Stage):
         time.sleep(AWAY_S)  # long enough for a client that asks once more and gives up
         self.server.nodes[0].restart()
         name = "takes_silence_for_failure" if self.end_of(client) else "takes_silence_for_success"
-        self.must_end(client, {self.late: TRIES, self.last: 1}, name)
+        self.must_end(client, name)
 
     # ---------------------------------------------------------------- who sends, and who prints
 
-    def sends(self, *texts: str) -> Child:
+    def sends(self, *towns: str) -> Child:
         self.story()
-        self.sent = texts
-        self.wire.note(f"check: send_labels gets {list(texts)}")
-        return self.launch("client", run_client, hosts=self.server.hosts, texts=texts)
+        self.sent = [f"{next(self.people)}, {self.run.random.randrange(1, 1000)} High Street, {town}" for town in towns]
+        self.wire.note(f"check: send_labels gets {self.sent}")
+        return self.launch("client", run_client, hosts=self.server.hosts, texts=self.sent)
 
     def supervise(self) -> None:
         """Start a worker where there is none."""
         if not any(worker.running for worker in self.team):
             self.wire.note(f"check: starts worker {len(self.team) + 1}")
-            fails = {"once": self.once, "always": [self.always, self.never], "deadly": [self.deadly, self.late]}
-            self.team.append(self.launch("worker", run_worker, hosts=self.server.hosts, **fails))
+            self.team.append(self.launch("worker", run_worker, hosts=self.server.hosts))
 
     def waits_in_the_queue(self, client: Child) -> None:
         """Return when the server has a label, and nobody is there to print it, or the client has returned."""
@@ -154,7 +151,7 @@ class Labels(Stage):
         """What send_labels returns in the end; until then a worker that ended is replaced."""
         while not (returned := self.heard(client, "returned")):  # each try has our patience anew
             text = max(self.sent, key=self.tries)
-            name, what = "tries_without_end" * (text in (self.always, self.never)), f"{text!r} is tried again and again"
+            name, what = "tries_without_end" * text.endswith(ALWAYS), f"{text!r} is tried again and again"
             self.must(self.tries(text) <= AGAIN_AND_AGAIN, name, what, f"{TRIES} tries at most")
             self.until(client, functools.partial(self._goes_on, client, self.tries()), "send_labels to return")
         return returned[-1]["given_up"]
@@ -163,15 +160,16 @@ class Labels(Stage):
         self.supervise()
         return self.heard(client, "returned") or self.tries() > seen
 
-    def must_end(self, client: Child, tries: dict[str, int], gave_up_too_soon: str = "") -> None:
-        """Each text must have had so many tries, and the client must tell of those that had them all in vain."""
+    def must_end(self, client: Child, gave_up_too_soon: str = "") -> None:
+        """Each text must have had its tries, and the client must tell of those that had them all in vain."""
         given_up = self.end_of(client)
-        # What a worker told before that may still be on its way to us.
-        self.within(LAST_WORD_S, lambda: all(self.tries(text) >= right for text, right in tries.items()))
+        for worker in self.team:
+            worker.kill()  # only then have we surely read of all its tries
+        wanted = [text for text in self.sent if text.endswith((ALWAYS, DEADLY, MIXED))]
+        tries = {text: TRIES if text in wanted else len(FATES.get(text.split()[-1], [])) + 1 for text in self.sent}
         for text, right in tries.items():
             tried = self.tries(text)
             what = f"{text!r} was tried {tried} ×, and send_labels returned {given_up}"
             name = gave_up_too_soon if tried < right else ""
             self.must(tried == right, name, what, f"{right} ×", f"{tried} ×")
-        wanted = [text for text, right in tries.items() if right == TRIES]
         self.must(sorted(given_up) == sorted(wanted), "", "send_labels returned the wrong list", wanted, given_up)

@@ -1,4 +1,4 @@
-"""A node counts its own ballots, and begins again after a crash."""
+"""A node does not save the ballots that it uses, only those that it promises."""
 
 from labsupport import Node, message
 
@@ -57,7 +57,7 @@ class Paxos(Member):
 
     def on_timer(self, name, ctx):
         if self.waiting:
-            self.round += 1
+            self.round = max(self.round, self.promised[0]) + 1
             self.ballot = [self.round, ctx.me]
             self.promises, self.votes = {}, set()
             self.everybody(Prepare(self.ballot), ctx)

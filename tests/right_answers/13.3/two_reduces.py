@@ -1,0 +1,11 @@
+"""Counts each word and page with reduceByKey, then merges lists of the best k with another one."""
+
+from operator import add
+
+
+def index(lines, k):
+    ones = lines.flatMap(lambda line: [((word, line[0]), 1) for word in line[1].split()])
+    counts = ones.reduceByKey(add)
+    ranked = counts.map(lambda pair: (pair[0][0], [(-pair[1], pair[0][1])]))
+    best = ranked.reduceByKey(lambda a, b: sorted(a + b)[:k])
+    return best.mapValues(lambda top: [page for _, page in top[:k]])

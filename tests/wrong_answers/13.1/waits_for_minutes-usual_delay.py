@@ -1,0 +1,21 @@
+"""Leaves default_retry_delay as it is: the invoice is read again after three minutes."""
+
+import celery
+import redis
+
+BOOK = """
+if redis.call('HSETNX', KEYS[1], ARGV[1], ARGV[2]) == 1 then
+    redis.call('INCRBY', KEYS[2], ARGV[2])
+end
+"""
+
+
+def application(rabbit_url, store_url, read):
+    app = celery.Celery("books", broker=rabbit_url)
+    store = redis.Redis.from_url(store_url)
+
+    @app.task(name="book", acks_late=True, retry_on_worker_lost=True, max_retries=5)
+    def book(invoice):
+        store.eval(BOOK, 2, "amounts", "total", invoice, read(invoice))
+
+    return app

@@ -1,0 +1,12 @@
+"""Each part keeps its best k, but their lists are only joined and cut: the first part's pages win, not the most
+frequent."""
+
+from operator import add
+
+
+def index(lines, k):
+    ones = lines.flatMap(lambda line: [((word, line[0]), 1) for word in line[1].split()])
+    counts = ones.reduceByKey(add)
+    ranked = counts.map(lambda pair: (pair[0][0], [(-pair[1], pair[0][1])]))
+    best = ranked.aggregateByKey([], lambda a, b: sorted(a + b)[:k], lambda a, b: (a + b)[:k])
+    return best.mapValues(lambda top: [page for _, page in top[:k]])

@@ -1,0 +1,11 @@
+"""Takes the set of a line's words: a word that is several times in a line is counted once."""
+
+from operator import add
+
+
+def index(lines, k):
+    ones = lines.flatMap(lambda line: [((word, line[0]), 1) for word in set(line[1].split())])
+    counts = ones.reduceByKey(add)
+    ranked = counts.map(lambda pair: (pair[0][0], [(-pair[1], pair[0][1])]))
+    best = ranked.reduceByKey(lambda a, b: sorted(a + b)[:k])
+    return best.mapValues(lambda top: [page for _, page in top[:k]])
