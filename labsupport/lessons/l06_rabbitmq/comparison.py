@@ -106,7 +106,9 @@ class Play:
         deadline = time.monotonic() + LIMIT_S
         while not (found := condition()):
             if time.monotonic() > deadline:
-                raise ServiceError(f"{self.service.title}: waited {LIMIT_S:g} s for {what}", do="run the cell again")
+                told = f"{len(self.find('confirmed'))} messages are confirmed, and {len(self.find('did'))} done"
+                late = f"{self.service.title}: waited {LIMIT_S:g} s for {what}; {told}"
+                raise ServiceError(late, cause="the machine is too busy for three clusters", do="run the cell again")
             time.sleep(0.01)
         return found
 
