@@ -172,4 +172,5 @@ class Labels(Stage):
             what = f"{text!r} was tried {tried} ×, and send_labels returned {given_up}"
             name = gave_up_too_soon if tried < right else ""
             self.must(tried == right, name, what, f"{right} ×", f"{tried} ×")
-        self.must(sorted(given_up) == sorted(wanted), "", "send_labels returned the wrong list", wanted, given_up)
+        same = sorted(given_up, key=str) == sorted(wanted)  # it may hold what is no text
+        self.must(same, "", "send_labels returned the wrong list", wanted, given_up)

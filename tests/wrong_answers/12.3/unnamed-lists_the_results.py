@@ -1,0 +1,31 @@
+"""Gives the results of the requests that failed, which are None, and not their texts."""
+
+import time
+
+import gearman
+
+
+def label_worker(hosts, label):
+    def do(worker, job):
+        label(job.data.decode())
+        return b"printed"
+
+    worker = gearman.GearmanWorker(hosts)
+    worker.register_task(b"label", do)
+    worker.work()
+
+
+def send_labels(hosts, texts):
+    given_up = []
+    for text in texts:
+        tries, state = 0, None
+        while tries < 3 and state != "COMPLETE":
+            try:
+                request = gearman.GearmanClient(hosts).submit_job("label", text.encode(), poll_timeout=600)
+                state = request.state
+                tries += 1
+            except gearman.errors.GearmanError:
+                time.sleep(0.2)
+        if state != "COMPLETE":
+            given_up.append(request.result)
+    return given_up
