@@ -27,7 +27,7 @@ _HOME_OF = {
     "Pause": "node.faults",
     "Partition": "node.faults",
     "Skew": "node.faults",
-    "Property": "sim.properties",
+    "Property": "sim.core",
     "Linearizable": "workloads.linearizable",
     "World": "sim.world",
     "ByHand": "sim.by_hand",

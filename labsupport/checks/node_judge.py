@@ -25,8 +25,7 @@ from labsupport.node.letters import Letter, letter
 from labsupport.node.messages import Error, Message, RequestFailed, body, packed_body
 from labsupport.node.runner import Context
 from labsupport.sim.bad_luck import BadLuck
-from labsupport.sim.core import Core
-from labsupport.sim.properties import Violated
+from labsupport.sim.core import Core, Violated
 
 LOAD_S = 60.0  # for the child's imports, on a machine that is busy with something else
 HANDLER_S = 20.0  # a handler takes microseconds; one that takes this long never ends

@@ -41,7 +41,7 @@ from labsupport.node.messages import text
 from labsupport.node.runner import SECOND
 from labsupport.node.spacetime import drawn
 from labsupport.node.trace import Event, Trace
-from labsupport.sim.properties import Violated
+from labsupport.sim.core import Violated
 from labsupport.sim.world import World
 from labsupport.workloads import Setting, Step
 from labsupport.workloads.clients import AllClients

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import concurrent.futures
 import itertools
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from labsupport.cluster import refusal
 from labsupport.cluster.ends import End, read, write
+from labsupport.cluster.router import Router
 from labsupport.errors import LearnerError
 from labsupport.node.history import Asking
 from labsupport.node.messages import Message, body
-
-if TYPE_CHECKING:
-    from labsupport.cluster.cluster import Cluster
 
 TIMEOUT_S = 5.0  # what Maelstrom's clients wait
 Asked = concurrent.futures.Future[dict[str, Any]]
@@ -26,9 +24,9 @@ class ClusterClient(Asking, End):
     {'type': 'echo_ok', 'echo': 'hello', 'in_reply_to': 1}
     """
 
-    def __init__(self, cluster: Cluster, name: str) -> None:
+    def __init__(self, router: Router, name: str) -> None:
         super().__init__(name, client=True)
-        self._cluster, self._router = cluster, cluster._router
+        self._router = router
         self._numbers = itertools.count(1)
         self._waiting: dict[int, tuple[str, Asked]] = {}
         self._router.call(self._router.ends.__setitem__, name, self)
@@ -58,7 +56,7 @@ class ClusterClient(Asking, End):
         """Send a request; the future has what `rpc` returns or raises, but for the time limit."""
         number, asked = next(self._numbers), Asked()
         self._waiting[number] = dest, asked
-        self._cluster._node(dest)
+        self._router.host(dest)
         if dest in self._router.crashed:
             raise self._router.crashed[dest]
         if isinstance(sent, Message):

@@ -70,7 +70,8 @@ class Cluster:
         self._trace = trace
         self._directory: pathlib.Path | None = None
         self._client_numbers = itertools.count(1)  # two threads may ask for a client at the same time
-        self._router = Router(self)
+        together = self.program.ours
+        self._router = Router(self.names, self._spawn, seed=seed, faults=self.faults, trace=trace, together=together)
 
     # -------------------------------------------------------------------------------------------- its life
 
@@ -138,26 +139,26 @@ class Cluster:
     def client(self) -> ClusterClient:
         """A new client, called "c1", "c2" ..."""
         self._must_run()
-        return ClusterClient(self, f"c{next(self._client_numbers)}")
+        return ClusterClient(self._router, f"c{next(self._client_numbers)}")
 
     # -------------------------------------------------------------------------------------------- breaking and mending
 
     def kill(self, name: str) -> None:
         """End a node at once (SIGKILL); what it has saved stays."""
-        self._order(self._router.crash, self._node(name))
+        self._order(self._router.crash, self._router.host(name).name)
 
     def restart(self, name: str) -> None:
         """Start a node that is down; returns when it has answered ``init``."""
-        self._order(self._router.restart, self._node(name))
+        self._order(self._router.restart, self._router.host(name).name)
         self._until_ready([name])
 
     def pause(self, name: str) -> None:
         """Freeze a node (SIGSTOP): what is sent to it waits."""
-        self._order(self._router.pause, self._node(name))
+        self._order(self._router.pause, self._router.host(name).name)
 
     def resume(self, name: str) -> None:
         """Let a frozen node go on, which does not know that time has passed."""
-        self._order(self._router.resume, self._node(name))
+        self._order(self._router.resume, self._router.host(name).name)
 
     def partition(self, groups: Sequence[Sequence[str]]) -> None:
         """Lose every message between nodes of different groups; it replaces the last partition.
@@ -166,7 +167,7 @@ class Cluster:
             groups: such as ``[["n1"], ["n2", "n3"]]``; nodes in no group form one more.
         """
         for name in itertools.chain.from_iterable(groups):
-            self._node(name)
+            self._router.host(name)
         self._order(self._router.cut, Partition(groups).cuts(self.names))
 
     def heal(self) -> None:
@@ -181,11 +182,6 @@ class Cluster:
         if self.ready_ms is None or self._router.closed:
             raise LearnerError("The cluster does not run.", do="use it inside `with Cluster(...) as cluster:`")
 
-    def _node(self, name: str) -> str:
-        if name not in self.names:
-            raise LearnerError(f"There is no node {name!r}.", do=f"choose from {', '.join(self.names)}")
-        return name
-
     # -------------------------------------------------------------------------------------------- looking
 
     @property
@@ -195,17 +191,17 @@ class Cluster:
 
     def pid(self, name: str) -> int | None:
         """A node's process number; None while it is down."""
-        host = self._router.hosts[self._node(name)]
+        host = self._router.host(name)
         return host.process.pid if host.up else None
 
     def state(self, name: str) -> str:
         """ "starting", "running", "paused" or "down"."""
-        host = self._router.hosts[self._node(name)]
+        host = self._router.host(name)
         return "down" if not host.up else "paused" if host.paused else "running" if host.ready else "starting"
 
     def logs(self, name: str) -> str:
         """What a node wrote to standard error in all its lives; the beginning of very much is forgotten."""
-        return bytes(self._router.hosts[self._node(name)].log).decode(errors="replace")
+        return bytes(self._router.host(name).log).decode(errors="replace")
 
     @property
     def problems(self) -> list[str]:

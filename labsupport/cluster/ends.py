@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import json
 import random
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from typing import Any
 
 from labsupport.cluster.process import NodeProcess
 from labsupport.cluster.services import MaelstromService
 from labsupport.node.faults import NO_FAULT, Link
-
-if TYPE_CHECKING:
-    from labsupport.cluster.router import Router
 
 read = json.JSONDecoder().decode
 
@@ -57,29 +55,29 @@ class End:
 
 
 class ServiceEnd(End):
-    """The end of a service, which answers in the router's thread."""
+    """The end of a service, which answers in the router's thread: by `send`."""
 
-    def __init__(self, router: Router, name: str) -> None:
+    def __init__(self, name: str, seed: int, send: Callable[[End, bytes], None]) -> None:
         super().__init__(name)
-        self._router, self._service = router, MaelstromService(name, router.seed)
+        self._send, self._service = send, MaelstromService(name, seed)
 
     def receive(self, line: bytes) -> None:
         message = read(line.decode())
         client = message.get("src")
         answer = {"src": self.name, "dest": client, "body": self._service.handle(client, message["body"])}
-        self._router.take(self, write(answer))
+        self._send(self, write(answer))
 
 
 class NodeEnd(End):
-    """A node's end: its process, and what outlives that."""
+    """A node's end: its process, to which `hand_over` writes, and what outlives that."""
 
-    def __init__(self, router: Router, name: str) -> None:
+    def __init__(self, name: str, hand_over: Callable[[NodeEnd, bytes], None]) -> None:
         super().__init__(name)
         self.up = self.ready = False
         self.process: NodeProcess  # the present life's or the last one's, from its first start on
         self.log = bytearray()
         self.lives = 0
-        self._router = router
+        self._hand_over = hand_over
 
     def receive(self, line: bytes) -> None:
-        self._router.write(self, line)
+        self._hand_over(self, line)

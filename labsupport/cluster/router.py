@@ -26,20 +26,17 @@ from __future__ import annotations
 import dataclasses
 import threading
 import time
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from labsupport.cluster import SERVICES, TOLD, TRACE
 from labsupport.cluster.ends import End, NodeEnd, ServiceEnd, Way, read, write
 from labsupport.cluster.report import NodeCrashed, Problems
-from labsupport.errors import ServiceError
-from labsupport.node.faults import Link
+from labsupport.errors import LearnerError, ServiceError
+from labsupport.node.faults import Faults, Link
 from labsupport.node.nemesis import Nemesis, Parted
 from labsupport.node.runner import SECOND
 from labsupport.processes.loop import LoopThread
-
-if TYPE_CHECKING:
-    from labsupport.cluster.cluster import Cluster
 
 STARTER = "c0"  # the client that sends `init`
 MOST_RECORDS, MOST_RECORDED_BYTES = 400_000, 200_000_000  # the older half of the messages is forgotten then
@@ -63,19 +60,25 @@ def _calmed(rule: Link) -> Link:
 
 
 class Router(Parted, LoopThread):
-    """The thread that carries messages; a `Cluster` is what people use."""
+    """The thread that carries messages; a `Cluster` is what people use.
 
-    def __init__(self, cluster: Cluster) -> None:
+    Args:
+        names, seed, faults, trace: see `Cluster`.
+        spawn: starts a node's process, given its name, the number of this life, and its log.
+        together: whether a node may be written several messages at a time. A program that asks its system whether there
+            is something to read, and then reads one line through a buffer, sees the second one only when a third comes.
+    """
+
+    def __init__(
+        self, names: Sequence[str], spawn: Callable, *, seed: int, faults: Faults, trace: bool, together: bool
+    ) -> None:
         super().__init__("cluster-router")
         self.boot_s = self.origin_s = time.monotonic()  # time counts from the latter
-        self.faults, self.seed = cluster.faults, cluster.seed
-        self._spawn, self._recording = cluster._spawn, cluster._trace
-        self.hosts: dict[str, NodeEnd] = {name: NodeEnd(self, name) for name in cluster.names}
-        self.ends: dict[str, End] = {**self.hosts, **{name: ServiceEnd(self, name) for name in SERVICES}}
+        self.faults, self.seed = faults, seed
+        self._spawn, self._recording, self.together = spawn, trace, together
+        self.hosts: dict[str, NodeEnd] = {name: NodeEnd(name, self.write) for name in names}
+        self.ends: dict[str, End] = {**self.hosts, **{name: ServiceEnd(name, seed, self.take) for name in SERVICES}}
         self.records: list[tuple] = []
-        # Whether a node may be written several messages at a time. A program that asks its system whether there is
-        # something to read, and then reads one line through a buffer, sees the second one only when a third comes.
-        self.together = cluster.program.ours
         self.problems = Problems()
         self.crashed: dict[str, NodeCrashed] = {}  # nodes that have ended by themselves
         self.changed = threading.Condition()  # whoever waits for a node looks again
@@ -119,6 +122,12 @@ class Router(Parted, LoopThread):
     def now_s(self) -> float:
         """Seconds since the start."""
         return time.monotonic() - self.origin_s
+
+    def host(self, name: str) -> NodeEnd:
+        """The node that somebody has named."""
+        if name not in self.hosts:
+            raise LearnerError(f"There is no node {name!r}.", do=f"choose from {', '.join(self.hosts)}")
+        return self.hosts[name]
 
     def _at(self, when_us: int, act: Callable, host: Any, thing: Any) -> None:
         """Call ``act(host, thing)`` at a time."""

@@ -19,13 +19,10 @@ import linecache
 import math
 from collections.abc import Callable, Iterable
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from labsupport.errors import LearnerError
 from labsupport.node.messages import KNOWN, Message
-
-if TYPE_CHECKING:
-    from labsupport.node.runner import Context
 
 _OWN = {"on_start": ("ctx",), "on_timer": ("name", "ctx")}
 _ON_MESSAGE = ("message", "sender", "ctx")
@@ -48,7 +45,7 @@ class Node:
             if name.startswith("on_") and inspect.isfunction(found):
                 _check_arguments(cls, name, found)
 
-    def on_start(self, ctx: Context) -> Any:
+    def on_start(self, ctx: Any) -> Any:
         """Called when the node starts, for the first time or again after a crash."""
 
 

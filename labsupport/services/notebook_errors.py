@@ -12,13 +12,10 @@ import re
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from labsupport.errors import LabError, ServiceError
-
-if TYPE_CHECKING:
-    from labsupport.services.base import Service
-    from labsupport.services.node import ServiceNode
+from labsupport.services.node import Keeper, ServiceNode
 
 # confluent-kafka's errors are of one class and have names.
 KAFKA_LOST = re.compile(r"TIMED_OUT|TRANSPORT|BROKERS_DOWN|NOT_ENOUGH_REPLICAS|NOT_AVAILABLE|NOT_COORDINATOR|_STATE$")
@@ -29,7 +26,7 @@ SPEAKS_OF_A_CONNECTION = re.compile(
 FILES = (FileNotFoundError, FileExistsError, PermissionError, IsADirectoryError, NotADirectoryError)
 
 
-def install(running: Callable[[], Iterable[Service]]) -> None:
+def install(running: Callable[[], Iterable[Keeper]]) -> None:
     """In a notebook (or an IPython terminal), show such errors our way from now on.
 
     Elsewhere do nothing, and where somebody shows errors his way already, as we do after the first time.
@@ -53,7 +50,7 @@ def install(running: Callable[[], Iterable[Service]]) -> None:
     shell.set_custom_exc((Exception,), show)
 
 
-def explanation(error: BaseException, running: Iterable[Service], names: Mapping[str, object]) -> ServiceError | None:
+def explanation(error: BaseException, running: Iterable[Keeper], names: Mapping[str, object]) -> ServiceError | None:
     """What to show instead of `error`, or None when no broker of ours is to blame.
 
     Args:
@@ -89,7 +86,7 @@ def _causes(error: BaseException) -> Iterator[BaseException]:
         yield cause
 
 
-def _could_be_behind(service: Service, error: BaseException) -> bool:
+def _could_be_behind(service: Keeper, error: BaseException) -> bool:
     """Whether its failure could have caused this error: Python or one of its clients lost a connection, or waited."""
     package = type(error).__module__.partition(".")[0]
     lost = isinstance(error, (OSError, EOFError)) and not isinstance(error, FILES)
@@ -105,7 +102,7 @@ def _could_be_behind(service: Service, error: BaseException) -> bool:
     return any(map(SPEAKS_OF_A_CONNECTION.search, kinds))
 
 
-def _explain(error: BaseException, service: Service, node: ServiceNode, variable: str) -> ServiceError:
+def _explain(error: BaseException, service: Keeper, node: ServiceNode, variable: str) -> ServiceError:
     happened, remedy = node.what_happened()
     first_line = (str(error).strip() or "no message").splitlines()[0]
     return ServiceError(

@@ -11,7 +11,7 @@ from labsupport.node.messages import packed_body
 from labsupport.node.runner import SECOND
 from labsupport.node.spacetime import drawn
 from labsupport.node.trace import Trace, brief
-from labsupport.sim.properties import Wanted
+from labsupport.sim.core import Wanted
 from labsupport.sim.steps import STEP_US, RunStep, Steps, steps_of
 
 AGAIN = 4  # the last so many messages that have arrived can arrive once more

@@ -10,10 +10,9 @@ from labsupport.node.contract import Node
 from labsupport.node.spacetime import drawn
 from labsupport.node.trace import Trace
 from labsupport.sim import exhaustive, rerun, swarm, watchdog
-from labsupport.sim.core import Core
+from labsupport.sim.core import Core, Wanted
 from labsupport.sim.exhaustive import SearchStage
 from labsupport.sim.failures import unrepeatable
-from labsupport.sim.properties import Wanted
 from labsupport.sim.scenario import Scenario, Tried
 from labsupport.sim.shrink import TraceMinimizer
 from labsupport.sim.steps import RunStep, Steps, steps_of

@@ -6,8 +6,7 @@ import traceback
 
 from labsupport.errors import LabError, LearnerError
 from labsupport.node import contract
-from labsupport.sim.core import Core
-from labsupport.sim.properties import Violated
+from labsupport.sim.core import Core, Violated
 from labsupport.sim.watchdog import Endless, unending
 
 SHOWN = 8  # events before an exception

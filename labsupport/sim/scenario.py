@@ -7,8 +7,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from labsupport.node.contract import Node
-from labsupport.sim.core import Core
-from labsupport.sim.properties import Wanted
+from labsupport.sim.core import Core, Wanted
 from labsupport.sim.steps import RunStep, Steps
 
 

@@ -13,9 +13,8 @@ from typing import Any, cast
 from labsupport.node.runner import SECOND, Host, Wait
 from labsupport.node.trace import Trace
 from labsupport.sim import watchdog
-from labsupport.sim.core import Core, CrashNow, Nobody
+from labsupport.sim.core import Core, CrashNow, Nobody, Violated, Wanted
 from labsupport.sim.failures import exception_violation
-from labsupport.sim.properties import Violated, Wanted
 from labsupport.sim.watchdog import Endless
 
 STEP_US = 1_000  # how much time a step seems to take, when nobody says

@@ -12,9 +12,8 @@ from labsupport.node.faults import Faults, Link
 from labsupport.node.nemesis import Nemesis, Parted
 from labsupport.node.runner import SECOND, Host, Wait
 from labsupport.sim import watchdog
-from labsupport.sim.core import Core, CrashNow, Nobody
+from labsupport.sim.core import Core, CrashNow, Nobody, Violated, Wanted
 from labsupport.sim.failures import exception_violation, failure
-from labsupport.sim.properties import Violated, Wanted
 from labsupport.sim.watchdog import Endless
 
 _NEVER = 1 << 62

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from labsupport.checkers.linearizability import linearizable
-from labsupport.sim.core import Core
-from labsupport.sim.properties import Property
+from labsupport.sim.core import Core, Property
 
 
 class Linearizable(Property):

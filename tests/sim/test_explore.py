@@ -12,9 +12,9 @@ from labsupport.node.contract import Node
 from labsupport.node.messages import message
 from labsupport.node.spacetime import drawn
 from labsupport.sim import exhaustive, swarm
+from labsupport.sim.core import Property
 from labsupport.sim.exhaustive import SearchLimits, SearchStage
 from labsupport.sim.explore import explore, of_world
-from labsupport.sim.properties import Property
 from labsupport.sim.scenario import Scenario
 from labsupport.sim.shrink import TraceMinimizer
 from labsupport.sim.world import World

@@ -7,7 +7,7 @@ import types
 import pytest
 
 from labsupport import ByHand, Crash, Faults, Logs, Node, World, explore, message
-from labsupport.sim.properties import Property
+from labsupport.sim.core import Property
 from labsupport.view import logs
 
 

@@ -12,7 +12,7 @@ from labsupport.checkers.finding import Finding
 from labsupport.node.contract import Node
 from labsupport.node.faults import Faults, Partition
 from labsupport.node.messages import message
-from labsupport.sim.properties import Property
+from labsupport.sim.core import Property
 from labsupport.sim.world import World
 from labsupport.workloads import Setting, Step
 from labsupport.workloads.clients import AllClients

@@ -6,8 +6,8 @@ from typing import Any
 
 from labsupport.lessons.l10_raft.raft import Raft, WriteKey
 from labsupport.node.contract import Node
+from labsupport.sim.core import Property
 from labsupport.sim.exhaustive import SearchLimits, SearchStage
-from labsupport.sim.properties import Property
 from labsupport.sim.steps import Steps
 
 

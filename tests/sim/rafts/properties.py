@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labsupport.sim.properties import Property
+from labsupport.sim.core import Property
 
 
 class OneLeaderPerTerm(Property):
