@@ -289,6 +289,15 @@ class Child(contextlib.AbstractContextManager["Child"]):
                     self.is_endless = work_s > ENDLESS_S
                     raise (Stuck if is_stuck else TimeoutError)(f"waited {waited_s:.0f} s for {what}")
 
+    def heard(self, *names: str) -> list[dict[str, Any]]:
+        """What its driver has told so far under these names."""
+        return [event for event in self.told if event["event"] in names]
+
+    @property
+    def returned(self) -> list[dict[str, Any]]:
+        """The same for "returned", which drivers tell when the learner's function is over."""
+        return self.heard("returned")
+
     @property
     def printed(self) -> str:
         """What it printed so far, on both streams; the middle of a long text is left out."""

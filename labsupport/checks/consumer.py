@@ -71,7 +71,6 @@ class Consumer(Stage):
 
     source: Source
     queue: str  # in it, from which the consumer takes its jobs
-    worker: Child  # the consumer at work
 
     def __init__(self, answer: Answer, run: Run) -> None:
         super().__init__(answer, run)
@@ -152,14 +151,14 @@ class Consumer(Stage):
             return self.settled(*jobs, by=by, times=times) or self._is_put_back(*jobs)
 
         which = f"{jobs[0]}" if len(jobs) == 1 else f"{len(jobs)} jobs"
-        self.until(by or self.worker, is_over, f"{which} to be acknowledged")
+        self.until(is_over, f"{which} to be acknowledged", by=by)
         self.must(not self._is_put_back(*jobs), "", f"{which} came again and again: each time it was given back")
 
     def publish_and_hold(self, job: Job, kind: Kind) -> Stop:
         """Publish a job, and hold back the first thing of this kind that the worker says of it."""
         stop = self.wire.stop_at(lambda event: event.sent and event.kind == kind and job.body in event.bodies)
         self.publish(job)
-        self.until(self.worker, lambda: stop.reached, f"the {kind} of {job}")
+        self.until(lambda: stop.reached, f"the {kind} of {job}")
         return stop
 
     def _is_put_back(self, *jobs: Job) -> bool:
@@ -191,7 +190,7 @@ class Consumer(Stage):
         self.publish(*batch)
         if not self.lives:
             self.next_worker()
-        self.until(self.worker, lambda: stop.reached, "a first job to get from the queue to the store")
+        self.until(lambda: stop.reached, "a first job to get from the queue to the store")
         job = next(job for job in batch if stop.event.concerns(job.marks))
         self.about = job.marks
         in_hand = count - self.source.waiting(self.queue)
@@ -209,12 +208,12 @@ class Consumer(Stage):
         """Some of it comes for the second time, and none of it has been done."""
         again = [job for job in batch if self.delivered(job)]
         self.next_worker()
-        if not all(self.happens(self.worker, functools.partial(self.settled, job)) for job in batch):
+        if not all(self.happens(functools.partial(self.settled, job)) for job in batch):
             open_jobs = [job for job in batch if not self.settled(job)]
             job = next((job for job in open_jobs if self.has(job)), open_jobs[0])
             self.about = job.marks
             what = f"{job} is done, and never acknowledged" if self.has(job) else f"{job} is never done"
-            self.must(False, "never_acks" if self.has(job) else "", what, "all jobs done and acknowledged", what)
+            self.must(False, {"never_acks": self.has(job)}, what, "all jobs done and acknowledged", what)
         if missing := [job for job in batch if not self.has(job)]:
             self.about = missing[0].marks
             refused = any(missing[0].body in event.bodies for event in self.said(self.worker, "refuse"))
@@ -230,7 +229,7 @@ class Consumer(Stage):
         if fault := self.fault():
             self.wire.note(f"check: sends {job} once more, to the same process")
             self.publish(job)
-            self.happens(self.worker, lambda: self.settled(job, times=2))
+            self.happens(lambda: self.settled(job, times=2))
             name = "remembers_in_memory" if self.fault() == fault else "not_idempotent"
             self.must(False, name, f"{job} came again after it had been done: {fault}", "its effect, once", fault)
 

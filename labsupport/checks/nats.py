@@ -122,10 +122,9 @@ class NatsStage(Stage):
     def command(self, actor: Child, do: str = "turn") -> None:
         """Have the driver do something that takes no time; its event loop has made a turn then."""
         done = self.order(actor, do)
-        if not self.happens(actor, lambda: is_obeyed(done)):
+        if not self.happens(lambda: is_obeyed(done), by=actor):
             what, lines = "your code held the event loop: nothing else in its process could run", actor.where()
-            name = "blocks_the_event_loop" if lines else ""
-            self.must(False, name, what, "it waits with await", "it stands still", *lines)
+            self.must(False, {"blocks_the_event_loop": lines}, what, "it waits with await", "it stands still", *lines)
 
     def send(self, subject: str, *bodies: bytes, reply: str = "") -> None:
         """Publish messages, and return when the server has passed them on."""
@@ -149,7 +148,7 @@ class NatsStage(Stage):
 
     def facts(self) -> list[str]:
         """What the client has reported of the learner's code, and would only have logged."""
-        complaints = [tuple(one["lines"]) for actor in self._names for one in self.heard(actor, "complained")]
+        complaints = [tuple(one["lines"]) for actor in self._names for one in actor.heard("complained")]
         return [line for complaint in dict.fromkeys(complaints) for line in complaint]  # some come by the hundred
 
 
@@ -253,17 +252,17 @@ class StreamConsumer(NatsStage, Consumer):
             waits_longer = self.source.consumer["config"].get("ack_wait", 0) > 2e9 * ack_wait_s
             return (is_steady or waits_longer) and time.monotonic() > over
 
-        self.happens(self.worker, lambda: is_safe() or self.settled(job) or self.delivered(job) > 2)
+        self.happens(lambda: is_safe() or self.settled(job) or self.delivered(job) > 2)
         self.must(not self.settled(job), "ack_before_work", f"{job} was acknowledged before it was done")
         what = f"{job} is being worked on, and the server has forgotten it already"
         self.must(self.source.waiting(self.queue), "auto_ack", what, "it waits for an acknowledgement")
         asked = [event for event in self.wire.events if event.words[:1] and ".MSG.NEXT." in event.words[0]]
         if not is_safe() and self.delivered(job) == 1 and asked:
             self.client.publish(asked[-1].words[0], b'{"batch": 1}', asked[-1].reply)
-            self.until(self.worker, lambda: self.delivered(job) > 1, f"{job} to be delivered again")
+            self.until(lambda: self.delivered(job) > 1, f"{job} to be delivered again")
         times, safe = self.delivered(job), is_safe()
         self.command(self.worker, "open")
-        self.happens(self.worker, lambda: self.settled(job, times=times) or self.delivered(job) > times + 1)
+        self.happens(lambda: self.settled(job, times=times) or self.delivered(job) > times + 1)
         self.must(self.settled(job), "never_acks", f"{job} is done, is not acknowledged, and comes again and again")
         first = self.said(self.worker, "command", "ack", "refuse")[0]
         self.must(first.kind == "command", "ack_before_work", f"{job} was acknowledged before anything was written")
@@ -292,7 +291,7 @@ class StreamConsumer(NatsStage, Consumer):
         late = self.wire.stop_at(lambda event: event.who == dying and event.kind == "command" and self.delivered(old))
         held = self.wire.stop_at(lambda event: event.who != dying and event.kind == before and self.delivered(new))
         self.publish(old)
-        self.until(self.worker, lambda: late.reached, f"{old} to get to the store")
+        self.until(lambda: late.reached, f"{old} to get to the store")
         self.wire.note(f"check: SIGKILL; the write for {old} is still on its way")
         self.worker.kill()
         taken = next(event for event in self.events if event.kind == "deliver" and old.body in event.bodies)
@@ -300,7 +299,7 @@ class StreamConsumer(NatsStage, Consumer):
         if not same_job:
             self.publish(new)
         self.next_worker()
-        self.until(self.worker, lambda: held.reached, f"{new} to get to the store")
+        self.until(lambda: held.reached, f"{new} to get to the store")
         self.wire.note(f"check: the write for {old} arrives")
         late.release()
         self.settles(lambda: self.wire.is_over(dying), "the late write to arrive")
@@ -318,7 +317,7 @@ class StreamConsumer(NatsStage, Consumer):
         self.story(str(old))
         self.command(self.worker, "shut")
         self.publish(busy)
-        self.until(self.worker, lambda: self.delivered(busy), f"{busy} to be taken")
+        self.until(lambda: self.delivered(busy), f"{busy} to be taken")
         first = next(event for event in self.events if event.kind == "deliver" and busy.body in event.bodies)
         self.source.give_back(first, after_s=60)  # or the next one who asks may get it, and not the old one
         self.publish(old)

@@ -54,7 +54,6 @@ class Session(contextlib.AbstractContextManager["Session"]):
     """
 
     def __init__(self, answer: Answer) -> None:
-        self._buffer = b""
         self._world: Core | None = None  # the one in which the nodes live now
         self._told = 0  # bytes that its nodes have told
         self._socket, theirs = socket.socketpair()
@@ -85,9 +84,10 @@ class Session(contextlib.AbstractContextManager["Session"]):
         return self._exchange(json.dumps(order).encode() + b"\n", waiting_for, HANDLER_S)
 
     def _exchange(self, unsent: bytes, waiting_for: str, timeout_s: float) -> list:
-        """Write this, and read a line."""
+        """Write this, and read a line; the child says no more until it is asked again."""
+        line = bytearray()
 
-        def look() -> bytes | None:
+        def look() -> bytearray | None:
             nonlocal unsent
             try:
                 while unsent:
@@ -104,10 +104,8 @@ class Session(contextlib.AbstractContextManager["Session"]):
             if self._told > MOST_TOLD:
                 sentence = f"in one run your nodes sent, saved and noted more than {MOST_TOLD // 10**6} MB"
                 raise Gone(Decided(Outcome.FAIL, sentence))
-            self._buffer += heard
-            line, end, rest = self._buffer.partition(b"\n")
-            self._buffer = rest if end else line
-            return line if end else None
+            line.extend(heard)
+            return line if b"\n" in heard else None
 
         try:
             told = _DECODER.decode(self._child.until(look, timeout_s, waiting_for).decode())

@@ -175,7 +175,7 @@ class QueueConsumer(QueueStage, Consumer):
             return max(map(self.delivered, poison)) >= AGAIN_AND_AGAIN or self.settled(*poison, behind)
 
         try:
-            self.until(self.worker, outcome, f"{len(poison)} bodies that are no jobs, and a job behind, to be settled")
+            self.until(outcome, f"{len(poison)} bodies that are no jobs, and a job behind, to be settled")
         except ChildEnded as ended:
             if not (failure := ended.child.failure):
                 raise
@@ -185,7 +185,7 @@ class QueueConsumer(QueueStage, Consumer):
         what = f"a body that is no job was delivered {times} times"
         self.must(times < AGAIN_AND_AGAIN, "requeues_poison_for_ever", what, f"in {self.dead}", "again and again")
         refused = sum(event.kind == "refuse" for event in self.events)
-        self.happens(self.worker, lambda: self.source.waiting(self.dead) >= refused)  # the broker moves them by itself
+        self.happens(lambda: self.source.waiting(self.dead) >= refused)  # the broker moves them by itself
         missing = len(poison) - self.source.waiting(self.dead)
         what = f"{missing} of {len(poison)} bodies that are no jobs are in no queue"
         self.must(not missing, "discards_poison", what, f"in {self.dead}", "gone")

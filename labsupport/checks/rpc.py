@@ -59,9 +59,9 @@ class RpcStage(Stage):
     gives: tuple[str, ...] = ()
 
     def start(self, driver: Callable[..., Any], *, path: Sequence[str] = (), **args: Any) -> None:
-        """As `launch_peer`: the learner's code is `self.child`, and `self.peer` our end of the line to it."""
-        self.child, self.peer = self.launch_peer(LEARNER, driver, path=path, **args)
-        self._open.enter_context(self.child)
+        """As `launch_peer`: the learner's code is `self.worker`, and `self.peer` our end of the line to it."""
+        self.worker, self.peer = self.launch_peer(LEARNER, driver, path=path, **args)
+        self._open.enter_context(self.worker)
         self.peer.offer({name: self._given(name) for name in self.gives} | self.signals())
 
     def signals(self) -> dict[str, Callable[..., Any]]:
@@ -105,28 +105,16 @@ class RpcStage(Stage):
 
     def let_go(self, held: Stop) -> None:
         """A call of the learner's code that was held gets its answer."""
-        self.must_come(lambda: held.reached, "the call that is held")  # it may still be on its way to us
+        self.until(lambda: held.reached, "the call that is held")  # it may still be on its way to us
         self.wire.note(f"check: {str(held.event).removeprefix(f'{LEARNER}: ')} is answered only now")
         held.release()
-
-    def judge(self, right: object, sentence: str, expected: object, got: object, **mistakes: object) -> None:
-        """As `must`, where several misconceptions lead to the same place: the first one that is true has the name."""
-        self.must(right, next((name for name, made in mistakes.items() if made), ""), sentence, expected, got)
-
-    def comes(self, condition: Callable[[], T], silence_s: float = 0.0) -> T | None:
-        """Wait for what the learner's code can bring about; None when it never will."""
-        return self.happens(self.child, condition, silence_s)
-
-    def must_come(self, condition: Callable[[], T], what: str) -> T:
-        """As `comes`; the answer is wrong when it never does."""
-        return self.until(self.child, condition, what)
 
     def attempt(self, function: str, *arguments: Any) -> Future:
         """Let the driver call the learner's code; what came of it, a value or an exception, when it is over."""
         shown = one_line(f"{function}({', '.join(map(repr, arguments))})")
         self.wire.note(f"check: {shown}")  # first, as the code may answer at once
         asked = self.peer.ask(function, *arguments)
-        self.must_come(asked.done, f"{shown} to return")
+        self.until(asked.done, f"{shown} to return")
         self.passes(f"raises {asked.exception()}" if asked.exception() else f"returns {asked.result()!r}")
         return asked
 
@@ -136,7 +124,7 @@ class RpcStage(Stage):
 
     def value_of(self, asked: Future, function: str) -> Any:
         """What a call of this function returns, which may still be under way; an exception is wrong."""
-        self.must_come(asked.done, f"{function} to return")
+        self.until(asked.done, f"{function} to return")
         self.must(not asked.exception(), "", f"your code raised an exception in {function}", "none", asked.exception())
         return asked.result()
 

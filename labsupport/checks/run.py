@@ -6,7 +6,7 @@ import random
 import threading
 import time
 import traceback
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, NoReturn, TypeVar
 
@@ -18,6 +18,7 @@ from labsupport.node.trace import Trace
 
 T = TypeVar("T")
 Lend = Callable[[type], AbstractContextManager[Any]]
+Named = str | Mapping[str, object]  # a misconception, "" for none; or some, each with whether it is proved
 
 PLAYING = "playing"  # the state of the situation that a check is in
 ENDED = {Outcome.PASS: "passed", Outcome.FAIL: "failed", Outcome.UNKNOWN: "unknown", Outcome.NOT_STARTED: "not reached"}
@@ -25,7 +26,7 @@ MOST_EVENTS = 400  # of the run that goes into a verdict; a learner looks at its
 
 
 def situation(title: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
-    """Mark a method as one situation of a check, for `Run.play`; the title is what a learner reads."""
+    """Mark a method as one situation of a check; the title is what a learner reads."""
 
     def mark(method: Callable[..., None]) -> Callable[..., None]:
         method.situation = title  # type: ignore[attr-defined]
@@ -38,6 +39,11 @@ def situations(stage: type) -> dict[str, str]:
     """The titles of the situations of a check, in the order in which they stand in its class, each with its method."""
     methods = [item for kind in reversed(stage.__mro__) for item in vars(kind).items()]
     return {method.situation: name for name, method in methods if hasattr(method, "situation")}
+
+
+def proved(named: Named) -> str:
+    """The name that a verdict has: of several, the first one that is proved."""
+    return named if isinstance(named, str) else next((name for name, is_so in named.items() if is_so), "")
 
 
 class Decided(Exception):
@@ -65,26 +71,15 @@ class Run:
         self.situations: dict[str, str] = {}  # each with its state
         self._interrupted = interrupted
 
-    def each(self, situations: Mapping[str, T]) -> Iterator[T]:
-        """Go through the situations of the check, by their titles: a learner sees how far an answer came."""
-        if not situations:
+    def each(self, titles: Iterable[str]) -> Iterator[str]:
+        """Go through the situations of the check: a learner sees how far an answer came."""
+        self.situations = dict.fromkeys(titles, "not reached")
+        if not self.situations:
             raise LookupError(f"the check of {self.exercise.id} has no situations, so no answer could fail it")
-        self.situations = dict.fromkeys(situations, "not reached")
-        for title, one in situations.items():
+        for title in self.situations:
             self.situations[title] = PLAYING
-            yield one
+            yield title
             self.situations[title] = "passed"
-
-    def play(self, *stages: object, before: Callable[[Any], None] = lambda stage: None) -> None:
-        """Call the methods that are marked as a `situation`, in the order in which they stand in each stage's class.
-
-        Args:
-            before: is called with its stage before each of them.
-        """
-        found = {title: (stage, name) for stage in stages for title, name in situations(type(stage)).items()}
-        for stage, name in self.each(found):
-            before(stage)
-            getattr(stage, name)()
 
     def reject(
         self,

@@ -10,9 +10,9 @@
         def killed(self) -> None:
             self.story("hello")                                        # a verdict tells what becomes of it from here on
             held = self.wire.stop_at(lambda event: event.kind == "ack")
-            worker = self.launch("worker", run_worker, url=..., ...)   # the learner's code, in a process of its own
-            self.until(worker, lambda: held.reached, "an acknowledgement")
-            self.kill(worker, held, "its acknowledgement never arrives")
+            self.worker = self.launch("worker", run_worker, url=...)   # the learner's code, in a process of its own
+            self.until(lambda: held.reached, "an acknowledgement")
+            self.kill(self.worker, held, "its acknowledgement never arrives")
             left = self.queues.waiting("greetings")                    # what a server has, not what a process says
             self.must(left == 1, "auto_ack", "the greeting is lost", expected="1 message", got=left)
 
@@ -20,7 +20,8 @@
 `nats` and `kafka` a hand on these servers, `wire` the tap. To judge right:
 
 - A situation says what it has seen. It names a misconception only where it leaves no other explanation; without a name
-  the facts stand alone. Where two mistakes look alike, play first what only one of them fails.
+  the facts stand alone. Where two mistakes look alike, play first what only one of them fails, or give `must` each
+  name with what proves it: `{"auto_ack": lost > 1, "ack_before_work": lost == 1}`.
 - Wait for what you want to see (`until`), never for a time. `happens` says what "never" means.
 - Whatever depends on who is faster is decided by a message that is held.
 - Hold a message for one look only: clients give up after 5 s (Redis, JetStream) or 10 s (NATS).
@@ -40,7 +41,7 @@ from typing import Any, ClassVar, TypeVar
 
 from labsupport.checks.answer import Answer, Child, ChildEnded
 from labsupport.checks.peer import Peer, on_the_line
-from labsupport.checks.run import Run
+from labsupport.checks.run import Named, Run, proved, situations
 from labsupport.checks.wire import Kind, Stop, WireEvent, Wiretap
 
 T = TypeVar("T")
@@ -59,6 +60,7 @@ class Stage:
     passed: ClassVar[str] = ""  # what has been shown when all went well
     further: ClassVar[tuple[type[Stage], ...]] = ()  # stages whose situations come after its own
     silence_s = SILENCE_S  # after which nothing more comes; longer where a client may have a reason to pause
+    worker: Child  # the learner's process at work, where there is one: a wait that names no other is for this one
 
     def __init__(self, answer: Answer, run: Run) -> None:
         self.answer, self.run = answer, run
@@ -75,7 +77,11 @@ class Stage:
             stages = [stack.enter_context(kind(answer, run)) for kind in (cls, *cls.further)]
             for stage in stages:
                 stage.begin()
-            run.play(*stages, before=lambda stage: stage.before_each())
+            there = {title: (stage, name) for stage in stages for title, name in situations(type(stage)).items()}
+            for title in run.each(there):
+                stage, name = there[title]
+                stage.before_each()
+                getattr(stage, name)()
         return cls.passed
 
     def __enter__(self: Self) -> Self:
@@ -115,10 +121,6 @@ class Stage:
         self._open.callback(peer.close)
         return child, peer
 
-    def heard(self, actor: Child, *names: str) -> list[dict[str, Any]]:
-        """What its driver has told so far under these names."""
-        return [event for event in actor.told if event["event"] in names]
-
     # ---------------------------------------------------------------- telling
 
     def story(self, *about: str) -> None:
@@ -136,15 +138,15 @@ class Stage:
         return [event for event in self.events if event.sent and event.who == who and event.kind in kinds]
 
     def must(
-        self, holds: object, misconception: str, sentence: str, expected: object = "", got: object = "", *more: str
+        self, holds: object, misconception: Named, sentence: str, expected: object = "", got: object = "", *more: str
     ) -> None:
         """Reject the answer unless something holds, by a misconception if the exercise knows it, with the story."""
         if not holds:
-            name = misconception if misconception in self.run.exercise.misconceptions else ""
+            name = proved(misconception)
             story = [*self.wire.history(*self.about, since=self._since), *self.facts(), *more]
             last = [str(event) for event in self.wire.events[-6:]]
             self.run.reject(
-                name,
+                name if name in self.run.exercise.misconceptions else "",
                 sentence,
                 expected=expected,
                 got=got,
@@ -157,16 +159,16 @@ class Stage:
 
     # ---------------------------------------------------------------- waiting
 
-    def happens(self, actor: Child, condition: Callable[[], T], silence_s: float = 0.0) -> T | None:
+    def happens(self, condition: Callable[[], T], silence_s: float = 0.0, by: Child | None = None) -> T | None:
         """Wait until `condition` says something true, and return that; None when it never will.
 
-        Never means: the process could run, its servers answer, and for `silence_s` (the stage's, if none is given)
-        nothing has passed on the wire but pings and the like.
+        Never means: the process `by` which it comes about (else the `worker`) could run, its servers answer, and for
+        `silence_s` (else the stage's) nothing has passed on the wire but pings and the like.
 
         Raises:
             ChildEnded: the process ended first.
         """
-        silence_s = silence_s or self.silence_s
+        actor, silence_s = by or self.worker, silence_s or self.silence_s
         time_it_had = _TimeItHad(self.wire, actor, self._names[actor], silence_s)
 
         def look() -> tuple[T | None] | None:
@@ -195,10 +197,11 @@ class Stage:
         assert found
         return found[0]
 
-    def until(self, actor: Child, condition: Callable[[], T], what: str) -> T:
+    def until(self, condition: Callable[[], T], what: str, by: Child | None = None) -> T:
         """As `happens`; the answer is wrong when it never does."""
+        actor = by or self.worker
         try:
-            value = self.happens(actor, condition)
+            value = self.happens(condition, by=actor)
         except ChildEnded:
             raise ChildEnded(actor, what) from None
         if not value:
@@ -219,7 +222,7 @@ class Stage:
         time_it_had = _TimeItHad(self.wire, actor, self._names[actor], silence_s)
 
         def ends() -> object:
-            return not actor.running or actor.failure or self.heard(actor, "returned")
+            return not actor.running or actor.failure or actor.returned
 
         self.run.wait_until(lambda: ends() or time_it_had.is_more_than(silence_s), "its end", float("inf"), LOOK_S)
         if ends():
@@ -256,7 +259,7 @@ class Stage:
             ChildEnded: instead of the next one its process ended.
         """
         try:
-            while self.happens(actor, functools.partial(getattr, stop, "reached")):
+            while self.happens(functools.partial(getattr, stop, "reached"), by=actor):
                 yield stop
                 following = self.wire.stop_at(stop.wanted)
                 stop.release()
@@ -268,7 +271,7 @@ class Stage:
 
     def must_return(self, child: Child, function: str) -> dict[str, Any]:
         """Wait until the driver tells "returned": the learner's function is over. What was told with it."""
-        return self.until(child, lambda: self.heard(child, "returned"), f"{function} to return")[-1]
+        return self.until(lambda: child.returned, f"{function} to return", by=child)[-1]
 
     def went_well(self) -> None:
         """Nothing went wrong in this story: so many messages does a call have, and `each_held` holds each of them."""
@@ -285,7 +288,7 @@ class Stage:
         for place in range(1, self._course[kind] + 1):
             stop = self.wire.stop_at(functools.partial(self._is_next, kind, itertools.count(1), place, behind))
             child = call()
-            self.happens(child, functools.partial(self.is_held, stop, child))
+            self.happens(functools.partial(self.is_held, stop, child), by=child)
             if not stop.reached:
                 stop.release()
                 return
@@ -298,7 +301,7 @@ class Stage:
 
     def is_held(self, stop: Stop, child: Child) -> bool:
         """Whether a stop holds, or the child has told that it is done."""
-        return stop.reached or bool(self.heard(child, "returned"))
+        return stop.reached or bool(child.returned)
 
     def kill(self, actor: Child, held: Stop | None, why: str) -> None:
         """SIGKILL; what is held never gets to the server, all before it does."""

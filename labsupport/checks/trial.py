@@ -32,12 +32,13 @@ from typing import Any, ClassVar, NoReturn
 from labsupport.checkers.finding import Finding
 from labsupport.checks.answer import Answer
 from labsupport.checks.node_judge import Apart, Raised, Session
-from labsupport.checks.run import Decided, Run, situations
+from labsupport.checks.run import Decided, Named, Run, proved, situations
 from labsupport.errors import LabError, LearnerError
 from labsupport.node.contract import Node
 from labsupport.node.faults import Faults, Link, Planned
 from labsupport.node.history import Ending, History, Operation
-from labsupport.node.messages import text
+from labsupport.node.letters import letter
+from labsupport.node.messages import RequestFailed, body, text
 from labsupport.node.runner import SECOND
 from labsupport.node.spacetime import drawn
 from labsupport.node.trace import Event, Trace
@@ -109,7 +110,7 @@ class Trial:
         there = situations(cls)
         steady: Trial | None = None
         calm, chance = 0, random.Random(run.seed)
-        for title in run.each({title: title for title in there}):
+        for title in run.each(there):
             for _ in range(times):
                 trial = cls(kinds, title, run.random.randrange(10**6), run)
                 getattr(trial, there[title])()
@@ -173,9 +174,9 @@ class Trial:
                     self._refuse(violated)
                 if world.events - before >= STORM:
                     kinds = Counter(record[1] for record in world.trace.records[-STORM:])
-                    name = self.storm if kinds["deliver"] > 10 * kinds["timer"] else ""
+                    names = {self.storm: kinds["deliver"] > 10 * kinds["timer"]}
                     span = f"from {began_s:.2f} s to {world.now_s:.2f} s"
-                    self.must(False, name, f"{span} there were {STORM:,} events, and there was no end to it")
+                    self.must(False, names, f"{span} there were {STORM:,} events, and there was no end to it")
 
     def whenever_it_dies(self, play: Callable[[], object]) -> Iterator[None]:
         """Play the same again and again, with a crash at the next moment of a save each time."""
@@ -246,7 +247,7 @@ class Trial:
     def must(
         self,
         holds: object,
-        misconception: str,
+        misconception: Named,
         sentence: str,
         expected: object = "",
         got: object = "",
@@ -256,13 +257,13 @@ class Trial:
 
         Args:
             holds: what.
-            misconception: the one that this situation proves, or "".
+            misconception: what this situation proves.
             sentence: what happened.
             expected, got: the two sides of the comparison.
             show: which events tell the story; the faults among them do so anyway.
         """
         if not holds:
-            self._reject(misconception, sentence, expected, got, self._story(show))
+            self._reject(proved(misconception), sentence, expected, got, self._story(show))
 
     def must_satisfy(self, finding: Finding, misconception: str) -> None:
         """Reject the answer unless a checker is content, with the operations that prove it."""
@@ -351,6 +352,20 @@ class _Seen(Exception):
 def names_of(nodes: Nodes) -> tuple[str, ...]:
     """The names of so many nodes, n1, n2, ..., or those that are given."""
     return tuple(f"n{number}" for number in range(1, nodes + 1)) if isinstance(nodes, int) else tuple(nodes)
+
+
+def asking(question: str, field: str, plan: Sequence[tuple[float, str]], patience_s: float = 1.0) -> type[Node]:
+    """A client that sends a bare message at these times to these nodes, and notes a field of each answer as "told"."""
+
+    class Pollster(Node):
+        async def on_start(self, ctx):
+            for at_s, node in sorted(plan):
+                await ctx.sleep(max(at_s - ctx.now(), 0))
+                with contextlib.suppress(TimeoutError, RequestFailed):
+                    answer = body(await ctx.rpc(node, letter(question, {}), patience_s))
+                    ctx.note("told", who=node, at=at_s, said=answer.get(field, answer["type"]))
+
+    return Pollster
 
 
 def mentions(event: Event, value: int, told: Callable[[Event], bool] = lambda event: False) -> bool:

@@ -59,7 +59,7 @@ def _jobs(stage: LedgerConsumer, kills: int) -> list[str]:
     for _ in range(kills):
         stage.story()
         stage.publish(*stage.more(JOBS))
-        works = stage.happens(stage.worker, lambda: any(event.kind == "command" for event in stage.events))
+        works = stage.happens(lambda: any(event.kind == "command" for event in stage.events))
         time.sleep(random.uniform(0, 0.05))
         below = psutil.Process(stage.worker.pid).children(recursive=True)
         if works and below and random.random() < 0.5:

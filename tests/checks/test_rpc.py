@@ -55,10 +55,10 @@ def test_a_call_of_the_answer_is_held_while_others_go_on(tmp_path):
     def play(words: Words) -> None:
         held = words.wire.stop_at(words.calling("word"))
         slow = words.peer.ask("greet", "es")
-        words.must_come(lambda: held.reached, "a first call")
+        words.until(lambda: held.reached, "a first call")
         assert words.ask("greet", "es") == "Hola" and not slow.done()
         words.let_go(held)
-        assert words.must_come(slow.done, "its end") and slow.result() == "Hola"
+        assert words.until(slow.done, "its end") and slow.result() == "Hola"
         assert words.calls_of("word") == [("es",), ("es",)]
 
     verdict = verdict_on(tmp_path, GREETS, play)

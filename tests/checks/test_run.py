@@ -11,6 +11,7 @@ import pytest
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import run_check, situation
+from labsupport.checks.stage import Stage
 from labsupport.errors import LearnerError, ServiceError
 from labsupport.node.history import Outcome
 from labsupport.view.cards import VerdictCard
@@ -286,15 +287,12 @@ def test_a_client_error_of_the_check_is_put_down_to_the_answer_that_died(tmp_pat
     assert lived.outcome is Outcome.UNKNOWN
 
 
-class Three:
+class Three(Stage):
     """A stage with three situations, the second of which goes wrong."""
-
-    def __init__(self, run):
-        self.run, self.played = run, []
 
     @situation("the first")
     def zeroth(self):
-        self.played.append("first")
+        print("first")
 
     @situation("the second")
     def another(self):
@@ -302,17 +300,11 @@ class Three:
 
     @situation("the third")
     def a_last_one(self):
-        self.played.append("third")
+        print("third")
 
 
-def test_a_verdict_tells_how_far_the_answer_came():
-    stages = []
-
-    def check(answer, run):
-        stages.append(Three(run))
-        run.play(stages[0])
-
-    verdict = verdict_on(print, check)
-    assert stages[0].played == ["first"]
+def test_a_verdict_tells_how_far_the_answer_came(capsys):
+    verdict = verdict_on(print, Three.check)
+    assert capsys.readouterr().out == "first\n"
     assert verdict.situations == (("the first", "passed"), ("the second", "failed"), ("the third", "not reached"))
     assert "✗ the second: failed" in VerdictCard(verdict).text()

@@ -24,7 +24,7 @@ cells.NowPlaying._show = lambda self, bundle: (shown.append(bundle.get("text/pla
 
 def slow(answer, run):
     run.wait_until(lambda: "the check gets ready …" in shown, "a word before the first situation")
-    for title in run.each({"the first": "the first", "the second": "the second"}):
+    for title in run.each(["the first", "the second"]):
         run.wait_until(lambda: any(title in str(words) for words in shown), title)
 
 catalogue.find = lambda _: own(slow, takes=("f",))

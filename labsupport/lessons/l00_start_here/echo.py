@@ -96,10 +96,10 @@ class Echoes(Trial):
             self.judge(question, first, answer, not same or question in same, mixed_up)
             open_.remove(question)
         payloads = [question.fields["payload"] for question in open_]
-        name = "silent_on_nothing" if not any(payloads) and len(open_) < len(questions) else mixed_up if answers else ""
+        names = {"silent_on_nothing": not any(payloads) and len(open_) < len(questions), mixed_up: answers}
         sentence = f"{len(open_)} of {len(questions)} questions were never answered"
         got = f"nothing for the payloads {', '.join(dict.fromkeys(map(repr, payloads)))}"
-        self.must(not open_, name, sentence, "an answer to each", got, about(*open_))
+        self.must(not open_, names, sentence, "an answer to each", got, about(*open_))
         return answers
 
     def judge(self, question: Event, first: Event, answer: Event, is_own: bool, mixed_up: str) -> None:

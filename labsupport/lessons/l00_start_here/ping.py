@@ -125,10 +125,10 @@ class Pinging(Trial):
         """All is well again, and has been for long; `stale`: an old pong was the last thing that the pinger noticed."""
         number = next((number for number in range(1, PINGS + 1) if number not in self.answered), 0)
         times = self.sent[number]
-        name = "waits_too_long" if stale else "never_resends" if len(times) == 1 else "gives_up" if times else ""
+        names = {"waits_too_long": stale, "never_resends": len(times) == 1, "gives_up": times}
         last = f", the last time at {times[-1]:.1f} s" if times else ""
         show = self.about(number)
-        self.must(not number, name, f"ping {number} went out {len(times)} time(s){last}, and has no answer", show=show)
+        self.must(not number, names, f"ping {number} went out {len(times)} time(s){last}, and has no answer", show=show)
         sentence = f'all pings were answered, and {self.counted} counted with ctx.note("counted", total=…)'
         self.must(self.counted == PINGS, "", sentence, PINGS, self.counted)
 

@@ -178,10 +178,10 @@ class Broadcasts(Trial):
         again = Counter((event.node, event.peer, text(event.fields)) for event in self.sent)
         ways = len({(event.node, event.peer) for event in self.sent})
         soon = len(self.sent) - len(again) > len(self.sent) / 3
-        name = "resends_too_soon" if soon else "everyone_tells_everyone" if ways > 40 else ""
+        names = {"resends_too_soon": soon, "everyone_tells_everyone": ways > 40}
         what = "most of them once more before an answer could be there" if soon else f"on {ways} of 72 ways"
         sentence = f"one value took {len(self.sent)} messages between nine nodes, {what}"
-        self.must(len(self.sent) <= BUDGET, name, sentence, f"at most {BUDGET}", len(self.sent), among_nodes)
+        self.must(len(self.sent) <= BUDGET, names, sentence, f"at most {BUDGET}", len(self.sent), among_nodes)
 
     def cut_short(self, value: int, have: list[str]) -> str:
         """What a missing value proves: what had been done when a crash at a save ended a handler, and what not."""

@@ -8,18 +8,14 @@ Source: the workload unique-ids of Maelstrom, https://github.com/jepsen-io/maels
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Iterable
 from typing import Any
 
 from labsupport.checkers.ids import unique_ids
 from labsupport.checkers.values import canonical
 from labsupport.checks.run import situation
-from labsupport.checks.trial import Trial, names_of
-from labsupport.node.contract import Node
+from labsupport.checks.trial import Trial, asking, names_of
 from labsupport.node.faults import Crash, Link, Partition, Planned, Skew
-from labsupport.node.letters import letter
-from labsupport.node.messages import RequestFailed
 from labsupport.sim.bad_luck import UnluckyWorld
 from labsupport.sim.world import World
 from labsupport.workloads import Step
@@ -31,16 +27,6 @@ DIES: dict[str, Any] = {"silent": None, "patience_s": 0.05}  # who waits for a d
 
 # The seed of a world in which 300 draws of 12 bits all differ; `tests/lessons/test_situations.py` looks after it.
 GOOD_LUCK = 144546
-
-
-class Visitor(Node):
-    """A client that asks one node after the other."""
-
-    async def on_start(self, ctx):
-        for node in ctx.peers:
-            with contextlib.suppress(TimeoutError, RequestFailed):  # other situations ask for an answer
-                answer = await ctx.rpc(node, letter("generate", {}))
-                ctx.note("given", id=answer.id)
 
 
 class Ids(Trial):
@@ -80,8 +66,9 @@ class Ids(Trial):
 
     @situation("one client asks five nodes")
     def one_client(self) -> None:
-        given = self.play(5, 3.0, clients={"c1": Visitor}).trace.notes("given")
-        same = len(given) - len({canonical(note["id"]) for note in given})
+        client = asking("generate", "id", [(0.0, node) for node in names_of(5)])
+        given = self.play(5, 3.0, clients={"c1": client}).trace.notes("told")
+        same = len(given) - len({canonical(note["said"]) for note in given})
         self.must(not same, "", f"c1 was given {same} ids twice, by different nodes", "no id ever comes twice")
 
     @situation("every node is alone for three seconds")

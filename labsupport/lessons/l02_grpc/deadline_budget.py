@@ -89,14 +89,13 @@ class ShopStage(GrpcStage):
             call = self.finish(self.buy(timeout_s))
             most_s = max((limit_s for _, limit_s, _ in self.limits()), default=0)
             least_s = min((called + limit_s - call.began for called, limit_s, _ in self.limits()), default=0)
-            self.judge(
-                least_s > MOST_S - MARGIN_S and most_s < MOST_S + 0.01,
-                "your calls to the depot have the wrong time limit",
-                "nearly 10 s for each call",
-                ", ".join(_seconds(limit_s) for _, limit_s, _ in self.limits()),
-                no_deadline=most_s >= ENDLESS_S,
-                as_patient_as_its_customer=MOST_S < most_s < (timeout_s or 0) + 0.01,
-            )
+            names = {
+                "no_deadline": most_s >= ENDLESS_S,
+                "as_patient_as_its_customer": MOST_S < most_s < (timeout_s or 0) + 0.01,
+            }
+            right = least_s > MOST_S - MARGIN_S and most_s < MOST_S + 0.01
+            got = ", ".join(_seconds(limit_s) for _, limit_s, _ in self.limits())
+            self.must(right, names, "your calls to the depot have the wrong time limit", "nearly 10 s for each", got)
             self.must_be_sold(call)
             self.must(not any(self.waits), "", "the depot answers at once, and your Shop waits", "no wait")
 
@@ -122,13 +121,11 @@ class ShopStage(GrpcStage):
         fates: dict[str, Any] = {method: [code, code]}
         call = self.finish(self.buy(8.0, **fates))
         times = {name: len(self.calls_of(name)) for name in self.fates}
-        self.judge(
-            call.status is code and times == {"Price": 1, "Take": method == "Take"},
-            f"the depot ended {method} with {code.name}",
-            f"calls of Price: 1, of Take: {method == 'Take':d}, and {code.name} for the customer, too",
-            f"calls of Price: {times['Price']}, of Take: {times['Take']}, and {call}",
-            **{repeated: times[method] > 1, unknown: call.status is StatusCode.UNKNOWN},
-        )
+        right = call.status is code and times == {"Price": 1, "Take": method == "Take"}
+        names = {repeated: times[method] > 1, unknown: call.status is StatusCode.UNKNOWN}
+        wanted = f"calls of Price: 1, of Take: {method == 'Take':d}, and {code.name} for the customer, too"
+        got = f"calls of Price: {times['Price']}, of Take: {times['Take']}, and {call}"
+        self.must(right, names, f"the depot ended {method} with {code.name}", wanted, got)
 
     @situation("many customers, and a depot that is down for a moment")
     def backs_off(self) -> None:
@@ -137,29 +134,24 @@ class ShopStage(GrpcStage):
             call = self.finish(self.buy(60.0, *luck, Price=DOWN[: len(BOUNDS)]))
             made = [called for called, _, _ in self.calls_of("Price")]
             quick = [after - before < BOUNDS[0] for before, after in itertools.pairwise(made)]
-            self.judge(
-                sum(self.waits) or waits,
-                "the depot was down for a moment",
-                "another attempt, and a self.sleep before it",
-                f"{len(made)} attempts, no self.sleep, {call}",
-                gives_up_at_once=len(made) == 1,
-                immediate_retries=2 * sum(quick) > len(made),  # a few are, where waits are drawn for time.sleep
-            )
+            # A few are quick where waits are drawn for time.sleep.
+            names = {"gives_up_at_once": len(made) == 1, "immediate_retries": 2 * sum(quick) > len(made)}
+            wanted, got = "another attempt, and a self.sleep before it", f"{len(made)} attempts, no self.sleep, {call}"
+            self.must(sum(self.waits) or waits, names, "the depot was down for a moment", wanted, got)
             self.must_be_sold(call, "state_shared_between_calls" if waits else "")  # the first customer was served
             waits.append(self.waits[1 : 1 + len(BOUNDS)])
         longest = [max(each) for each in zip(*waits, strict=True)]
         short = [all(wait <= bound * 1.01 for wait, bound in zip(each, BOUNDS, strict=True)) for each in waits]
         growing = all(wait > bound / 4 for wait, bound in zip(longest, BOUNDS, strict=True))
         spread = any(each != waits[0] for each in waits)
-        self.judge(
-            spread and growing and all(short),
-            f"{CUSTOMERS} customers came while the depot was down: the waits are not as they should be",
-            f"up to {', '.join(map(_seconds, BOUNDS))}",
-            f"{'up to' if spread else 'always'} {', '.join(map(_seconds, longest))}",
-            state_shared_between_calls=short[0] and not all(short),
-            no_jitter=not spread,
-            constant_backoff=longest[-1] < 2 * longest[0],
-        )
+        names = {
+            "state_shared_between_calls": short[0] and not all(short),
+            "no_jitter": not spread,
+            "constant_backoff": longest[-1] < 2 * longest[0],
+        }
+        said = f"{CUSTOMERS} customers came while the depot was down: the waits are not as they should be"
+        got = f"{'up to' if spread else 'always'} {', '.join(map(_seconds, longest))}"
+        self.must(spread and growing and all(short), names, said, f"up to {', '.join(map(_seconds, BOUNDS))}", got)
 
     @situation("a customer in a hurry, and one who has time")
     def keeps_customers_apart(self) -> None:
@@ -176,10 +168,10 @@ class ShopStage(GrpcStage):
         if not held.reached:  # the machine was busy for as long as this customer had
             call, held = self.stopped(2.5)
         if held.reached:
-            self.must_come(lambda: call.status and time.monotonic() > call.ends + 0.02, "the customer's time to end")
+            self.until(lambda: call.status and time.monotonic() > call.ends + 0.02, "the customer's time to end")
             before = len(self.events)
             self.let_go(held)
-            self.must_come(lambda: call.left or len(self.events) > 50, "Buy to end")
+            self.until(lambda: call.left or len(self.events) > 50, "Buy to end")
             more = [event.name for event in self.events[before:] if event.name in ("Price", "Take", "sleep")]
             said = "the customer's time was over, and your Shop went on trying for it"
             self.must(not more, "retries_after_the_budget_is_spent", said, "no attempt and no wait", more)
@@ -199,7 +191,7 @@ class ShopStage(GrpcStage):
         """A customer comes while the depot is down, and the shop is held in its first wait that is longer than this."""
         held = self.wire.stop_at(self.calling("sleep", lambda seconds: seconds > longer_than_s))
         call = self.buy(timeout_s, Price=DOWN)
-        self.must_come(lambda: held.reached or call.left, "Buy to wait, or to end")
+        self.until(lambda: held.reached or call.left, "Buy to wait, or to end")
         if not held.reached:
             held.release()  # or it would hold the next customer's wait, and nobody would let that go
         return call, held

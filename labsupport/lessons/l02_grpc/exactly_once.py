@@ -123,7 +123,7 @@ class BankStage(GrpcStage):
     def remembers_long_enough(self) -> None:
         request, held = self.request(), self.wire.stop_at(self.calling("add"))
         first = self.dial("Deposit", request)
-        self.must_come(lambda: held.reached, "your Bank to call ledger.add")
+        self.until(lambda: held.reached, "your Bank to call ledger.add")
         self.leave(first)
         self.let_go(held)
         self.is_left(first)
@@ -149,10 +149,10 @@ class BankStage(GrpcStage):
     def stands_copies_side_by_side(self) -> None:
         request, held = self.request(), self.wire.stop_at(self.calling("add"))
         first = self.dial("Deposit", request)
-        self.must_come(lambda: held.reached, "your Bank to call ledger.add")
+        self.until(lambda: held.reached, "your Bank to call ledger.add")
         copy = self.dial("Deposit", request)
-        self.must_come(lambda: copy.began, "a copy to get to your Bank")
-        self.comes(lambda: len(self.calls_of("add")) > 1 or copy.status, MOMENT_S)
+        self.until(lambda: copy.began, "a copy to get to your Bank")
+        self.happens(lambda: len(self.calls_of("add")) > 1 or copy.status, MOMENT_S)
         self.let_go(held)
         self.finish(first), self.finish(copy)
         said = "two copies were in your method at the same time, and both were carried out"
@@ -166,7 +166,7 @@ class BankStage(GrpcStage):
         import psutil  # not for the learner's process, which imports this module, too
 
         old, grown, last = self.request(), 0.0, 1
-        first, process = self.deposit(old), psutil.Process(self.child.pid)
+        first, process = self.deposit(old), psutil.Process(self.worker.pid)
         for _ in range(3):  # what the first ones need once, the others do not need again
             before = process.memory_info().rss
             life = self.call("Deposit", self.request(old.client, last + 1, MANY, LIFE))

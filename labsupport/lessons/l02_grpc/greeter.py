@@ -13,6 +13,7 @@ from labsupport.lessons.l02_grpc.grpc_calls import Call, GrpcStage, host
 from labsupport.lessons.l02_grpc.idl import KINDS, PEOPLE, idl
 
 WORDS = {"cs": "Ahoj", "de": "Hallo", "en": "Hello", "es": "Hola", "fi": "Hei", "fr": "Bonjour", "it": "Ciao"}
+REFUSALS = {StatusCode.NOT_FOUND, StatusCode.INVALID_ARGUMENT}
 MANY = 40  # languages, in the request of a caller who leaves
 
 
@@ -77,17 +78,15 @@ class Greetings(GrpcStage):
             requests = [self.greeting(), bad, self.greeting()] if self.methods[method].takes_many else [bad]
             call = self.call(method, *requests)
             silent = len(call.replies) <= (method == "Chat")  # which has answered the good request before
-            self.judge(
-                call.status is wanted and silent,
-                f"{method} met {what}, and did not end as it should",
-                f"{wanted.name}, and nothing more",
-                call,
-                bare_exception=call.status is StatusCode.UNKNOWN and not call.aborts,
-                empty_name_answered_ok=call.status is StatusCode.OK and not bad.name,
-                catches_its_own_abort=len(call.aborts) > 1,
-                one_code_for_every_error=call.status in {StatusCode.NOT_FOUND, StatusCode.INVALID_ARGUMENT} - {wanted},
-                goes_on_after_the_error=call.status is wanted,
-            )
+            names = {
+                "bare_exception": call.status is StatusCode.UNKNOWN and not call.aborts,
+                "empty_name_answered_ok": call.status is StatusCode.OK and not bad.name,
+                "catches_its_own_abort": len(call.aborts) > 1,
+                "one_code_for_every_error": call.status in REFUSALS - {wanted},
+                "goes_on_after_the_error": call.status is wanted,
+            }
+            said = f"{method} met {what}, and did not end as it should"
+            self.must(call.status is wanted and silent, names, said, f"{wanted.name}, and nothing more", call)
 
     def caught(self, method: str) -> tuple[Call, Any, Stop]:
         """A call whose method waits for its second language, its request, and the stop that holds the look-up."""
@@ -95,8 +94,8 @@ class Greetings(GrpcStage):
         held = self.wire.stop_at(self.calling("phrase", lambda language: language == request.languages[1]))
         call = self.dial(method, request)
         call.end()
-        name, said = "one_caller_at_a_time" if others else "", f"{method} does not get to its second language"
-        self.must(self.comes(lambda: held.reached), name, f"{said}{' while others wait for theirs' * bool(others)}")
+        said = f"{method} does not get to its second language{' while others wait for theirs' if others else ''}"
+        self.must(self.happens(lambda: held.reached), {"one_caller_at_a_time": others}, said)
         return call, request, held
 
     @situation("several callers at the same time")
@@ -115,7 +114,7 @@ class Greetings(GrpcStage):
     @situation("greetings that are found one after the other")
     def sends_what_it_has(self) -> None:
         call, request, held = self.caught("SayHelloInEach")
-        early = self.comes(lambda: call.replies)
+        early = self.happens(lambda: call.replies)
         self.let_go(held)
         said = "SayHelloInEach had found the first greeting, and kept it until it had found the second"
         self.must(early, "replies_collected_first", said, "each reply as soon as it is found", "nothing until then")
@@ -125,7 +124,7 @@ class Greetings(GrpcStage):
     def converses(self) -> None:
         first, second = self.greeting(), self.greeting()
         chat = self.dial("Chat", first)
-        answered = self.comes(lambda: chat.replies)
+        answered = self.happens(lambda: chat.replies)
         chat.say(second)
         self.must_greet(chat, first, second)
         said = "Chat did not answer before its caller had said all"
@@ -139,7 +138,7 @@ class Greetings(GrpcStage):
             held = [self.wire.stop_at(self.calling("phrase", code.__eq__)) for code in request.languages]
             call = self.dial(method, request)
             call.end()
-            self.must_come(lambda: self.calls_of("phrase"), f"{method} to look up a language")
+            self.until(lambda: self.calls_of("phrase"), f"{method} to look up a language")
             self.leave(call)
             before = len(self.calls_of("phrase"))
             for stop in held:

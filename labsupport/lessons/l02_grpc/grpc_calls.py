@@ -7,7 +7,7 @@ class MyCheck(GrpcStage):
     def converses(self):
         chat = self.dial("Chat")                        # the call is open, nothing is said yet
         chat.say(idl().HelloRequest(name="Ada"))
-        self.must(self.comes(lambda: chat.replies), …)
+        self.must(self.happens(lambda: chat.replies), …)
 """
 
 from __future__ import annotations
@@ -114,7 +114,7 @@ class GrpcStage(RpcStage):
         """Start the learner's server, and connect to it."""
         self.calls: list[Call] = []
         self.start(driver, path=[idl().directory], **args)
-        port = self.child.expect("ready", what=f"your code to serve {self.service}")["port"]
+        port = self.worker.expect("ready", what=f"your code to serve {self.service}")["port"]
         self.passes(f"serves {self.service}")
         self.channel = self._open.enter_context(channel_to(port))
         self.methods = idl().methods(self.channel, self.service)
@@ -140,16 +140,16 @@ class GrpcStage(RpcStage):
     def finishes(self, call: Call) -> bool:
         """As `finish`: whether it ends."""
         call.end()
-        return bool(self.comes(lambda: call.status))
+        return bool(self.happens(lambda: call.status))
 
     def leave(self, call: Call) -> None:
         """Cancel a call, and wait until the server can know it."""
         call.cancel()
-        self.must_come(lambda: call.gone, f"the server to hear that the caller of {call.name} has gone")
+        self.until(lambda: call.gone, f"the server to hear that the caller of {call.name} has gone")
 
     def is_left(self, call: Call) -> None:
         """Wait until the server's method has ended."""
-        self.must_come(lambda: call.left, f"{call.name} to end at the server")
+        self.until(lambda: call.left, f"{call.name} to end at the server")
 
     def note(self, text: str) -> None:
         """Write down what our client does, or hears."""

@@ -3,20 +3,58 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Mapping
+import time
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from grpc import StatusCode
 
 from labsupport.checks.rpc import one_line
 from labsupport.checks.run import situation
-from labsupport.lessons.l02_grpc.grpc_calls import Call, GrpcStage, host
+from labsupport.lessons.l02_grpc.grpc_calls import Accident, Call, GrpcStage, host
 from labsupport.lessons.l02_grpc.idl import KINDS, Method, idl
-from labsupport.lessons.l02_grpc.scripted import CODES, scripted_greeter
+
+# What our methods do for requests with these names, and what their callers get.
+CODES = {"aborts": StatusCode.NOT_FOUND, "sets a code": StatusCode.OUT_OF_RANGE, "raises": StatusCode.UNKNOWN}
 
 # What may be recorded of a call.
 ANYTHING = ("nothing", *map(str, StatusCode))
 OK, UNKNOWN = str(StatusCode.OK), str(StatusCode.UNKNOWN)
+
+
+def scripted_greeter(greet: Callable[[str], object]) -> Any:
+    """In the child: a Greeter in which a request's name says how its method goes on; `greet` hears it first."""
+    import greeter_pb2
+    import greeter_pb2_grpc
+
+    def reply(request: Any, context: Any) -> Any:
+        greet(request.name)
+        if request.name == "aborts":
+            context.abort(CODES["aborts"], "as you asked")
+        if request.name == "raises":
+            raise Accident("as you asked")
+        if request.name == "sets a code":
+            context.set_code(CODES["sets a code"])
+        return greeter_pb2.HelloResponse(message=f"Hello, {request.name}!")
+
+    class Greeter(greeter_pb2_grpc.GreeterServicer):
+        SayHello = staticmethod(reply)
+
+        def SayHelloInEach(self, request: Any, context: Any) -> Iterator[Any]:
+            yield greeter_pb2.HelloResponse(message="first")
+            while request.name == "goes on":
+                time.sleep(0.01)
+                yield greeter_pb2.HelloResponse(message="and on")
+            yield reply(request, context)
+
+        def SayHelloToAll(self, requests: Any, context: Any) -> Any:
+            return [reply(request, context) for request in requests][-1]
+
+        def Chat(self, requests: Any, context: Any) -> Iterator[Any]:
+            for request in requests:
+                yield reply(request, context)
+
+    return Greeter()
 
 
 def serve_guarded(given: Any, tell: Any, check: Any, token: str) -> None:
@@ -55,7 +93,7 @@ class Gate(GrpcStage):
         """
         for call in calls:
             self.is_left(self.finish(call))  # whatever your code records twice it has recorded twice
-        self.comes(lambda: len(self.calls_of("record")) >= len(calls) and all(map(self.is_logged, calls)))
+        self.happens(lambda: len(self.calls_of("record")) >= len(calls) and all(map(self.is_logged, calls)))
         recorded = [(method.rpartition("/")[2], code) for method, code in self.calls_of("record")]
         for call in calls:
             wanted = call.name, str(call.status)
@@ -74,11 +112,11 @@ class Gate(GrpcStage):
     @situation("callers who show the token, in each kind of call")
     def lets_friends_in(self) -> None:
         calls = [self.finish(self.come(method, "Ada")) for method in KINDS]
-        self.comes(lambda: len(self.calls_of("record")) >= len(calls))
+        self.happens(lambda: len(self.calls_of("record")) >= len(calls))
         counted = [method.rpartition("/")[2] for method, _ in self.calls_of("record")]
         lacking = [call.name for call in calls if call.status is not StatusCode.OK or call.name not in counted]
-        name = "only_unary_covered" if lacking == [method for method in KINDS if method != "SayHello"] else ""
-        self.must(not lacking, name, "callers with the token got no answer, or were not recorded", "none", lacking)
+        names = {"only_unary_covered": lacking == [method for method in KINDS if method != "SayHello"]}
+        self.must(not lacking, names, "callers with the token got no answer, or were not recorded", "none", lacking)
         self.must_be_counted(*calls)
 
     @situation("callers without the token, or with a wrong one")
@@ -94,19 +132,17 @@ class Gate(GrpcStage):
         self.story()
         call = self.finish(self.come(method, "Mallory", shows=shows))
         ran, told = bool(self.calls_of("greet")), self.token in call.details
-        self.judge(
-            call.status is StatusCode.UNAUTHENTICATED and not ran and not told,
-            f"{method} was called without the right authorization",
-            "UNAUTHENTICATED, before the method runs",
-            f"{call}{', and the method ran' * ran}",
-            any_token_will_do=ran and shows not in ("", self.token),
-            secret_in_the_refusal=told,
-            raises_instead_of_aborting=call.status is StatusCode.UNKNOWN,
-            refused_as_missing=call.status is StatusCode.UNIMPLEMENTED and not call.aborts,
-            permission_denied_for_strangers=call.status is StatusCode.PERMISSION_DENIED,
-        )
-        names = {"nothing": "metrics_skip_failed_calls", UNKNOWN: "abort_counted_as_accident"}
-        self.must_be_counted(call, names=names)
+        names = {
+            "any_token_will_do": ran and shows not in ("", self.token),
+            "secret_in_the_refusal": told,
+            "raises_instead_of_aborting": call.status is StatusCode.UNKNOWN,
+            "refused_as_missing": call.status is StatusCode.UNIMPLEMENTED and not call.aborts,
+            "permission_denied_for_strangers": call.status is StatusCode.PERMISSION_DENIED,
+        }
+        refused = call.status is StatusCode.UNAUTHENTICATED and not ran and not told
+        said, got = f"{method} was called without the right authorization", f"{call}{', and the method ran' * ran}"
+        self.must(refused, names, said, "UNAUTHENTICATED, before the method runs", got)
+        self.must_be_counted(call, names={"nothing": "metrics_skip_failed_calls", UNKNOWN: "abort_counted_as_accident"})
 
     @situation("a stranger who opens a stream, and says nothing")
     def refuses_at_once(self) -> None:
@@ -114,14 +150,14 @@ class Gate(GrpcStage):
         for method in ("SayHelloToAll", "Chat"):
             self.story()
             silent = self.come(method, shows="")
-            ended = self.comes(functools.partial(getattr, silent, "status"))
+            ended = self.happens(functools.partial(getattr, silent, "status"))
             self.must(ended, name, said, "UNAUTHENTICATED at once", "no end")
             self.must_be_counted(silent)  # what is recorded late would be taken for the next caller's
 
     @situation("a conversation")
     def hands_on_each_reply(self) -> None:
         chat = self.come("Chat", "Ada")
-        answered, said = self.comes(lambda: chat.replies), "Chat sent no reply while its caller had more to say"
+        answered, said = self.happens(lambda: chat.replies), "Chat sent no reply while its caller had more to say"
         self.must(answered, "stream_collected_first", said, "each reply as the method yields it", "silence")
         early, said = self.calls_of("record"), "a stream was recorded before it had ended"
         self.must(not early, "stream_counted_when_it_starts", said, "no record yet", early)
@@ -141,7 +177,7 @@ class Gate(GrpcStage):
     @situation("a call that comes and ends in the middle of another")
     def keeps_calls_apart(self) -> None:
         chat = self.come("Chat", "Ada")
-        self.must_come(lambda: chat.replies, "a reply of Chat")
+        self.until(lambda: chat.replies, "a reply of Chat")
         other = self.finish(self.come("SayHello", "aborts"))
         self.must_be_counted(other, chat, names=dict.fromkeys(ANYTHING, "state_shared_between_calls"))
 
@@ -152,20 +188,20 @@ class Gate(GrpcStage):
         for shows in ("the token", ""):
             self.story()
             bow = self.finish(self.come("Bow", "Ada", shows=shows))
-            name = "unknown_method_crashes" if bow.status is StatusCode.UNKNOWN else ""
+            names = {"unknown_method_crashes": bow.status is StatusCode.UNKNOWN}
             said = "somebody called a method that the server does not have"
-            self.must(bow.status is StatusCode.UNIMPLEMENTED, name, said, "UNIMPLEMENTED, as without your Guard", bow)
+            self.must(bow.status is StatusCode.UNIMPLEMENTED, names, said, "UNIMPLEMENTED, as without your Guard", bow)
 
     @situation("a look for the token, in the log and on the screen")
     def keeps_the_secret(self) -> None:
         logged = [event.words[0] for event in self.wire.events if event.name == "log"]
-        lines = [one_line(line) for line in (*logged, *self.child.printed.splitlines()) if self.token in line]
+        lines = [one_line(line) for line in (*logged, *self.worker.printed.splitlines()) if self.token in line]
         said = "the token is in what your Guard logs or prints"
         self.must(not lines, "secret_in_log_line", said, "no token", "the token", *lines[:1])
 
     @situation("a caller who leaves in the middle of a stream")
     def counts_those_who_leave(self) -> None:
         call = self.come("SayHelloInEach", "goes on")
-        self.must_come(lambda: call.replies, "a first reply of SayHelloInEach")
+        self.until(lambda: call.replies, "a first reply of SayHelloInEach")
         self.leave(call)
         self.must_be_counted(call, names=dict.fromkeys(ANYTHING, "misses_callers_who_leave"))

@@ -14,9 +14,8 @@ from labsupport.lessons.l02_grpc.idl import idl
 
 QUICK_S = 0.3  # the time limit of an attempt that gets no reply
 
-FATES: dict[
-    str, tuple[bool, Fate, str]
-] = {  # whether the deposit is made, what comes of the call, and how that is told
+# Whether the deposit is made, what comes of the call, and how that is told.
+FATES: dict[str, tuple[bool, Fate, str]] = {
     "answer": (True, 0.0, "done, and the reply is sent"),
     "lost": (True, StatusCode.UNAVAILABLE, "done, and the reply is lost: UNAVAILABLE"),
     "silent": (True, math.inf, "done, and no reply comes"),
@@ -92,10 +91,12 @@ class TellerStage(RpcStage):
     def must_be_done(self, *fates: str, **patience: Any) -> None:
         """A deposit of which a reply comes in the end."""
         outcome, attempts = self.deposit(*fates, **patience)
-        name = "gives_up_at_once" if attempts == 1 and "lost" in fates else ""
-        name = "timeout_taken_as_did_not_happen" if "silent" in fates and outcome == ["refused", None] else name
+        names = {
+            "timeout_taken_as_did_not_happen": "silent" in fates and outcome == ["refused", None],
+            "gives_up_at_once": "lost" in fates and attempts == 1,
+        }
         wanted, said = ["done", self.balance], f"your Teller's result is not what the bank knows; attempts: {attempts}"
-        self.must(outcome == wanted, name, said, wanted, outcome)
+        self.must(outcome == wanted, names, said, wanted, outcome)
 
     @situation("a client whose deposits go well, or get no reply at first")
     def tries_until_it_knows(self) -> None:
@@ -115,9 +116,9 @@ class TellerStage(RpcStage):
     def admits_that_it_does_not_know(self) -> None:
         for fates in (("down", "silent"), ("silent", "down")):
             outcome, _ = self.deposit(*fates, attempts=2, timeout_s=QUICK_S)
-            name = "timeout_taken_as_did_not_happen" if outcome == ["refused", None] else ""
+            names = {"timeout_taken_as_did_not_happen": outcome == ["refused", None]}
             said = "the bank had made the deposit, and the client had no reply"
-            self.must(outcome == ["unknown", None], name, said, ["unknown", None], outcome)
+            self.must(outcome == ["unknown", None], names, said, ["unknown", None], outcome)
 
     @situation("a client whose bank fails after the work")
     def takes_no_accident_for_an_answer(self) -> None:

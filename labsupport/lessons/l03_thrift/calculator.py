@@ -11,7 +11,7 @@ from typing import Any
 from labsupport.checks.rpc import RpcStage, beside, report
 from labsupport.checks.run import situation
 from labsupport.checks.stage import PATIENCE_S
-from labsupport.lessons.l03_thrift.thrift_calls import ThriftServer, client_of, definition, outcome
+from labsupport.lessons.l03_thrift.thrift_calls import ThriftServer, client_of, definition
 
 NAMES = {1: "ADD", 2: "SUBTRACT", 3: "MULTIPLY", 4: "DIVIDE"}
 MARK = 20_000_000  # as a left operand it says that other calls are to come in the middle of this one
@@ -59,7 +59,7 @@ class CalculatorStage(RpcStage):
     def begin(self) -> None:
         api = definition("calculator")  # before any child: a library that cannot be brought is not the answer's fault
         self.start(serve_calculator)
-        port = self.child.expect("ready", what="your Calculator to be served")["port"]
+        port = self.worker.expect("ready", what="your Calculator to be served")["port"]
         self.client = self._open.enter_context(client_of(api.Calculator, port, PATIENCE_S))
 
     def call(self, operation: int, left: int, right: int) -> Any:
@@ -67,8 +67,10 @@ class CalculatorStage(RpcStage):
         self.story()
         self.wire.note(f"client -> calculate({NAMES.get(operation, operation)}, {left}, {right})")
         asked = beside(self.client.calculate, operation, left, right)
-        self.must_come(asked.done, "your method to come to its end")
-        got = outcome(asked)
+        self.until(asked.done, "your method to come to its end")
+        got = asked.exception() or asked.result()
+        if isinstance(got, Exception) and got.args == (None,):
+            got.args = (str(got),)  # Thrift's own exceptions do not show what came over the line
         self.wire.note(f"client <- {got!r}")
         return got
 
@@ -77,8 +79,8 @@ class CalculatorStage(RpcStage):
         wanted = {1: left + right, 2: left - right, 3: left * right, 4: left / (right or 1)}[operation]
         got, what = self.call(operation, left, right), f"{NAMES[operation]} of {left} and {right}"
         self.must(isinstance(got, float), refused, f"{what} has a result, and the client got none", wanted, repr(got))
-        whole = operation == 4 and got in (math.floor(wanted), math.ceil(wanted))
-        self.must(math.isclose(got, wanted), wrong or "integer_division" * whole, f"{what} came out wrong", wanted, got)
+        names = {"integer_division": operation == 4 and got in (math.floor(wanted), math.ceil(wanted))}
+        self.must(math.isclose(got, wanted), wrong or names, f"{what} came out wrong", wanted, got)
 
     @situation("sums, differences, products and quotients")
     def calculates(self) -> None:
@@ -118,7 +120,7 @@ class CalculatorStage(RpcStage):
         got, ends = self.call(operation, left, right), self.calls_of("ends")
         results = [] if right == 0 else [left + right, left - right, left * right, left / right]
         known = isinstance(got, definition("calculator").CannotCalculate)
-        mistakes = {
+        names = {
             "returns_the_exception": ("returns", "CannotCalculate") in ends,
             "text_in_the_first_field": ("CannotCalculate", "str") in ends,
             "returns_null_for_errors": isinstance(got, TApplicationException) and got.type == got.MISSING_RESULT,
@@ -130,4 +132,4 @@ class CalculatorStage(RpcStage):
         }
         right = known and got.operation == operation and got.reason
         wanted = f"CannotCalculate(operation={operation}, reason='…')"
-        self.judge(right, f"the client did not learn what was wrong with {what}", wanted, repr(got), **mistakes)
+        self.must(right, names, f"the client did not learn what was wrong with {what}", wanted, repr(got))

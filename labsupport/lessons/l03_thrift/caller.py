@@ -76,12 +76,6 @@ class CallerStage(RpcStage):
         name = "late_reply_taken_for_the_next" if got == ["late", 1] else name
         self.must(got == item, name, said, item, got)
 
-    def must_ask_once(self, caller: int, sku: str) -> None:
-        """Whoever calls again and again need not come to an end."""
-        asked = self.peer.ask("call", caller, sku)
-        self.must_come(lambda: asked.done() or len(self.calls_of("find")) > 1, "a call to return")
-        self.must_be_asked_once("the connection ended instead of a reply")
-
     def must_be_asked_once(self, what: str) -> None:
         times, said = len(self.calls_of("find")), f"{what}, and the call was made again"
         self.must(times == 1, "calls_again_without_a_reply", said, "1 request", f"{times} requests")
@@ -94,27 +88,22 @@ class CallerStage(RpcStage):
             with self.server(pair) as server:
                 caller = self.caller(server, pair)
                 first = self.peer.ask("call", caller, "book")
-                self.must_come(server.heard.is_set, "your Caller to call")
+                self.until(server.heard.is_set, "your Caller to call")
                 must_speak(self, server.spoken, pair, "your Caller")
                 self.within(SLOW_S, first.done)
                 self.let_go(held)
-                self.must_come(first.done, "a first call to return")
-                self.must_have_waited(first)
+                self.until(first.done, "a first call to return")
+                got, said = first.exception() or first.result(), f"your Caller did not wait {SLOW_S} s for a reply"
+                names = {"seconds_for_milliseconds": "timeout" in str(first.exception())}
+                self.must(got == ["book", 1], names, said, f"up to {LONG_S:g} s", got)
                 for _ in range(3):
                     self.must_find(caller, "a call went wrong")
                 self.ask("note", caller, "sold")
                 said = 'call("note", "sold") does not call that method'
-                self.must(self.comes(lambda: self.calls_of("note")), "", said, "note('sold')", "no such call")
+                self.must(self.happens(lambda: self.calls_of("note")), "", said, "note('sold')", "no such call")
                 self.ask("close", caller)
-                said = f"calls one after the other opened {server.opened} connections"
-                self.must(server.opened == 1, "connection_per_call", said, "1 connection", server.opened)
-
-    def must_have_waited(self, call: Future) -> None:
-        """The reply to a first call was held, and the call has returned it."""
-        if call.exception() or call.result() != ["book", 1]:
-            name = "seconds_for_milliseconds" if "timeout" in str(call.exception()) else ""
-            said = f"your Caller did not wait {SLOW_S} s for a reply"
-            self.must(False, name, said, f"up to {LONG_S:g} s", call.exception() or call.result())
+                said = f"calls one after the other opened {len(server.connections)} connections"
+                self.must(len(server.connections) == 1, "connection_per_call", said, "1 connection")
 
     @situation("two servers")
     def keeps_servers_apart(self) -> None:
@@ -131,15 +120,15 @@ class CallerStage(RpcStage):
             caller = self.caller(server, pair, SHORT_S)
             asked = self.peer.ask("call", caller, "late")
             said = f"a server does not answer, and holds your Caller for longer than its {SHORT_S} s"
-            self.must(self.comes(asked.done), "waits_for_ever", said, "an exception", "no end")
-            self.must_come(lambda: held.reached, "its request")  # which may still be on its way to us
+            self.must(self.happens(asked.done), "waits_for_ever", said, "an exception", "no end")
+            self.until(lambda: held.reached, "its request")  # which may still be on its way to us
             self.must_be_asked_once("there was no reply in time")
             said = "there was no reply in time, and the call returned as if there had been one"
             self.must(asked.exception(), "returns_nothing_for_a_timeout", said, "an exception", "none")
             following = self.peer.ask("call", caller, "next")
-            self.must_come(lambda: following.done() or server.unread, "the next call")  # it may wait behind the first
+            self.until(lambda: following.done() or server.unread, "the next call")  # it may wait behind the first
             self.let_go(held)
-            self.must_come(following.done, "the next call to return")
+            self.until(following.done, "the next call to return")
             said, name = "a call after the one without a reply went wrong", "keeps_a_broken_connection"
             self.must_be(following, ["next", 1], said, name)
             for _ in range(3):
@@ -152,7 +141,9 @@ class CallerStage(RpcStage):
             with self.server() as server:
                 server.ends = last != FATAL
                 caller = self.caller(server)
-                self.must_ask_once(caller, last)
+                asked = self.peer.ask("call", caller, last)  # who calls again and again need not come to an end
+                self.until(lambda: asked.done() or len(self.calls_of("find")) > 1, "a call to return")  # noqa: B023
+                self.must_be_asked_once("the connection ended instead of a reply")
                 if last != FATAL:
                     self.attempt("call", caller, "unlucky")  # it may find out only now
                 said = "a connection had ended, and your Caller does not open another"

@@ -52,14 +52,14 @@ class EvolutionStage(Stage):
         found = self.pairings(self.text)
         if refused := found.get("refused"):
             without = re.sub(r"^\s*reserved\b.*$", "", self.text, flags=re.M)
-            name = "reserved_as_in_protobuf" if without != self.text and "fields" in self.pairings(without) else ""
+            names = {"reserved_as_in_protobuf": without != self.text and "fields" in self.pairings(without)}
             said = f"your definition {'lacks a part' if 'there is no' in refused else 'is not understood by Thrift'}"
-            self.must(False, name, said, "an Order, and Orders", refused, refused)
+            self.must(False, names, said, "an Order, and Orders", refused, refused)
         self.fields, self.met = found["fields"], found["met"]
         self.shown = ", ".join(f"{number}: {kind} {name}" for name, (number, kind) in self.fields.items())
         missing = ", ".join(name for name in FIELDS if name not in self.fields)
         changed = [4, "text"] in list(self.fields.values())  # customer was that number, and now it is a name
-        self.must(not missing, "changed_type" * changed, f"your Order has no {missing}", ", ".join(FIELDS), self.shown)
+        self.must(not missing, {"changed_type": changed}, f"your Order has no {missing}", ", ".join(FIELDS), self.shown)
 
     def order(self, number: int, client: str, server: str) -> dict[str, Any]:
         """What became of one of the orders, with which a story begins."""
@@ -74,8 +74,8 @@ class EvolutionStage(Stage):
 
     def must_arrive(self, met: dict[str, Any], old_client: bool) -> None:
         """What both versions have arrives, at an old server or from an old client."""
-        name = "renamed_method" if "Unknown function" in met["error"] else "renumbering" if met["refused"] else ""
-        self.must(met["read"], name, "an order is placed, and the server does not get it", "an order", "none")
+        names = {"renamed_method": "Unknown function" in met["error"], "renumbering": met["refused"]}
+        self.must(met["read"], names, "an order is placed, and the server does not get it", "an order", "none")
         for number, (old, new, kind) in KEPT.items():
             sent, read = (old, new) if old_client else (new, old)
             now, kind_now = self.fields[new]
@@ -99,7 +99,7 @@ class EvolutionStage(Stage):
             self.must(value != met["sent"]["coupon"], reused, said, "nobody reads it", value)
         self.must_arrive(met, old_client=True)
         note, said = met["read"]["note"], "an old client sends no note, and your server does not read an empty one"
-        self.must(note == "", "no_default" * (note is None), said, "''", repr(note))
+        self.must(note == "", {"no_default": note is None}, said, "''", repr(note))
 
     @situation("an old client that leaves something out")
     def reads_incomplete_orders(self) -> None:

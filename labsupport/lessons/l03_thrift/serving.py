@@ -51,8 +51,8 @@ class ServerStage(RpcStage):
     @contextlib.contextmanager
     def server(self, pair: Pair) -> Iterator[int]:
         """The port of the learner's server, which has a process of its own: it may need many threads."""
-        with self.launch(LEARNER, serve_shop, pair=pair) as self.child:
-            port = self.child.expect("listens", what="your server to listen")["port"]
+        with self.launch(LEARNER, serve_shop, pair=pair) as self.worker:
+            port = self.worker.expect("listens", what="your server to listen")["port"]
             self.passes(f"serves {pair}")
             yield port
 
@@ -64,7 +64,7 @@ class ServerStage(RpcStage):
                 return all(client.find(sku).sku == sku for sku in ("book", "pen")[:calls])
 
         asked = {pair: beside(find, pair) for pair in pairs}
-        self.comes(lambda: all(one.done() for one in asked.values()))
+        self.happens(lambda: all(one.done() for one in asked.values()))
         served = [pair for pair, one in asked.items() if one.done() and not one.exception() and one.result()]
         self.wire.note(f"check: {len(served)} of {len(pairs)} clients that call {calls} × get their replies")
         return served
@@ -74,7 +74,7 @@ class ServerStage(RpcStage):
         for pair in PAIRS:
             self.story()
             with self.server(pair) as port:
-                served, returned = self.served(port, pair), self.heard(self.child, "returned")
+                served, returned = self.served(port, pair), self.worker.returned
                 self.must(not returned, "", "your serve does not serve for ever", "no end", "it returned")
                 if not served:
                     must_speak(self, next(iter(self.served(port, *PAIRS)), None), pair, "your server")

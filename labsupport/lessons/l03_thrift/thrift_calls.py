@@ -8,7 +8,6 @@ import logging
 import socket
 import threading
 from collections.abc import Iterator
-from concurrent.futures import Future
 from types import ModuleType
 from typing import Any
 
@@ -57,16 +56,6 @@ def client_of(service: Any, port: int, timeout_s: float, pair: Pair = PLAIN) -> 
         yield service.Client(layers(connection, pair))
 
 
-def outcome(call: Future) -> Any:
-    """What a client got: a value or an exception."""
-    from thrift.Thrift import TApplicationException
-
-    got = call.exception() or call.result()
-    if isinstance(got, TApplicationException):
-        got.args = (str(got),)  # what came over the line; else it is shown as None
-    return got
-
-
 class ThriftServer:
     """A server of ours, a thread for each connection; it listens while it is used as a context manager.
 
@@ -75,7 +64,7 @@ class ThriftServer:
 
     Attributes:
         port: where it listens.
-        opened: how many connections clients have opened.
+        connections: those that clients have opened.
         heard: set when a client has begun to speak; `spoken` is the pair that it speaks.
         ends: the connection on which the next reply is sent ends with it.
     """
@@ -84,18 +73,14 @@ class ThriftServer:
         self._processor, self._pair = processor, pair
         self._socket = socket.socket()
         self._socket.bind((HOST, 0))
-        self._connections: list[socket.socket] = []
+        self.connections: list[socket.socket] = []
         self.port, self.ends = self._socket.getsockname()[1], False
         self.heard, self.spoken = threading.Event(), None  # type: threading.Event, Pair | None
 
     @property
-    def opened(self) -> int:
-        return len(self._connections)
-
-    @property
     def unread(self) -> bool:
         """Whether a client has said something that nobody has read yet."""
-        for each in list(self._connections):
+        for each in list(self.connections):
             with contextlib.suppress(OSError):  # there is nothing, or it is closed
                 if each.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT):
                     return True
@@ -108,7 +93,7 @@ class ThriftServer:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for each in (self._socket, *self._connections):
+        for each in (self._socket, *self.connections):
             with contextlib.suppress(OSError):  # it may have been closed at the other end
                 each.shutdown(socket.SHUT_RDWR)
         self._socket.close()
@@ -116,8 +101,8 @@ class ThriftServer:
     def _accept(self) -> None:
         with contextlib.suppress(OSError):  # until it is closed
             while True:
-                self._connections.append(self._socket.accept()[0])
-                threading.Thread(target=self._serve, args=(self._connections[-1],), daemon=True).start()
+                self.connections.append(self._socket.accept()[0])
+                threading.Thread(target=self._serve, args=(self.connections[-1],), daemon=True).start()
 
     def _serve(self, connection: socket.socket) -> None:
         with contextlib.suppress(Exception), connection:  # a client of another protocol ends it in one way or another
@@ -143,6 +128,8 @@ def spoken_in(first: bytes) -> Pair | None:
 def must_speak(stage: Stage, spoken: Pair | None, pair: Pair, who: str) -> None:
     """An end of the learner's speaks the pair that it was given, not another one."""
     wrong = "framed" if who == "your server" else "buffered"  # the other way round is another mistake
-    name = "framed_server_with_buffered_client" if spoken and pair[1] != spoken[1] == wrong else ""
-    name = "one_protocol_for_all" if spoken and spoken[0] != pair[0] else name
-    stage.must(spoken == pair, name, f"{who} does not speak what it was to speak", pair, spoken or "neither")
+    names = {
+        "one_protocol_for_all": spoken and spoken[0] != pair[0],
+        "framed_server_with_buffered_client": spoken and pair[1] != spoken[1] == wrong,
+    }
+    stage.must(spoken == pair, names, f"{who} does not speak what it was to speak", pair, spoken or "neither")

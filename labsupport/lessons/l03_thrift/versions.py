@@ -41,7 +41,7 @@ def place(client: ModuleType, server: ModuleType, fields: dict[str, Any]) -> dic
 
     class OrdersHandler:
         def place(self, order: Any) -> Any:
-            seen["read"] = plain(order)
+            seen["read"] = dict(getattr(order, "__dict__", {}))  # none may have come
             try:
                 order.validate()  # servers in Java and C++ do that as they read; Python leaves it to the program
             except Exception as error:
@@ -53,12 +53,7 @@ def place(client: ModuleType, server: ModuleType, fields: dict[str, Any]) -> dic
     processor = server.Orders.Processor(OrdersHandler())
     with ThriftServer(processor) as there, client_of(client.Orders, there.port, PATIENCE_S) as orders:
         try:
-            seen["back"] = plain(orders.place(order))
+            seen["back"] = getattr(orders.place(order), "__dict__", {})
         except Exception as error:
             seen["error"] = str(error)
     return seen
-
-
-def plain(order: Any) -> dict[str, Any]:
-    """The fields of an order, if one has come."""
-    return dict(getattr(order, "__dict__", {}))

@@ -59,20 +59,19 @@ class Billing(StreamConsumer):
         job = self.next_job()
         self.publish(job)
         self.next_worker()
-        asked = lambda: self.heard(self.worker, "pricing")  # noqa: E731
-        came = self.happens(self.worker, lambda: asked() or self.settled(job))
+        asked = lambda: self.worker.heard("pricing")  # noqa: E731
+        came = self.happens(lambda: asked() or self.settled(job))
         config = self.source.consumer.get("config", {})
         missed = config.get("deliver_policy") == "new"
         what = "an order was in the stream before your consumer was created, and its price is never asked for"
-        self.must(came, "only_new_orders" if missed else "", what)
+        self.must(came, {"only_new_orders": missed}, what)
         limit = config.get("max_deliver", -1)
         what = f"the server gives an order up when {limit} deliveries have ended without an acknowledgement"
         self.must(not 0 < limit < MANY, "", what, "it comes again as often as its consumer dies", limit)
         if self.works_for_long(job, ACK_WAIT_S) and self.delivered(job) > 1 and len(asked()) > 1:
             self.run.unknown("your code said that it still works, and the server heard it too late: run it again")
-        name = "work_longer_than_ack_wait" if self.delivered(job) > 1 else ""
         what = f"price() took longer than the ack wait, and the price of {job} was asked for {len(asked())} times"
-        self.must(len(asked()) == 1, name, what, "once")
+        self.must(len(asked()) == 1, {"work_longer_than_ack_wait": self.delivered(job) > 1}, what, "once")
         chosen = config.get("ack_wait") != 30e9 or any(event.name == "in_progress" for event in self.events)
         self.must(chosen, "work_longer_than_ack_wait", "your consumer has the server's ack wait, 30 s", "ack_wait_s")
 
@@ -106,7 +105,7 @@ class Billing(StreamConsumer):
         refusal = lambda: [event for event in self.events if event.kind == "reply" and b'"error"' in event.bodies[0]]  # noqa: E731
         with self.source.refuses("accounts"):
             self.publish(job)
-            self.until(self.worker, refusal, f"{job} to be booked")
+            self.until(refusal, f"{job} to be booked")
         self.is_done_at_last(job)
         self.must_be_right("", f"the server had refused to book {job}")
 

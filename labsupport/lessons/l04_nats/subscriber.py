@@ -15,9 +15,11 @@ from labsupport.checks.child import Tell
 from labsupport.checks.nats import NatsStage, obeying
 from labsupport.checks.peer import Peer
 from labsupport.checks.run import situation
+from labsupport.checks.wire import Kind
 
 SILENCE_S = 1.3  # longer than the one second after which nats-py's next_msg gives up by itself
 BURST, LAST = 300, 10  # messages at once; and when it is told to stop
+SAYS: tuple[Kind, ...] = ("other", "leave", "publish")  # all that a client can
 
 
 async def run_subscriber(given: Any, tell: Tell, check: Peer, url: str, prefix: str) -> None:
@@ -55,9 +57,9 @@ class Listening(NatsStage):
     @situation("it says that it is ready")
     def begins(self) -> None:
         """All that it sends is held back: whoever is ready now cannot know that the server has heard of it."""
-        self.one = self._begun("your client", ("SUB", "PUB", "PING"), "ready_before_flush")
+        self.worker = self._begun("your client", ("SUB", "PUB", "PING"), "ready_before_flush")
         self._must_run()
-        self.command(self.one, "flush")  # who was ready too early, but not by much, is found out later
+        self.command(self.worker, "flush")  # who was ready too early, but not by much, is found out later
 
     @situation("messages on seven subjects")
     def routing(self) -> None:
@@ -79,7 +81,7 @@ class Listening(NatsStage):
 
     @situation("nobody publishes for a moment")
     def silence(self) -> None:
-        self.hears_nothing(self.one, SILENCE_S)
+        self.hears_nothing(self.worker, SILENCE_S)
 
     @situation("many messages at once")
     def burst(self) -> None:
@@ -88,45 +90,44 @@ class Listening(NatsStage):
         for group in groups:
             self.client.subscribe(*group)
         self.story(self.prefix)
-        self.command(self.one, "shut")
-        before = len(self.heard(self.one, "begun"))
+        self.command(self.worker, "shut")
+        before = len(self.worker.heard("begun"))
         texts = self._publish(f"{self.prefix}.line3.burst") + self._publish(f"{self.prefix}.burst", BURST - 1)
         came = len(self._arrived())
         what = f"another subscriber named your queue group, and got {BURST - came} of {BURST} messages"
-        self.must(came == BURST, "joins_a_queue_group" if groups else "", what, "a copy of each")
-        goes_on = self.happens(self.one, lambda: len(self.heard(self.one, "begun")) > before)
+        self.must(came == BURST, {"joins_a_queue_group": groups}, what, "a copy of each")
+        goes_on = self.happens(lambda: len(self.worker.heard("begun")) > before)
         self.must(goes_on, "silence_ends_it", "nothing came for a while, and what comes now is not handled any more")
         for _ in range(3):  # turns of its event loop, in which a task that exists would begin
-            self.command(self.one)
-        begun = len(self.heard(self.one, "begun")) - before
+            self.command(self.worker)
+        begun = len(self.worker.heard("begun")) - before
         what = f"{begun} messages were in handle() at the same time"
-        self.must(begun == 1, "handles_in_background" * (begun > 2), what, "one after the other")
-        self.command(self.one, "open")
+        self.must(begun == 1, {"handles_in_background": begun > 2}, what, "one after the other")
+        self.command(self.worker, "open")
         self._must_handle(texts)
 
     @situation("told to stop while messages are on their way")
     def leaving(self) -> None:
         """Some have reached its client and wait for the first to be handled, some are still on the wire."""
         self.story(self.prefix)
-        self.command(self.one, "shut")
+        self.command(self.worker, "shut")
         here = self._publish(f"{self.prefix}.here", LAST)
-        self.command(self.one, "flush")
+        self.command(self.worker, "flush")
         held = self.wire.stop_at(lambda event: event.kind == "deliver")
         under_way = self._publish(f"{self.prefix}.under-way", LAST)
-        self.until(self.one, lambda: held.reached, "the server to send them")
+        self.until(lambda: held.reached, "the server to send them")
         self.wire.note("check: sets stop")
-        said = len(self.said(self.one, "other", "leave", "publish"))
-        self.command(self.one, "stop")
-        self.within(SILENCE_S, lambda: self.heard(self.one, "returned"))  # the first one takes its time
-        self.command(self.one, "open")
+        said = len(self.said(self.worker, *SAYS))
+        self.command(self.worker, "stop")
+        self.within(SILENCE_S, lambda: self.worker.returned)  # the first one takes its time
+        self.command(self.worker, "open")
         # Whoever asks the server for the end of it says something now; whoever does not returns.
-        returned = lambda: self.heard(self.one, "returned")  # noqa: E731
-        leaves = lambda: len(self.said(self.one, "other", "leave", "publish")) > said or returned()  # noqa: E731
-        self.until(self.one, leaves, "your function to leave after stop was set")
+        what = "your function to leave after stop was set"
+        self.until(lambda: len(self.said(self.worker, *SAYS)) > said or self.worker.returned, what)
         held.release()
-        self.until(self.one, returned, "your function to return after stop was set")
+        self.until(lambda: self.worker.returned, "your function to return after stop was set")
         lost = {text for text in here + under_way if not self._handled([text])}
-        with_it = {*here, *(event["text"] for event in self.heard(self.one, "begun"))}
+        with_it = {*here, *(event["text"] for event in self.worker.heard("begun"))}
         name = "drops_backlog_on_exit" if lost & with_it else "empties_only_its_own_queue"
         what = f"stop was set, your function returned, and {len(lost)} messages that the server had sent it are lost"
         self.must(not lost, name, what, "all of them are handled first")
@@ -137,7 +138,7 @@ class Listening(NatsStage):
         self.story(self.prefix, "PING", "PONG")
         quiet = self._begun("your client on a slow network", ("SUB",), "trusts_one_flush")
         self.command(quiet, "stop")
-        self.until(quiet, lambda: self.heard(quiet, "returned"), "your function to return, where no message ever came")
+        self.until(lambda: quiet.returned, "your function to return, where no message ever came", by=quiet)
 
     # ---------------------------------------------------------------- what they are made of
 
@@ -147,18 +148,18 @@ class Listening(NatsStage):
         held = self.wire.stop_at(lambda event: event.who == who and event.name in held_back and connected())
         actor = self.connect(who, run_subscriber, prefix=self.prefix)
         asks = lambda: held.reached and re.search(b"PING|PUB", held.event.name.encode() + held.behind)  # noqa: E731
-        self.happens(actor, lambda: self.heard(actor, "ready", "returned") or asks())
+        self.happens(lambda: actor.heard("ready", "returned") or asks(), by=actor)
         self.command(actor)  # what it does without waiting it has done now
         what = "you called ready() while the server had not yet heard of your subscription"
-        early = self.heard(actor, "ready")
+        early = actor.heard("ready")
         self.must(not early, misconception, what, "ready() after the answer to a ping that followed the subscription")
         held.release()
-        self.until(actor, lambda: self.heard(actor, "ready", "returned"), "your function to call ready()")
+        self.until(lambda: actor.heard("ready", "returned"), "your function to call ready()", by=actor)
         return actor
 
     def _must_run(self) -> None:
         what = "your function returned although stop was not set: its process ends, and nobody listens any more"
-        self.must(not self.heard(self.one, "returned"), "returns_before_stop", what)
+        self.must(not self.worker.returned, "returns_before_stop", what)
 
     def _publish(self, subject: str, count: int = 1) -> list[str]:
         texts = [str(self.number + number) for number in range(count)]
@@ -169,15 +170,15 @@ class Listening(NatsStage):
 
     def _arrived(self) -> list[str]:
         """The subjects of all messages that the server has for it, when it has them."""
-        self.command(self.one, "flush")
+        self.command(self.worker, "flush")
         return [event.words[0] for event in self.events if event.kind == "deliver"]
 
     def _handled(self, texts: list[str]) -> list[str]:
-        return [event["text"] for event in self.heard(self.one, "handled") if event["text"] in texts]
+        return [event["text"] for event in self.worker.heard("handled") if event["text"] in texts]
 
     def _must_handle(self, texts: list[str]) -> None:
         """All that has reached its client is handed over, in its order."""
-        self.happens(self.one, lambda: len(self._handled(texts)) >= len(texts) or self.heard(self.one, "returned"))
+        self.happens(lambda: len(self._handled(texts)) >= len(texts) or self.worker.returned)
         self._must_run()
         what = f"{len(texts)} messages reached you, and were not handed to handle() once each, in their order"
         self.must(self._handled(texts) == texts, "", what, " ".join(texts), " ".join(self._handled(texts)))

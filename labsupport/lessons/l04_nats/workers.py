@@ -61,7 +61,7 @@ class Jobs(NatsStage):
 
     def begin(self) -> None:
         super().begin()
-        self.one, self.two = (self.connect(who, run_both) for who in ("your first process", "your second process"))
+        self.worker, self.other = (self.connect(who, run_both) for who in ("your first process", "your second process"))
         numbers = self.run.random.sample(range(100, 1000), 3)
         self.sums, self.more_sums, self.unserved = (f"jobs.sum{number}" for number in numbers)
 
@@ -73,11 +73,11 @@ class Jobs(NatsStage):
         self.client.subscribe(self.sums)
         self.client.echo()
         self.patient, hasty = self._ask(LATE_S), self._ask(SOON_S)
-        ended = self.happens(self.one, lambda: is_obeyed(hasty.outcome))
+        ended = self.happens(lambda: is_obeyed(hasty.outcome))
         what = f"the worker never answered; ask() was given {SOON_S} s, and still waits"
         self.must(ended, "no_timeout", what, '("unknown", …) when the time is up', "ask() does not return")
         self._must_say(hasty, "unknown", failed="timeout_means_failed", nobody="timeout_means_failed")
-        count = len(self.until(self.one, lambda: self._requests(hasty), 'a request {"numbers": […]} on the subject'))
+        count = len(self.until(lambda: self._requests(hasty), 'a request {"numbers": […]} on the subject'))
         what = f"ask() has sent its request {count} times, and the worker may do the job as often"
         self.must(count == 1, "asks_again", what, "one request", f"{count} requests")
         what = f"a question with a timeout of {LATE_S:g} s ended as early as one of {SOON_S} s"
@@ -94,29 +94,29 @@ class Jobs(NatsStage):
         for question, said in ((self._ask(LATE_S), 0), (self.patient, self.run.random.randrange(1, 1000))):
             gave_up = question.outcome.done()  # before there was an answer
             self._answer(question, {"sum": said})
-            self._must_say(question, "done", said, unknown="ignores_the_timeout" * gave_up)
+            self._must_say(question, "done", said, unknown="ignores_the_timeout" if gave_up else "")
         for error in (f"machine {self.run.random.randrange(100)} is out of paper", ""):
             question = self._ask(LATE_S)
             self._answer(question, {"error": error})
-            self._must_say(question, "failed", error, done="error_taken_for_result" * bool(error))  # "" is overlooked
+            self._must_say(question, "failed", error, done="error_taken_for_result" if error else "")  # overlooked
 
     # ---------------------------------------------------------------- serve()
 
     @situation("serve: requests, some of which cannot be done")
     def requests(self) -> None:
-        self._serve(self.two)
+        self._serve(self.other)
         self.story("{")
         numbers, inbox = self._request()
-        answer = self.until(self.two, lambda: self.said(self.two, "publish"), "an answer to a request")[0]
+        answer = self.until(lambda: self.said(self.other, "publish"), "an answer to a request", by=self.other)[0]
         what = f"the answer went to {answer.words[0]}, and the client that asked listens on {inbox}"
         self.must(answer.words == (inbox,), "reply_to_wrong_subject", what)
         wanted, what = {"sum": sum(numbers)}, f"a request for the sum of {numbers} got another answer"
         self.must(decoded(answer) == wanted, "", what, json.dumps(wanted), answer)
         _, inbox = self._request()
-        self.until(self.two, lambda: self.answers(inbox), "an answer to a second request")
+        self.until(lambda: self.answers(inbox), "an answer to a second request", by=self.other)
         inboxes = {what: self.request(self.more_sums, body) for what, body in BAD.items()}
         _, last = self._request(7, -7)
-        self.happens(self.two, lambda: all(map(self.answers, [*inboxes.values(), last])))
+        self.happens(lambda: all(map(self.answers, [*inboxes.values(), last])), by=self.other)
         what = "after requests that cannot be done your worker answers nobody any more"
         self.must(self.answers(last), "error_kills_the_worker", what, "an error as the answer, and the next job")
         self.must(self.answers(last) == [{"sum": 0}], "", "7 and -7 have a sum", 0, self.answers(last))
@@ -129,11 +129,11 @@ class Jobs(NatsStage):
     @situation("serve: two workers")
     def shared(self) -> None:
         """Each request is for one of them."""
-        self._serve(self.one)
+        self._serve(self.worker)
         self.story("{")
         inboxes = [self._request()[1] for _ in range(REQUESTS)]
-        self.until(self.two, lambda: all(map(self.answers, inboxes)), "an answer to each request")
-        for worker in (self.one, self.two):
+        self.until(lambda: all(map(self.answers, inboxes)), "an answer to each request", by=self.other)
+        for worker in (self.worker, self.other):
             self.command(worker, "flush")
         came = [event.words for event in self.events if event.kind == "deliver"].count((self.more_sums,))
         what = f"{came - REQUESTS} of {REQUESTS} requests were given to both workers"
@@ -147,7 +147,7 @@ class Jobs(NatsStage):
         numbers = self._numbers()
         self.story("{")
         self.wire.note(f"check: ask({numbers}, timeout_s={timeout_s:g})")
-        return Question(numbers, self.order(self.one, "ask", subject or self.sums, numbers, timeout_s))
+        return Question(numbers, self.order(self.worker, "ask", subject or self.sums, numbers, timeout_s))
 
     def _numbers(self) -> list[int]:
         return [self.run.random.randrange(1, 10**6) for _ in range(3)]
@@ -159,15 +159,15 @@ class Jobs(NatsStage):
         return [event for event, one in said if isinstance(one, dict) and one.get("numbers") == question.numbers]
 
     def _answer(self, question: Question, reply: dict[str, Any]) -> None:
-        asked = self.until(self.one, lambda: self._requests(question), 'a request {"numbers": […]} on the subject')[0]
+        asked = self.until(lambda: self._requests(question), 'a request {"numbers": […]} on the subject')[0]
         self.must(asked.reply, "", "the request does not say where its answer belongs", "a reply subject", "none")
-        self.command(self.one, "flush")  # what has left the process may not have reached the server: who listens there
+        self.command(self.worker, "flush")  # the server may not have heard yet who listens there
         self.send(asked.reply, json.dumps(reply).encode())
 
     def _must_say(self, question: Question, word: str, value: object = None, **mistakes: str) -> None:
         """The outcome of a question has to be this one; `mistakes` are the names of others."""
         wanted = f'("{word}", {"…" if value is None else json.dumps(value)})'
-        self.until(self.one, lambda: is_obeyed(question.outcome), f"ask() to return {wanted}")
+        self.until(lambda: is_obeyed(question.outcome), f"ask() to return {wanted}")
         got = question.outcome.result()
         first, second = got if isinstance(got, list) and len(got) == 2 else (got, None)
         right = first == word and value in (None, second)
@@ -175,7 +175,7 @@ class Jobs(NatsStage):
 
     def _serve(self, worker: Child) -> None:
         served = self.order(worker, "serve", self.more_sums)
-        self.until(worker, lambda: is_obeyed(served), "serve() to return its subscription")
+        self.until(lambda: is_obeyed(served), "serve() to return its subscription", by=worker)
         what = f"serve() has returned a {served.result()}"
         self.must(served.result() == "Subscription", "", what, "what nc.subscribe() returns")
         self.command(worker, "flush")

@@ -47,15 +47,15 @@ class Applying(RpcStage):
     @situation("jobs that were there before")
     def older(self) -> None:
         self.next_consumer()
-        self.comes(lambda: self.held.reached or (self.topic.is_settled() and self.topic.members))
+        self.happens(lambda: self.held.reached or (self.topic.is_settled() and self.topic.members))
         for _ in range(5):  # one that is given new jobs only has to be given one
             if not self.held.reached:
                 self.publish(1)
                 self.within(COMMITS_S, lambda: self.held.reached)
-        self.must_come(lambda: self.held.reached, "a job to be applied")
+        self.until(lambda: self.held.reached, "a job to be applied")
         what = f"{len(self.jobs)} jobs are in the topic, and your consumer began with {self.in_hand}"
         later = self.in_hand in self.jobs[3:]
-        self.must(self.in_hand == self.jobs[0], "only_new_jobs" * later, what, self.jobs[0], self.in_hand)
+        self.must(self.in_hand == self.jobs[0], {"only_new_jobs": later}, what, self.jobs[0], self.in_hand)
 
     @situation("the first job takes long")
     def long(self) -> None:
@@ -69,24 +69,24 @@ class Applying(RpcStage):
         early = self.topic.committed > 0 and not others
         what = f"{self.in_hand} is in your consumer's hands and not in the ledger, and"
         what += " is committed" if early else " its group gave your consumer up" if gone else " another job was begun"
-        mistakes = {"commits_before_the_work": early, "work_longer_than_poll_interval": gone}
-        self.judge(not (early or gone or others), what, "the work, then the commit, then the next job", "", **mistakes)
+        names = {"commits_before_the_work": early, "work_longer_than_poll_interval": gone}
+        self.must(not (early or gone or others), names, what, "the work, then the commit, then the next job")
 
     @situation("killed with the second job in its hands")
     def killed(self) -> None:
         self.next_job()
         first, second, *_ = self.jobs
         self.must(self.in_hand == second, "", f"{first} was done, and then came {self.in_hand}", second)
-        self.told = self.comes(lambda: self.topic.committed > 0)
+        self.told = self.happens(lambda: self.topic.committed > 0)
         done = max(self.topic.committed, 0)
         what = f"one job is in the ledger, and your group has committed {done}"
         self.must(done <= 1, "commits_the_whole_batch", what, "what is done", "what was fetched with it")
         job = self.in_hand
         self.wire.note(f"check: SIGKILL, with {job} in hand, then the next start")
-        self.child.kill()
+        self.worker.kill()
         self.topic.take_out()
         self.next_consumer()
-        self.must_come(lambda: self.held.reached, f"{job} to be applied after the next start")
+        self.until(lambda: self.held.reached, f"{job} to be applied after the next start")
         groups = self.topic.groups()
         what = f"your consumer was started again, and began with {self.in_hand}, as member of another group"
         self.must(len(groups) < 2, "new_group", what, "one group", ", ".join(groups))
@@ -104,17 +104,17 @@ class Applying(RpcStage):
             self.publish(MANY)
             always_one = not self.told and behind == self.behind() == 1  # else it counts right, and commits late
             self.wire.note(f"check: {what}; then {MANY} more jobs came")
-            name = "never_commits" if self.topic.committed < 0 else "offset_of_the_last" if always_one else ""
-            self.must(False, name, what, done + 1, at)
+            names = {"never_commits": self.topic.committed < 0, "offset_of_the_last": always_one}
+            self.must(False, names, what, done + 1, at)
         what = f"while {self.jobs[1]} was in your consumer's hands, nobody was told that {self.jobs[0]} had been done"
         self.must(self.told, "", what, "a commit some seconds after the work, at the latest")
 
     @situation("no job comes for a while, and then one behind a gap in the offsets")
     def idle(self) -> None:
-        self.hears_nothing(self.child, 10.5)  # who gives up does so after 1, 5 or 10 s
+        self.hears_nothing(self.worker, 10.5)  # who gives up does so after 1, 5 or 10 s
         self.topic.leave_a_gap()
         self.publish(1)
-        self.must_come(lambda: self.topic.committed > len(self.jobs), "the job behind the gap, and its commit")
+        self.until(lambda: self.topic.committed > len(self.jobs), "the job behind the gap, and its commit")
 
     # ---------------------------------------------------------------- a consumer at work
 
@@ -138,7 +138,7 @@ class Applying(RpcStage):
         """Let the job in hand be done, and hold the next one."""
         before, self.held = self.held, self.wire.stop_at(self.calling("apply"))
         before.release()
-        self.must_come(lambda: self.held.reached, "the next job to be applied")
+        self.until(lambda: self.held.reached, "the next job to be applied")
 
     @property
     def in_hand(self) -> str:
@@ -149,8 +149,8 @@ class Applying(RpcStage):
     def behind(self) -> int:
         """By how many jobs the group's offset is behind, when all are done and it moves no more."""
         for job in self.jobs:  # each has our patience anew
-            self.must_come(functools.partial(self.ledger.issuperset, [job]), "all jobs to be in the ledger")
-        self.comes(lambda: self.topic.committed == len(self.jobs))
+            self.until(functools.partial(self.ledger.issuperset, [job]), "all jobs to be in the ledger")
+        self.happens(lambda: self.topic.committed == len(self.jobs))
         return len(self.jobs) - self.topic.committed
 
     def facts(self) -> list[str]:

@@ -59,7 +59,7 @@ class Sending(RpcStage):
         request = self.wire.stop_at(lambda event: event.kind == "publish")
         answer = self.wire.stop_at(lambda event: event.name == ANSWER)
         returned = self.peer.ask("send_events", events)
-        if not self.comes(lambda: request.reached):  # perhaps after it has returned
+        if not self.happens(lambda: request.reached):  # perhaps after it has returned
             self.value_of(returned, "send_events")
             self.must(False, "never_flushes", "your function returned, and nothing had been sent")
         acks, *_ = request.event.words
@@ -85,7 +85,7 @@ class Sending(RpcStage):
         near, *_, far = sorted(self.accounts, key=self.home.__getitem__)
         events = [(near, "hello"), (near, "x" * 2 * LARGEST), (far, "hello"), *self._events(1)]
         kept = self.ask("send_events", events)
-        together = any("in a transaction" in event.words for event in self.said(self.child, "publish"))
+        together = any("in a transaction" in event.words for event in self.said(self.worker, "publish"))
         others = [(account, text) for account, text in events if self.home[account] != self.home[near]]
         self._must_be_true(events, kept, owed=[] if together else others)
 
@@ -95,7 +95,7 @@ class Sending(RpcStage):
         events = self._events(2)
         answer = self.wire.stop_at(lambda event: event.name == ANSWER)
         returned = self.peer.ask("send_events", events)
-        self.must_come(lambda: answer.reached, "your events to be sent")
+        self.until(lambda: answer.reached, "your events to be sent")
         self.wire.note("check: the broker has the events; its answer never arrives")
         answer.cut()
         self._must_be_true(events, self.value_of(returned, "send_events"))
@@ -144,9 +144,9 @@ class Sending(RpcStage):
         there = {(record.partition, record.value) for record in new}
         untrue = [f"{text[:20]} of {account}" for account, text in kept if (self.home[account], text) not in there]
         what = f"{len(untrue)} of the {len(kept)} events that your function returned are not in the log"
-        name = "ignores_delivery_reports" if new and len(kept) == len(events) else ""
+        names = {"ignores_delivery_reports": new and len(kept) == len(events)}
         seen = [] if new else [f"none of the texts is a value in the log; there is {records[-1]}"]
-        self.must(not untrue, name, what, "what the broker has confirmed", ", ".join(untrue[:3]), *seen)
+        self.must(not untrue, names, what, "what the broker has confirmed", ", ".join(untrue[:3]), *seen)
         missing = sum(list(event) not in kept for event in owed)
         self.must(not missing, "", f"{missing} of {len(events)} events were not returned, and nothing was in their way")
 
@@ -157,7 +157,7 @@ class Sending(RpcStage):
         by_hash = any(list(rule) == [record.partition for record in new] for rule in zip(*hashed, strict=True))
         keys_used = {(owner[record.value], record.key) for record in new}
         keyless = not new[0].key or len(keys_used) > ACCOUNTS
-        name = "python_hash" if by_hash else "random_key" if keyless else ""
+        names = {"python_hash": by_hash, "random_key": keyless}
         what = f"older events of {account} are in partition {self.home[account]}, and yours in {astray[0].partition}"
         keys = ", ".join(sorted({repr(record.key) for record in astray})[:3])
-        self.must(False, name, what, "one partition for each account", f"{len(astray)} elsewhere, their keys: {keys}")
+        self.must(False, names, what, "one partition for each account", f"{len(astray)} elsewhere, their keys: {keys}")

@@ -140,8 +140,8 @@ class ReplicatedLog(Trial):
         for one in history:
             late = one.called >= sure_s * SECOND
             what = f"{self.asked[one.client]} did not answer {one.text.split(' ->')[0]}"
-            name = missing if sure_s < READ_S else ""  # who answers no reader need not have lost anything
-            self.must(one.ending is Ending.OK or not late, name, what, show=self.during(one))
+            names = {missing: sure_s < READ_S}  # who answers no reader need not have lost anything
+            self.must(one.ending is Ending.OK or not late, names, what, show=self.during(one))
         given: dict[tuple[str, int], Operation] = {}
         for one in [one for one in history if one.kind == "send" and one.ending is Ending.OK]:
             first = given.setdefault((one.key, one.result), one)

@@ -76,7 +76,7 @@ def check(answer: Answer, run: Run) -> str:
     runs[DRAWN] = drawn(run.random)
     with answer.start(run_audits, runs=list(runs.values())) as child:
         said = dict(zip(runs, child.result(what="audit to return"), strict=True))
-    for title in run.each({title: title for title in runs}):
+    for title in run.each(runs):
         sent, received = runs[title]
         wanted, got = _in_words(right_books(sent, received)), _in_words(said[title])
         if wanted != got:

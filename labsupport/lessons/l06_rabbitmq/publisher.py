@@ -63,7 +63,9 @@ class Orders(QueueStage):
         room = self.wire.stop_at(functools.partial(self.publishes, later))
         child = self.start(orders)
         refuses = lambda: any(event.name in ("Basic.Nack", "Channel.Close") for event in self.events)  # noqa: E731
-        self.happens(child, lambda: (self.is_held(room, child) and refuses()) or self.sent(refused) > AGAIN_AND_AGAIN)
+        self.happens(
+            lambda: (self.is_held(room, child) and refuses()) or self.sent(refused) > AGAIN_AND_AGAIN, by=child
+        )
         what = f"the broker refused {refused}, and it was sent {self.sent(refused)} times"
         accepted = self.sent(refused) <= AGAIN_AND_AGAIN
         self.must(accepted, "takes_a_refusal_for_a_failure", what, "the broker's no, accepted")
@@ -95,14 +97,14 @@ class Orders(QueueStage):
         child = self.start(orders, first)  # its twin comes when the connection has broken
         try:
             for order, stop in held.items():
-                self.happens(child, functools.partial(self.is_held, stop, child))
-                if self.heard(child, "returned") and not stop.reached:  # its last order may be on its way
+                self.happens(functools.partial(self.is_held, stop, child), by=child)
+                if child.returned and not stop.reached:  # its last order may be on its way
                     self.settles(lambda: stop.reached or self.wire.is_over(self._names[child]), "all to arrive")  # noqa: B023
                 if stop.reached:
                     self.wire.note(f"check: the connection breaks, and {order} never arrives")
                     with self.queues.down() if order == last else contextlib.nullcontext():
                         stop.cut()
-                        self.within(AWAY_S * (order == last), lambda: self.heard(child, "returned"))  # it gave up
+                        self.within(AWAY_S * (order == last), lambda: child.returned)  # it gave up
                 stop.release()
             sure = self.promised(child)
         except ChildEnded as ended:
@@ -115,9 +117,9 @@ class Orders(QueueStage):
             self.must(False, name, what, "it connects again when the broker is back, and goes on", lines[-1], *lines)
         there = set(self.bodies("orders"))
         lost = ", ".join(sorted({*sure} - there))
-        name = "promises_before_the_confirm" if third in lost and self.sent(third) == 1 else ""
+        names = {"promises_before_the_confirm": third in lost and self.sent(third) == 1}
         what = f"publish_orders returned {lost}, which is in no queue"
-        self.must(not lost, name, what, "in one, also after a restart", "lost")
+        self.must(not lost, names, what, "in one, also after a restart", "lost")
         missing = [order for order in orders if order not in sure]
         name = "" if any(self.sent(order) > 1 for order in orders) else "one_break_ends_it"
         what = f"the connection broke, and {len(missing)} of four orders are not returned"

@@ -95,7 +95,7 @@ class Departments(QueueStage):
         since = len(self.wire.events)
         urls = [(name, self.wire.relay(self.queues.url, name)) for name in WANTS]
         process = self.launch("a department", run_workers, urls=urls)
-        self.until(process, lambda: self.heard(process, "listening"), "all departments to listen")
+        self.until(lambda: process.heard("listening"), "all departments to listen", by=process)
         self.processes.append(process)
         self.read += [event.words[0] for event in self.wire.events[since:] if event.name == "Basic.Consume"]
 

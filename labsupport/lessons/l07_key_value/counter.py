@@ -17,7 +17,7 @@ class Counting(Trial):
         steps += [(5.1, "n1", Step("add", value=0)), (9.9, "n2", Step("read")), (9.9, "n3", Step("read"))]
         said = {self.asked[one.client]: one.result for one in self.ask("pn-counter", 3, steps)[-2:]}
         what = "1 was added at n1 twenty times, and five seconds later the others do not say 20"
-        self.must({*said.values()} == {20}, "merges_by_sum" if max(said.values()) > 20 else "", what, 20, said)
+        self.must({*said.values()} == {20}, {"merges_by_sum": max(said.values()) > 20}, what, 20, said)
 
     @situation("three clients count at a time")
     def three_clients(self) -> None:

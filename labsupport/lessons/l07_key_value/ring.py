@@ -47,8 +47,8 @@ class Rings(Stage):
             for key, owners in kept.items():
                 stray = [owner for owner in owners if owner not in team]
                 self.must(not stray, "", f"{key} is kept by {stray[:1]}, which is no node of this ring", team, owners)
-                name = "the_ring_ends" if 0 < few < len(KEYS) / 2 else ""
-                self.must(len(owners) == COPIES, name, f"{key} has {len(owners)} owners", COPIES, owners)
+                names = {"the_ring_ends": 0 < few < len(KEYS) / 2}
+                self.must(len(owners) == COPIES, names, f"{key} has {len(owners)} owners", COPIES, owners)
                 what = f"{key} has five copies, and some lie on the same node"
                 self.must(len(set(owners)) == COPIES, "same_node_twice", what, "five nodes", owners)
 
@@ -86,7 +86,7 @@ class Rings(Stage):
             counts = Counter(owner for owner, *_ in kept.values())
             largest, count = counts.most_common(1)[0]
             what = f"{largest} keeps the first copy of {count} keys of {len(KEYS)}"
-            self.must(count <= MOST, "few_points" if len(counts) > 2 else "", what, "200 or some more", dict(counts))
+            self.must(count <= MOST, {"few_points": len(counts) > 2}, what, "200 or some more", dict(counts))
 
     def must_agree(self, kept: Kept, misconception: str, what: str) -> None:
         key = next((key for key in KEYS if kept[key] != self.kept[0][key]), KEYS[0])

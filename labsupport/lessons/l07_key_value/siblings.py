@@ -86,7 +86,7 @@ def check(answer: Answer, run: Run) -> str:
     for (mine, theirs), title in zip(merged, [*titles, *[DRAWN] * len(merged)], strict=False):
         given = f"merged: {_shown(mine)} with {_shown(theirs)}"
         cases.append((title, given, _shown(newest([*mine, *theirs])), titles[title]))
-    for title in run.each({title: title for title, *_ in cases}):
+    for title in run.each(title for title, *_ in cases):
         for (its_title, given, wanted, mistakes), (spoiled, versions) in zip(cases, said, strict=True):
             if its_title != title:
                 continue

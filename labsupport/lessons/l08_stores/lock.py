@@ -83,7 +83,8 @@ class Editors(Stage):
             self.wire.note("check: holds that back; whoever had the lock has it no more, and bob takes it")
             had_it = self.store.delete("lock")
             writes = self.wire.stop_at(self.writes_with_the_lock)
-            self.happens(bob := self.edits("bob"), functools.partial(self.is_held, writes, bob))
+            bob = self.edits("bob")
+            self.happens(functools.partial(self.is_held, writes, bob), by=bob)
             self.must(writes.reached, "", "bob did not change the document while he had the lock")
             text, lock = self.store.get("document"), self.store.get("lock")
             self.wire.note("check: lets ann go on, while bob has the lock")
@@ -125,9 +126,9 @@ class Editors(Stage):
         ann = self.edits_again(3_000)  # her own time to live is no reason to give up
         while not self.events or time.monotonic() < self.events[0].at + TAKEN_S:  # since her first word
             passed = len(self.events)
-            asks = self.happens(ann, lambda: len(self.events) > passed or self.heard(ann, "returned"), PAUSE_S)  # noqa: B023
+            asks = self.happens(lambda: len(self.events) > passed or ann.returned, PAUSE_S, by=ann)  # noqa: B023
             self.must(asks, "", f"somebody else had the lock, and ann did not ask for it for {PAUSE_S:g} s")
-            self.must(not self.heard(ann, "returned"), "", "somebody else had the lock, and ann's update returned")
+            self.must(not ann.returned, "", "somebody else had the lock, and ann's update returned")
         self.store.delete("lock")
         self.must_return(ann, "update")
         self.must_have_all("somebody else gave the lock back")

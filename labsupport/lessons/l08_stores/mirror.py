@@ -58,7 +58,7 @@ class Copies(Stage):
         """Between its first read and its watch, if it has one, a key is written."""
         watch = self.wire.stop_at(lambda event: event.name == "watch")
         self.mirror = self.launch("the mirror", run_mirror, url=self.proxy.url)
-        self.happens(self.mirror, lambda: self.copy() or watch.reached)
+        self.happens(lambda: self.copy() or watch.reached, by=self.mirror)
         self.within(SILENT_S, lambda: watch.reached)
         self.write("plums", "1")
         watch.release()
@@ -134,7 +134,7 @@ class Copies(Stage):
         etcd.ask(self.url, "kv/deleterange", **etcd.keys_with(PREFIX + beginning))
 
     def copy(self) -> dict[str, str]:
-        told = self.heard(self.mirror, "table")
+        told = self.mirror.heard("table")
         return told[-1]["now"] if told else {}
 
     def must_follow(self, misconception: str, what: str) -> None:
@@ -142,11 +142,11 @@ class Copies(Stage):
         wanted = etcd.read(self.url, PREFIX)[0]
         self.wire.note(f"check: {what}")
         try:
-            same = self.happens(self.mirror, lambda: self.copy() == wanted)
+            same = self.happens(lambda: self.copy() == wanted, by=self.mirror)
         except ChildEnded as ended:
             lines = ended.child.failure.lines if ended.child.failure else ["it returned"]
-            name = "ends_at_a_break" if self.has_broken and lines[-1].startswith(BREAKS) else ""
-            self.must(False, name, f"{what}, and mirror ended", "it goes on", lines[-1], *lines)
+            names = {"ends_at_a_break": self.has_broken and lines[-1].startswith(BREAKS)}
+            self.must(False, names, f"{what}, and mirror ended", "it goes on", lines[-1], *lines)
         refusals = sum(event.concerns(['"canceled":true']) for event in self.wire.events)
         # What it had given up gets to etcd when the network heals, and may be refused as well; but not so often.
         if refusals > 5 or None in self.copy().values() or not self.said(self.mirror, "command"):

@@ -153,5 +153,5 @@ class Accounts(Stage):
         right, [has] = f"ann has {self.had - moved}, bob {100 + moved}", self.facts()
         refused = said and not told
         self.must(has == right, "" if refused else misconception, what, right, has)  # who refuses overwrites nothing
-        name = "takes_its_own_move_for_another" if refused and misconception else ""
-        self.must(told == said, name, f"{what}: what move returned is wrong", said, told)
+        names = {"takes_its_own_move_for_another": refused and misconception}
+        self.must(told == said, names, f"{what}: what move returned is wrong", said, told)

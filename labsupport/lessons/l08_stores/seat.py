@@ -68,7 +68,7 @@ class Seats(Stage):
     def lost(self) -> None:
         for ann, reply in self.each_held("reply", functools.partial(self.books, patience_s=ANSWER_S)):
             self.wire.note("check: that answer does not come, and then the connection breaks")
-            self.within(ANSWER_S + 1, functools.partial(self.heard, ann, "returned"))
+            self.within(ANSWER_S + 1, functools.partial(ann.heard, "returned"))
             reply.cut()
             self.must_end(ann, "takes_itself_for_another", "an answer got lost, and nobody else wanted the seat")
         self.must_end(self.books("ann", times=2), "", "the seat was ann's, and she asked for it again, and again")
@@ -87,7 +87,7 @@ class Seats(Stage):
         for owner, misconception in {"ann": "takes_itself_for_another", "": "", "bob": "last_writer_wins"}.items():
             self.wire.answers = functools.partial(times_out, iter(range(5)))
             ann = self.books(owner)
-            self.within(30, functools.partial(self.heard, ann, "returned"))  # she may pause between her tries
+            self.within(30, functools.partial(ann.heard, "returned"))  # she may pause between her tries
             what = f"writes had timed out, and the seat was {owner or 'nobody'}'s"
             self.must_end(ann, misconception, what, bob=owner == "bob")
 
@@ -116,6 +116,6 @@ class Seats(Stage):
         """Wait for the answers; then whoever has the seat believes it, and nobody else."""
         believes = others | {"ann": self.must_return(ann, "book")["ours"]}
         owner, believers = self.owner(), [person for person, ours in believes.items() if ours]
-        name = misconception if owner == "ann" else ""  # each begins with a seat that has become hers
+        names = {misconception: owner == "ann"}  # each begins with a seat that has become hers
         got = f"it belongs to {owner}, and {' and '.join(believers) or 'nobody'} believed to have it"
-        self.must(believers == [owner], name, f"{what}: {got}", "one owner, who knows it", got)
+        self.must(believers == [owner], names, f"{what}: {got}", "one owner, who knows it", got)

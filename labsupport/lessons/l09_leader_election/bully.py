@@ -5,16 +5,12 @@ The algorithm: H. Garcia-Molina, *Elections in a Distributed Computing System*, 
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 
 from labsupport.checks.run import situation
-from labsupport.checks.trial import FAULTS, Trial, names_of
-from labsupport.node.contract import Node
+from labsupport.checks.trial import FAULTS, Trial, asking, names_of
 from labsupport.node.faults import Crash, Link, Partition, Pause, Planned
-from labsupport.node.letters import letter
-from labsupport.node.messages import RequestFailed, body
 from labsupport.node.trace import Event
 
 ALL = names_of(5)
@@ -82,9 +78,9 @@ class Voters(Trial):
         sent = [event for event in trace.of_kind("send") if calm_s < event.at_s < ends_s]
         sent = [event for event in sent if event.node in ALL and event.peer in ALL]
         unasked = {(event.node, event.peer) for event in sent if trace[event.cause].kind != "deliver"}
-        name = "all_talk" if len(unasked) == len(ALL) * (len(ALL) - 1) else ""
+        names = {"all_talk": len(unasked) == len(ALL) * (len(ALL) - 1)}
         what = f"nothing had happened for two seconds, and five nodes sent {len(sent) / CALM_S:.0f} messages a second"
-        self.must(len(sent) <= BUDGET * CALM_S, name, what, f"{BUDGET} at most", show=self.story(TOP, calm_s, ends_s))
+        self.must(len(sent) <= BUDGET * CALM_S, names, what, f"{BUDGET} at most", show=self.story(TOP, calm_s, ends_s))
 
     @situation("the network is cut in two, and heals")
     def cut(self) -> None:
@@ -120,8 +116,9 @@ class Voters(Trial):
             wrong: for a wrong leader the misconception which that proves, if it is still named when time was enough.
         """
         last_s = max(at_s for at_s, *_ in asks)
-        times = {node: [at_s for at_s, who, _ in asks if node in who] for node in ALL}
-        clients = {f"asks-{node}": asking(node, [*times[node], last_s + LATER_S]) for node in ALL}
+        plans = {node: [(at_s, node) for at_s, who, _ in asks if node in who] for node in ALL}
+        later_s = last_s + LATER_S
+        clients = {f"asks-{one}": asking("who_leads", "node", [*plans[one], (later_s, one)], PATIENCE_S) for one in ALL}
         self.play(ALL, last_s + 0.5, *plan, clients=clients, seed=seed)
         told = self.told()
         for at_s, who, leader in asks:
@@ -129,9 +126,9 @@ class Voters(Trial):
             for node, said in found.items():
                 if said != leader and (leader != ANYBODY or said == SILENT):
                     changes = [event.at_s for event in self.world.trace.of_kind(*FAULTS) if event.at_s < at_s]
-                    self.go_on(last_s + LATER_S + 0.5)
+                    self.go_on(later_s + 0.5)
                     later = self.told()
-                    lasting = [one for one in who if later.get((one, last_s + LATER_S)) == found[one]]
+                    lasting = [one for one in who if later.get((one, later_s)) == found[one]]
                     leads = [one for one in wrong if one == said == found.get(str(one), one)]  # and knows it
                     name = wrong[leads[0]] if leads and node in lasting else ""
                     if RIVAL in wrong.values() and sum(found[one] == one for one in lasting) > 1:
@@ -148,17 +145,3 @@ class Voters(Trial):
     def story(node: str, from_s: float, until_s: float) -> Callable[[Event], bool]:
         """What a node did and heard after the last change, and its answer."""
         return lambda event: from_s <= event.at_s < until_s + 0.1 and node in (event.node, event.peer)
-
-
-def asking(node: str, times: Sequence[float]) -> type[Node]:
-    """A client that asks one node who leads, again and again."""
-
-    class Pollster(Node):
-        async def on_start(self, ctx):
-            for at_s in sorted(times):
-                await ctx.sleep(max(at_s - ctx.now(), 0))
-                with contextlib.suppress(TimeoutError, RequestFailed):
-                    answer = body(await ctx.rpc(node, letter("who_leads", {}), PATIENCE_S))
-                    ctx.note("told", who=node, at=at_s, said=answer.get("node", answer["type"]))
-
-    return Pollster

@@ -88,7 +88,7 @@ class Scheduling(Stage):
             worked = len(self.begun)
             self.bob_leads(ann)
             held.release()
-            self.happens(ann, functools.partial(self.has_said, ann, len(before) + TRIES))
+            self.happens(functools.partial(self.has_said, ann, len(before) + TRIES), by=ann)
             (name, _), text = self.place(), self.schedule()
             what = "bob had taken the lead while ann slept; she woke up, and"
             self.must(name, "gives_up_a_foreign_place", f"{what} gave up the place, which was bob's", "bob leads", name)
@@ -102,7 +102,7 @@ class Scheduling(Stage):
     def well(self) -> None:
         self.ann = self.starts(MANY)
         before = (None, BOBS, "", "ann's text 1")  # each text stands for a tenth of a second, and may be missed
-        self.until(self.ann, lambda: self.schedule() not in before, "a third schedule")
+        self.until(lambda: self.schedule() not in before, "a third schedule", by=self.ann)
         name, lease = self.place()
         if name:  # else she has lost the place meanwhile, which is seen below
             self.must(name == "ann", "", "the place does not have its leader's name", "'ann'", repr(name))
@@ -119,18 +119,18 @@ class Scheduling(Stage):
     def waits(self) -> None:
         """He dies right after Ann has looked whether she can lead, if she is one who looks now and then."""
         held = self.wire.stop_at(lambda event: event.kind == "command" and "key=schedule" in event.words)
-        self.until(self.ann, lambda: held.reached, "ann to write")
+        self.until(lambda: held.reached, "ann to write", by=self.ann)
         self.bob_leads(self.ann)
         held.release()
         self.must(self.place_stays(WAITS), "", "bob was well and led, and ann has taken his place away")
         idle_s = time.monotonic() - self.begun[-1]
         self.must(idle_s > TTL_S, "", "bob has led for seconds, and ann still calls work", "she waits", "she works")
         looks = self.wire.stop_at(lambda event: event.kind == "reply" and event.name in ("kv/range", "kv/txn"))
-        self.within(NEXT_LOOK_S, lambda: looks.reached or self.heard(self.ann, "returned"))  # that the place is taken
+        self.within(NEXT_LOOK_S, lambda: looks.reached or self.ann.returned)  # that the place is taken
         self.wire.note("check: bob is dead, and all leases are over")
         self.end_leases()
         looks.release()
-        self.happens(self.ann, lambda: self.schedule() != BOBS or self.heard(self.ann, "returned"))
+        self.happens(lambda: self.schedule() != BOBS or self.ann.returned, by=self.ann)
         refused = any(event.name == "kv/txn" and event.concerns([leases.GONE]) for event in self.events[-4:])
         runs = any(event.name in ("kv/range", "watch") or "create_revision=0" in event.words for event in self.events)
         name = "waits_with_an_old_lease" if refused else "" if runs else "never_runs_again"
@@ -161,7 +161,7 @@ class Scheduling(Stage):
 
     def has_said(self, ann: Child, commands: int) -> bool:
         """Whether she has said so much since the story began, or all that she had to say."""
-        return len(self.said(ann, "command")) >= commands or bool(self.heard(ann, "returned"))
+        return len(self.said(ann, "command")) >= commands or bool(ann.returned)
 
     def bob_leads(self, ann: Child) -> None:
         """Ann sleeps for so long that Bob leads and writes, also if she had the place."""

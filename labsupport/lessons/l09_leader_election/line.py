@@ -63,7 +63,7 @@ class Queueing(Stage):
 
     def before_each(self) -> None:
         self.story(f"{LINE}/", "changed")
-        self.before = {who: len(self.heard(child, "worked")) for who, child in self.people.items()}
+        self.before = {who: len(child.heard("worked")) for who, child in self.people.items()}
 
     def facts(self) -> list[str]:
         return [f"ZooKeeper: {LINE} has {', '.join(self.line()) or 'nobody'}"]
@@ -82,7 +82,7 @@ class Queueing(Stage):
     def waiter_torn(self) -> None:
         self.wire.note("check: cid's connection breaks")
         self.proxy.reset()
-        self.until(self.people["cid"], lambda: self.proxy.links, "cid's next connection")
+        self.until(lambda: self.proxy.links, "cid's next connection", by=self.people["cid"])
         self.must_work("ann", "takes_waking_for_its_turn")
 
     @situation("one who waits is killed")
@@ -112,16 +112,16 @@ class Queueing(Stage):
         self.wire.note("check: nothing gets from cid to ZooKeeper or back any more")
         self.proxy.blackhole()
         self.settles(lambda: place not in self.line(), "the end of cid's session")
-        self.until(dot, lambda: self.works("dot") > 1, "dot to work")
+        self.until(lambda: self.works("dot") > 1, "dot to work", by=dot)
         before = self.works("cid")
-        self.until(dot, lambda: self.works("dot") > 10, "dot to go on")
+        self.until(lambda: self.works("dot") > 10, "dot to go on", by=dot)
         late = self.works("cid") - before
         what = f"dot has the lead and works, and cid has worked {late} times since"
         self.must(late <= 2, "works_without_a_word", what, "cid stops when he hears nothing")
         self.before_each()
         self.wire.note("check: cid is connected again")
         self.proxy.heal()
-        self.until(cid, lambda: len(self.line()) > 1 or self.works("cid"), "cid to stand in line again")
+        self.until(lambda: len(self.line()) > 1 or self.works("cid"), "cid to stand in line again", by=cid)
         self.must_work("dot", "works_without_a_word" if self.works("cid") else "")
         self.leaves("dot", is_told=False)
         self.must_work("cid")
@@ -132,16 +132,16 @@ class Queueing(Stage):
         answer = self.wire.stop_at(lambda event: (event.who, event.name, event.kind) == ("eve", "create", "reply"))
         goodbye = self.wire.stop_at(lambda event: (event.who, event.name) == ("cid", "delete"))
         self.enters("eve")
-        self.until(self.people["eve"], lambda: answer.reached, "eve to take a place")
+        self.until(lambda: answer.reached, "eve to take a place", by=self.people["eve"])
         self.wire.note("check: eve has a place, and her connection breaks before she hears of it")
         answer.cut()
         self.people["cid"].terminate()
-        self.until(self.people["cid"], lambda: self.is_held(goodbye, self.people["cid"]), "cid to give up his place")
+        self.until(lambda: self.is_held(goodbye, self.people["cid"]), "cid to give up his place", by=self.people["cid"])
         self.wire.note("check: cid's connection breaks, and ZooKeeper does not hear that")
         goodbye.cut()
         self.must_leave("cid", old)
-        self.must(not self.heard(self.people["cid"], "unasked"), "", "work has returned False, and was called again")
-        self.happens(self.people["eve"], lambda: self.works("eve"))
+        self.must(not self.people["cid"].heard("unasked"), "", "work has returned False, and was called again")
+        self.happens(lambda: self.works("eve"), by=self.people["eve"])
         places = self.line()
         self.must(len(places) == 1, "takes_a_second_place", "eve is alone in the line", "one place", len(places))
         self.must_work("eve")
@@ -154,13 +154,13 @@ class Queueing(Stage):
             lambda event: (event.who, event.kind) == ("fay", "command") and event.concerns([second])
         )
         self.enters("fay")
-        self.until(self.people["fay"], lambda: looks.reached, "fay to watch gus")
+        self.until(lambda: looks.reached, "fay to watch gus", by=self.people["fay"])
         self.wire.note("check: holds that back; gus's place goes first, and then eve's")
         self.keeper.delete(f"{LINE}/{second}")  # he would take longer to leave, and fay's client gives up after 1.2 s
         looks.release()
         self.must_work("eve")
         self.keeper.delete(f"{LINE}/{first}")
-        works = self.happens(self.people["fay"], lambda: self.works("fay"))
+        works = self.happens(lambda: self.works("fay"), by=self.people["fay"])
         self.must(works, "waits_for_who_is_gone", "gus had left when fay began to watch him, and fay waits for ever")
 
     # ---------------------------------------------------------------- people in the line
@@ -170,7 +170,7 @@ class Queueing(Stage):
         before, hosts = self.line(), self.proxy.url if who == "cid" else self.server.hosts
         tapped = self.wire.relay(f"zookeeper://{hosts}", who).rpartition("@")[2]
         self.people[who] = self.launch(who, run_line, hosts=tapped)
-        self.until(self.people[who], lambda: set(self.line()) - set(before), f"{who} to take a place")
+        self.until(lambda: set(self.line()) - set(before), f"{who} to take a place", by=self.people[who])
 
     def leaves(self, who: str, is_told: bool = True) -> None:
         """Somebody's work is over; who is not told that the place is gone loses the connection instead."""
@@ -179,7 +179,7 @@ class Queueing(Stage):
         self.wire.note(f"check: work returns False to {who}{'' if is_told else ', and an answer gets lost'}")
         answer = self.wire.stop_at(lambda event: not is_told and (event.who, event.name, event.kind) == gone)
         self.people[who].terminate()
-        self.until(self.people[who], lambda: self.is_held(answer, self.people[who]), f"{who} to give up the place")
+        self.until(lambda: self.is_held(answer, self.people[who]), f"{who} to give up the place", by=self.people[who])
         answer.cut()
         self.must_leave(who, place)
 
@@ -194,14 +194,14 @@ class Queueing(Stage):
 
     def works(self, who: str) -> int:
         """How often somebody has worked since the story began."""
-        return len(self.heard(self.people[who], "worked")) - self.before.get(who, 0)
+        return len(self.people[who].heard("worked")) - self.before.get(who, 0)
 
     def must_work(self, who: str, misconception: str = "") -> None:
         """Wait until there is more work done; since the story began it has to be this one's, but for who has left."""
         before = {name: self.works(name) for name in self.people}
         enough = sum(before.values()) + MORE
-        self.until(self.people[who], lambda: sum(map(self.works, self.people)) >= enough, f"{who} to work")
-        found = [name for name, child in self.people.items() if self.works(name) and not self.heard(child, "returned")]
+        self.until(lambda: sum(map(self.works, self.people)) >= enough, f"{who} to work", by=self.people[who])
+        found = [name for name, child in self.people.items() if self.works(name) and not child.returned]
         lowest = min(self.line(), default="?")  # the first one, if whole names count
         owners = {event.who for event in self.wire.events if event.name == "create" and event.concerns([lowest])}
         proved = self.works(who) < before[who] + 2 if misconception else len(found) < len(self.line())

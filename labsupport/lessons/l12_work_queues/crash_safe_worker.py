@@ -58,7 +58,7 @@ class Sums(LedgerConsumer):
         self.store.config_set("maxmemory", 1)
         self.publish(job)
         refusals = lambda: [event for event in self.events if event.kind == "reply" and "OOM" in event.words[-1]]  # noqa: E731
-        self.until(self.worker, refusals, f"{job} to get to the ledger")
+        self.until(refusals, f"{job} to get to the ledger")
         self.store.config_set("maxmemory", 0)
         self.wire.note("check: the ledger takes every command again")
         self.is_done_at_last(job)

@@ -26,18 +26,25 @@ NAMES = ("Zoë", "Jürgen", "Łukasz", "Tomáš", "Siân", "Renée", "Jiří", "
 
 # The town on a label decides what becomes of the tries that one worker makes at it; any further one prints it.
 FINE, ONCE, TWICE, ALWAYS, DEADLY, MIXED = "Bath", "Derby", "Ely", "Hull", "Leeds", "York"
-FATES = {ONCE: ["raises"], TWICE: ["raises"] * 2, ALWAYS: ["raises"] * 99, DEADLY: ["dies"], MIXED: ["raises", "dies"]}
+FATES = {ONCE: ["raises"], TWICE: ["raises"] * 2, ALWAYS: ["raises"] * 99}
+FATES |= {DEADLY: ["dies"] * 99, MIXED: ["raises", "dies"] * 99}
+
+
+def fate_of(text: str) -> list[str]:
+    return FATES.get(text.rpartition(" ")[2], [])
 
 
 def run_worker(given: Any, tell: Tell, hosts: list[str]) -> None:
     """In the child: the learner's worker, with a printer that fails for some labels."""
-    fates: dict[str, list[str]] = {}
 
     def label(text: Any) -> None:
         tell("try", text=str(text))
-        if fate := fates.setdefault(str(text), [*FATES.get(str(text).rpartition(" ")[2], [])]):
-            if fate.pop(0) == "dies":
-                os.kill(os.getpid(), signal.SIGKILL)
+        with open(f"tries{hash(str(text))}", "ab") as tries:  # not in memory: it may be called in a forked process
+            fate = fate_of(str(text))[tries.tell() :]
+            tries.write(b"x")
+        if fate[:1] == ["dies"]:
+            os.kill(os.getpid(), signal.SIGKILL)
+        if fate:
             raise RuntimeError("the printer has no paper")
 
     given.label_worker(hosts, label)
@@ -73,7 +80,7 @@ class Labels(Stage):
         calls = [
             f"worker {number} called label({text!r}) {count} ×"
             for number, worker in enumerate(self.team, 1)
-            for text, count in collections.Counter(event["text"] for event in self.heard(worker, "try")).items()
+            for text, count in collections.Counter(event["text"] for event in worker.heard("try")).items()
             if text in self.sent
         ]
         return [*calls, *(f"the last worker that ended by an exception: {line}" for line in failed[-1:])]
@@ -84,12 +91,12 @@ class Labels(Stage):
     def early(self) -> None:
         client = self.sends(FINE)
         self.waits_in_the_queue(client)
-        left = self.within(RETURNS_S, lambda: self.heard(client, "returned"))
+        left = self.within(RETURNS_S, lambda: client.returned)
         name = "" if left and left[0]["given_up"] else "takes_accepted_for_done"
         self.must(not left, name, "send_labels returned, and no worker had been there yet", "it waits for the end")
         self.supervise()
-        self.until(self.team[0], self.tries, "the worker to call label()")
-        (sent,), got = self.sent, self.heard(self.team[0], "try")[0]["text"]
+        self.until(self.tries, "the worker to call label()", by=self.team[0])
+        (sent,), got = self.sent, self.team[0].heard("try")[0]["text"]
         self.must(got == sent, "bytes_for_text", "label() did not get the text that was sent", sent, got)
         self.must_end(client)
 
@@ -114,7 +121,8 @@ class Labels(Stage):
     def restarted(self) -> None:
         client = self.sends(DEADLY, FINE)
         self.supervise()
-        self.until(client, lambda: self.tries(self.sent[0]) and not self.team[-1].running, "the first try")
+        last = self.team[-1]
+        self.until(lambda: client.returned or (self.tries(self.sent[0]) and not last.running), "a first try", by=client)
         self.waits_in_the_queue(client)
         time.sleep(AWAY_S)  # the client has heard of the first failure
         self.wire.note("check: the server is killed, and comes back with an empty memory")
@@ -141,36 +149,34 @@ class Labels(Stage):
     def waits_in_the_queue(self, client: Child) -> None:
         """Return when the server has a label, and nobody is there to print it, or the client has returned."""
         waits = lambda: any(counts.jobs and not counts.running for counts in self.server.queues().values())  # noqa: E731
-        self.until(client, lambda: waits() or self.heard(client, "returned"), "a job in the server's queue")
+        self.until(lambda: waits() or client.returned, "a job in the server's queue", by=client)
 
     def tries(self, text: str = "") -> int:
         """How often label() was called, with this text or with any."""
-        return sum(text in ("", event["text"]) for worker in self.team for event in self.heard(worker, "try"))
+        return sum(text in ("", event["text"]) for worker in self.team for event in worker.heard("try"))
 
     def end_of(self, client: Child) -> list[str]:
         """What send_labels returns in the end; until then a worker that ended is replaced."""
-        while not (returned := self.heard(client, "returned")):  # each try has our patience anew
+        while not (returned := client.returned):  # each try has our patience anew
             text = max(self.sent, key=self.tries)
-            name, what = "tries_without_end" * text.endswith(ALWAYS), f"{text!r} is tried again and again"
-            self.must(self.tries(text) <= AGAIN_AND_AGAIN, name, what, f"{TRIES} tries at most")
-            self.until(client, functools.partial(self._goes_on, client, self.tries()), "send_labels to return")
+            names, what = {"tries_without_end": text.endswith(ALWAYS)}, f"{text!r} is tried again and again"
+            self.must(self.tries(text) <= AGAIN_AND_AGAIN, names, what, f"{TRIES} tries at most")
+            self.until(functools.partial(self._goes_on, client, self.tries()), "send_labels to return", by=client)
         return returned[-1]["given_up"]
 
     def _goes_on(self, client: Child, seen: int) -> object:
         self.supervise()
-        return self.heard(client, "returned") or self.tries() > seen
+        return client.returned or self.tries() > seen
 
     def must_end(self, client: Child, gave_up_too_soon: str = "") -> None:
         """Each text must have had its tries, and the client must tell of those that had them all in vain."""
         given_up = self.end_of(client)
         for worker in self.team:
             worker.kill()  # only then have we surely read of all its tries
-        wanted = [text for text in self.sent if text.endswith((ALWAYS, DEADLY, MIXED))]
-        tries = {text: TRIES if text in wanted else len(FATES.get(text.split()[-1], [])) + 1 for text in self.sent}
-        for text, right in tries.items():
-            tried = self.tries(text)
+        wanted = [text for text in self.sent if len(fate_of(text)) >= TRIES]
+        for text in self.sent:
+            tried, right = self.tries(text), min(len(fate_of(text)) + 1, TRIES)
             what = f"{text!r} was tried {tried} ×, and send_labels returned {given_up}"
-            name = gave_up_too_soon if tried < right else ""
-            self.must(tried == right, name, what, f"{right} ×", f"{tried} ×")
+            self.must(tried == right, {gave_up_too_soon: tried < right}, what, f"{right} ×", f"{tried} ×")
         same = sorted(given_up, key=str) == sorted(wanted)  # it may hold what is no text
         self.must(same, "", "send_labels returned the wrong list", wanted, given_up)

@@ -52,22 +52,22 @@ class Retries(QueueConsumer):
         job, right = self.next_job(), len(self.delays_ms) + 1
         self.source.publish(self.queue, job.body, headers=self.headers, message_id=str(job), **self.properties)
         self.next_worker()
-        self.happens(self.worker, lambda: self.source.waiting(self.dead) or self.delivered(job) > right + 1)
+        self.happens(lambda: self.source.waiting(self.dead) or self.delivered(job) > right + 1)
         what = f"handle() was not called with the body and the properties of {job} each time that it came"
         self.must(self._tried(max(1, self.delivered(job))), "", what)
         self._must_wait_long_enough(job)
-        count = max(self.delivered(job), len(self.heard(self.worker, "attempt")))
+        count = max(self.delivered(job), len(self.worker.heard("attempt")))
         is_dead = self.source.waiting(self.dead)
         what = f"{len(self.delays_ms)} delays make {right} attempts, and there were {count}"
         self.must(is_dead or count <= right, "retries_without_limit", f"{what}, without an end")
         let_go = lambda: len(self.said(self.worker, "ack", "refuse", "retry")) >= self.delivered(job)  # noqa: E731
-        settled = self.happens(self.worker, let_go)
+        settled = self.happens(let_go)
         name = "never_acks" if self.source.in_hand(self.queue) else "auto_ack"
         self.must(settled, name, f"after {count} attempts that failed, {job} is not acknowledged")
-        name = "throws_away" if count == right and not self._copies() else ""
-        self.must(is_dead, name, f"{job} came {count} ×, and not again", f"{right} ×, then {self.dead}", f"{count} ×")
+        names = {"throws_away": count == right and not self._copies()}
+        self.must(is_dead, names, f"{job} came {count} ×, and not again", f"{right} ×, then {self.dead}", f"{count} ×")
         self._must_be_as_it_was(job)
-        self.must(count == right, "off_by_one" if count < right else "", what)
+        self.must(count == right, {"off_by_one": count < right}, what)
 
     @situation("a job that is done at once")
     def done(self) -> None:
@@ -82,13 +82,13 @@ class Retries(QueueConsumer):
         job = self.next_job()
         held = self.wire.stop_at(lambda event: event.kind == "publish" and self.settled(job, times=self.delivered(job)))
         self.publish(job)
-        self.happens(self.worker, lambda: held.reached or self.source.waiting(self.dead))
+        self.happens(lambda: held.reached or self.source.waiting(self.dead))
         if held.reached:
             self.kill(self.worker, held, f"the broker has got no copy of {job}")
             what = f"the worker let go of {job}, and was killed before it had published the copy"
             self.must(self._copies(), "loses_the_message_between_queues", what, "it is in some queue", "in none")
             self.next_worker()
-            self.happens(self.worker, lambda: self.source.waiting(self.dead))
+            self.happens(lambda: self.source.waiting(self.dead))
         held.release()
         self.source.take(self.dead)
 
@@ -99,11 +99,11 @@ class Retries(QueueConsumer):
         self.publish(job)
         self.wait_for(job)
         # An acknowledgement counts when the broker has it, and in a transaction only after the commit behind it.
-        self.happens(self.worker, lambda: self.delivered(job) > 1 or not self.source.in_hand(self.queue))
+        self.happens(lambda: self.delivered(job) > 1 or not self.source.in_hand(self.queue))
         self.kill(self.worker, held, f"{job} waits for its next attempt")
         self.next_worker()
         came = lambda: self.delivered(job, to=self.worker)  # noqa: E731
-        over = self.happens(self.worker, lambda: self.source.waiting(self.dead) or came() > left)
+        over = self.happens(lambda: self.source.waiting(self.dead) or came() > left)
         what = f"the worker that had laid {job} aside was replaced"
         self.must(over, "", f"{what}, and the job has not come to {self.dead}", f"{left} more attempts", came())
         self.must(came() <= left, "counts_in_memory", f"{what}, and the new one counts anew", left, f"{came()} or more")
@@ -119,7 +119,7 @@ class Retries(QueueConsumer):
             self.source.delete(queue)
         held.release()
         with contextlib.suppress(ChildEnded):  # it may end, or wait: the job is still the broker's
-            self.happens(self.worker, lambda: self.settled(job) or self.delivered(job) > 1)
+            self.happens(lambda: self.settled(job) or self.delivered(job) > 1)
         self.kill(self.worker, None, "whatever it has not acknowledged is the broker's again")
         what = f"no queue took the copy of {job}, and the broker has forgotten the original"
         self.must(self._copies(), "trusts_the_publish", what, "it is in some queue", "in none")
@@ -136,11 +136,11 @@ class Retries(QueueConsumer):
         self.publish(quick)
         what = f"while {slow} waits for its next attempt, nothing else is handled"
         self.must(self._tried(3), "sleeps_in_the_consumer", what)
-        again = self.happens(self.worker, lambda: self.delivered(quick) == 2)
+        again = self.happens(lambda: self.delivered(quick) == 2)
         both = any(self.source.waiting(queue) > 1 for queue in self._own_queues())
         what = f"{quick} was due after 200 ms, and does not come: {slow} is due after {LONG_MS} ms"
-        self.must(again, "one_queue_for_all_delays" if both else "", what, got="both are in one queue" if both else "")
-        let_go = self.happens(self.worker, lambda: self.settled(slow, quick, times=2))
+        self.must(again, {"one_queue_for_all_delays": both}, what, got="both are in one queue" if both else "")
+        let_go = self.happens(lambda: self.settled(slow, quick, times=2))
         self.must(let_go, "", f"{slow} and {quick} wait for {LONG_MS} ms, and the worker does not let go of them")
 
     @situation("the broker is restarted while jobs wait")
@@ -174,7 +174,7 @@ class Retries(QueueConsumer):
 
     def _tried(self, times: int) -> bool:
         """Whether the worker has called handle() so many times, before it has nothing left to do."""
-        return bool(self.happens(self.worker, lambda: len(self.heard(self.worker, "attempt")) >= times))
+        return bool(self.happens(lambda: len(self.worker.heard("attempt")) >= times))
 
     def _own_queues(self) -> list[str]:
         """The queues that the workers have declared beside those that were there."""
@@ -195,9 +195,9 @@ class Retries(QueueConsumer):
         put_back = self.said(self.worker, "retry")
         for number, delay_ms in enumerate(self.delays_ms[: len(times) - 1]):
             waited_ms = (times[number + 1] - times[number]) * 1000
-            name = "same_delay_every_time" if number else "requeues_at_once" if put_back else ""
+            names = {"same_delay_every_time": number, "requeues_at_once": put_back}
             what = f"attempt {number + 2} at {job} came {waited_ms:.0f} ms after the one before"
-            self.must(waited_ms > delay_ms - 20, name, what, f"{delay_ms} ms or more")
+            self.must(waited_ms > delay_ms - 20, names, what, f"{delay_ms} ms or more")
 
     def _must_be_as_it_was(self, job: Job) -> None:
         properties, body = self.source.take(self.dead) or (pika.BasicProperties(), b"")

@@ -63,7 +63,7 @@ class Invoices(LedgerConsumer):
         self.next_worker()
         job = self.next_job()
         self.publish(job)
-        self.until(self.worker, lambda: self.has(job), f"{job} to be booked")
+        self.until(lambda: self.has(job), f"{job} to be booked")
         self.wait_for(job)
         self.must_be_right("", "one invoice came")
 
@@ -74,7 +74,7 @@ class Invoices(LedgerConsumer):
         self.kill(self.worker, held, f"{job} was being read")
         self.must(self.left(), "acks_early", f"the worker was killed while it read {job}, and nobody has it any more")
         self.next_worker()
-        self.until(self.worker, lambda: self.has(job), f"{job} to be booked by the next worker")
+        self.until(lambda: self.has(job), f"{job} to be booked by the next worker")
 
     @situation("only the process that reads is killed, twice")
     def reader_dies(self) -> None:
@@ -84,7 +84,7 @@ class Invoices(LedgerConsumer):
             name = "waits_for_minutes" if self.left() else name  # the broker still has it, and it is not due yet
             self.must(held.reached, name, f"the process that read {job} was killed, and nobody reads it again")
         held.release()
-        self.until(self.worker, lambda: self.has(job), f"{job} to be booked")
+        self.until(lambda: self.has(job), f"{job} to be booked")
 
     @situation("an invoice kills each process that reads it")
     def poison(self) -> None:
@@ -93,11 +93,11 @@ class Invoices(LedgerConsumer):
         readings = 1
         while (held := self.kill_reader(job, held)).reached and readings < 2 * MOST:
             readings += 1
-        name = "tries_for_ever" if held.reached else ""
-        self.must(readings <= MOST, name, f"{readings} processes have read {job}, and died", f"{MOST} at most")
+        names = {"tries_for_ever": held.reached}
+        self.must(readings <= MOST, names, f"{readings} processes have read {job}, and died", f"{MOST} at most")
         (behind,) = self.more()
         self.publish(behind)
-        self.until(self.worker, lambda: self.has(behind), f"{behind} to be booked, which came after it")
+        self.until(lambda: self.has(behind), f"{behind} to be booked, which came after it")
 
     @situation("the whole worker is killed when an invoice is booked")
     def late(self) -> None:
@@ -128,7 +128,7 @@ class Invoices(LedgerConsumer):
         job = self.next_job()
         held = self.wire.stop_at(functools.partial(self.is_reading, job))
         self.publish(job)
-        self.until(self.worker, lambda: held.reached, f"{job} to be read")
+        self.until(lambda: held.reached, f"{job} to be read")
         return job, held
 
     def is_reading(self, job: Job, event: WireEvent) -> bool:
@@ -141,7 +141,7 @@ class Invoices(LedgerConsumer):
         for process in psutil.Process(self.worker.pid).children(recursive=True):
             process.kill()
         held.cut()
-        self.happens(self.worker, lambda: following.reached or self.is_forgotten())
+        self.happens(lambda: following.reached or self.is_forgotten())
         if not following.reached:
             following.release()
         return following
@@ -161,7 +161,7 @@ class Invoices(LedgerConsumer):
         rabbit_url, store_url = self.wire.relay(self.source.url, who), self.wire.relay(self.store_url, who)
         child = self.launch(who, run_celery, rabbit_url=rabbit_url, store_url=store_url, queue=queue)
         self.must(child.expect("made", LOAD_S, "your application")["book"], "", "no task is called just `book`")
-        self.until(child, lambda: any(event.who == who for event in self.wire.events), "a word to the broker")
+        self.until(lambda: any(event.who == who for event in self.wire.events), "a word to the broker", by=child)
         listens = lambda: any(event.who == who and event.name == "Basic.ConsumeOk" for event in self.wire.events)  # noqa: E731
         self.settles(lambda: listens() or not child.running, "Celery to listen to its queue")  # quorum queues take time
         return child

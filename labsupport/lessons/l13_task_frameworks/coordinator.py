@@ -5,6 +5,7 @@ A job has to end with the right counts. Where it does not, what the coordinator 
 
 from __future__ import annotations
 
+import itertools
 from collections import Counter
 from typing import Any
 
@@ -18,6 +19,7 @@ from labsupport.node.trace import Event
 BEGIN_S = 0.3  # workers ask before there is a job
 PATIENCE_S = 30.0  # a job takes less than ten, even if a worker dies
 LOST_S = 8.0  # a job takes three, and waits for two if a task is lost
+IDLE_S = 1.5  # between two tasks; every half second a worker is free
 AGAIN_S = 1.99  # somebody else gets a task after two seconds; the exercise says so
 TOLD = 8  # of the ten times that a worker asks in a second; an answer or two may be lost
 WORDS = ["ant", "bee", "cod", "dog", "eel", "fox", "gnu", "hen"]
@@ -75,6 +77,10 @@ class Coordinating(Trial):
             took_s = self.world.trace.notes("got")[0]["at_s"]
             what = f"one task was lost, and the job took {took_s:.0f} s"
             self.must(took_s < LOST_S, "", what, f"{LOST_S:g} s at most")
+        self.job([0.5, 0.5, 0.5], Crash("w2", 0.6, None), texts=24)  # its task is long overdue when the others run out
+        for one, next_one in itertools.pairwise(event for event in self.said("task") if named(event)[0] == "map"):
+            if (idle_s := next_one.at_s - one.at_s) > IDLE_S:
+                self.reject("", "a task was overdue, and workers asked in vain", "no pause", f"{idle_s:.1f} s")
 
     @situation("a worker answers when somebody else has done its task")
     def straggles(self) -> None:
@@ -84,6 +90,7 @@ class Coordinating(Trial):
     @situation("all workers are slow")
     def all_slow(self) -> None:
         self.job([2.6, 3.1, 3.6], texts=3)
+        self.job([2.6], texts=2)
 
     @situation("messages are lost, and workers die and start again")
     def whatever(self) -> None:
@@ -130,9 +137,10 @@ class Coordinating(Trial):
         self.must(not stay, "", what, "whoever asks is sent away", show=lambda event: event.at_s >= over_s)
 
     def must_wait_before_it_gives_again(self) -> None:
-        last: dict[int, Event] = {}
+        since: dict[int, Event] = {}  # when its present holder got each task; he may be reminded of it
         for event in self.said("task"):
-            before, last[event.fields["id"]] = last.get(event.fields["id"], event), event
+            before = since.get(event.fields["id"], event)
+            since[event.fields["id"]] = before if (before.peer, before.fields) == (event.peer, event.fields) else event
             if before.peer != event.peer and before.fields == event.fields and event.at_s - before.at_s < AGAIN_S:
                 between = self.world.trace[before.index : event.index + 1]
                 name = "" if ("free", before.peer) in ((one.label, one.peer) for one in between) else "gives_it_to_all"

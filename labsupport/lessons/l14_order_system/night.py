@@ -141,7 +141,7 @@ def night(
     try:
         with Shop(answer, run) as shop:
             shop.begin()
-            shop.comes(lambda: shop.leader()[1], "a leader")
+            shop.until(lambda: shop.leader()[1], "a leader")
             return _through(shop, run, store, faults, orders)
     except (ChildEnded, Decided) as end:
         failure = end.child.failure if isinstance(end, ChildEnded) else None
@@ -171,7 +171,7 @@ def _through(shop: Shop, run: Run, store: Etcd, faults: tuple[Fault, ...], order
     victim.kill()
     try:
         shop.new_order()
-        shop.comes(shop.pays().done, "a payment")
+        shop.until(shop.pays().done, "a payment")
         waited_s = time.monotonic() - at
     finally:
         victim.restart()  # the next night needs it, also when somebody stops this one

@@ -42,7 +42,7 @@ class Outbox(shop.Shop):
         self.strikes(shop.STORE_BREAKS, times=5)
         self.must_hold("the front lost its connection to the store again and again", names)
         self.wire.note("check: when the order is packed, the customer asks once more")
-        self.comes(self.pays().done, "the front's answer to an order that was paid before")
+        self.until(self.pays().done, "the front's answer to an order that was paid before")
         self.must_hold("a customer paid an order that was paid and packed", names)
 
     @situation("orders come while another one is handed on")
@@ -50,11 +50,11 @@ class Outbox(shop.Shop):
         first = self.new_order()
         held = self.wire.stop_at(lambda event: event.kind == "publish" and event.concerns([first]))
         self.pays()
-        self.comes(lambda: held.reached, "the event of an order")
+        self.until(lambda: held.reached, "the event of an order")
         idle = self.wire.stop_at(lambda event: event.who in {*shop.SCHEDULERS} - {held.event.who})  # or it takes over
         others = {self.new_order(): self.pays() for _ in range(3)}  # in the same second
         self.about = (*others,)  # what went wrong with one may stand in the message of another
-        self.comes(lambda: all(answer.done() for answer in others.values()), "the front's answers")
+        self.until(lambda: all(answer.done() for answer in others.values()), "the front's answers")
         self.wire.note(f"check: {len(others)} orders were paid while {first} was on its way to the broker")
         held.release()
         for self.order in others:

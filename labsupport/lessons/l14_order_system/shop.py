@@ -113,7 +113,7 @@ class Shop(Stage):
                 raise ChildEnded(child, "an order to be packed")
             if child is None or not child.running:
                 self.team[who] = self._start(who)
-        if opened := self.heard(self.team["front"], "open"):
+        if opened := self.team["front"].heard("open"):
             self.port = opened[-1]["port"]
 
     def _start(self, who: str) -> Child:
@@ -140,7 +140,7 @@ class Shop(Stage):
 
     def pays(self, asks_again: bool = True) -> Future:
         """A customer pays the order; one that `asks_again` does so until the front says OK."""
-        self.comes(lambda: self.heard(self.team["front"], "open"), "the front to open")
+        self.until(lambda: self.team["front"].heard("open"), "the front to open")
         self.customers[self.order] = beside(self._pay, self.order, asks_again)
         return self.customers[self.order]
 
@@ -169,7 +169,7 @@ class Shop(Stage):
 
         held = self.wire.stop_at(wanted)
         self.pays(asks_again)
-        self.comes(lambda: held.reached or self.is_over(order), "the next step of an order")
+        self.until(lambda: held.reached or self.is_over(order), "the next step of an order")
         if not held.reached:
             held.release()
             return None
@@ -187,7 +187,7 @@ class Shop(Stage):
         for _ in range(1, times):
             stops.append(self.wire.stop_at(wanted))  # before the next try begins
             stops[-2].cut()
-            self.comes(lambda: stops[-1].reached or self.customers[order].done(), "the next try")
+            self.until(lambda: stops[-1].reached or self.customers[order].done(), "the next try")
         stops[-1].cut()
         return held.event
 
@@ -195,11 +195,11 @@ class Shop(Stage):
         """A leader sleeps until there is another one, and goes on; whether the store takes what it writes then."""
         self.story("key=schedule")
         held = self.wire.stop_at(lambda event: event.who in SCHEDULERS and _writes_schedule(event))
-        self.comes(lambda: held.reached, "a schedule")
+        self.until(lambda: held.reached, "a schedule")
         old = held.event.who
         self.wire.note(f"check: {old} sleeps, and the lease ends")
         self.ends_lease()
-        self.comes(
+        self.until(
             lambda: any(event.who != old and _writes_schedule(event) for event in self.events), "another schedule"
         )
         self.wire.note(f"check: {old} wakes up, and writes what it was about to write")
@@ -207,7 +207,7 @@ class Shop(Stage):
         held.release()
         asked = (old, "reply", held.event.name)  # a thread of it may ask other things, such as for its lease
         answers = lambda: [one for one in self.wire.events[seen:] if (one.who, one.kind, one.name) == asked]  # noqa: E731
-        answer = self.comes(answers, "the store's answer")[0]
+        answer = self.until(answers, "the store's answer")[0]
         return answer.name == "kv/put" or "succeeded=True" in answer.words
 
     def broker_restarts(self) -> None:
@@ -215,13 +215,13 @@ class Shop(Stage):
         order = self.new_order()
         held = self.wire.stop_at(lambda event: event.who == "packer" and event.kind == "command")
         self.pays()
-        self.comes(lambda: held.reached and not self.in_outbox(order), "an event that only the broker has")
+        self.until(lambda: held.reached and not self.in_outbox(order), "an event that only the broker has")
         self.wire.note("check: the broker is restarted; the packer has got the event, and done nothing yet")
         with self.queues.down():
             held.cut()
 
-    def comes(self, condition: Callable[[], T], what: str) -> T:
-        """Wait for something while all who die are started again; the answer is wrong when it never comes."""
+    def until(self, condition: Callable[[], T], what: str, by: Child | None = None) -> T:
+        """Here no process is waited for alone: whoever dies meanwhile is started again."""
         began, rounds = time.monotonic(), self._rounds()
         while True:
             self.supervise()
@@ -230,7 +230,7 @@ class Shop(Stage):
                     return value
             waited_s, worked = time.monotonic() - began, self._rounds() - rounds
             if waited_s > OVER_S and (worked > ROUNDS or waited_s > 3 * OVER_S):  # a busy machine takes its time
-                told = [event["what"] for who in SCHEDULERS for event in self.heard(self.team[who], "outage")]
+                told = [event["what"] for who in SCHEDULERS for event in self.team[who].heard("outage")]
                 ended = told[-1:] if len(told) >= worked else []  # each round, by this exception
                 sentence = f"in {waited_s:.0f} s and {worked} rounds of the schedulers there was not {what}"
                 self.must(False, "", sentence, what, *ended)
@@ -243,7 +243,7 @@ class Shop(Stage):
         if not self.customers[order].done() or self.in_outbox(order) or self.queues.waiting(pieces.QUEUE):
             return False
         rounds = self._rounds()
-        self.comes(lambda: self._rounds() > rounds + 1, "the next round of a scheduler")  # one may have it in hand
+        self.until(lambda: self._rounds() > rounds + 1, "the next round of a scheduler")  # one may have it in hand
         return not self.queues.in_hand(pieces.QUEUE) and not self.queues.waiting(pieces.QUEUE)
 
     def in_outbox(self, order: str) -> bool:
@@ -251,7 +251,7 @@ class Shop(Stage):
         return any(order in key + event for key, event in etcd.read(self.store, "outbox/")[0].items())
 
     def _rounds(self) -> int:
-        return sum(len(self.heard(self.team[who], "round")) for who in SCHEDULERS)
+        return sum(len(self.team[who].heard("round")) for who in SCHEDULERS)
 
     def charges(self, order: str) -> int:
         """How often the customer's money was taken."""
@@ -272,8 +272,8 @@ class Shop(Stage):
 
     def broken(self, order: str) -> Invariant | None:
         """Wait until an order is over; the rule that it has broken."""
-        self.comes(self.customers[order].done, "the front's answer to the customer")
-        self.comes(lambda: self.is_over(order), f"the end of {order}, packed and out of the outbox")
+        self.until(self.customers[order].done, "the front's answer to the customer")
+        self.until(lambda: self.is_over(order), f"the end of {order}, packed and out of the outbox")
         charges, parcels = self.charges(order), self.parcels(order)
         if parcels and not charges:
             return PAID
