@@ -16,6 +16,7 @@ import re
 import subprocess
 import sys
 
+import grimp  # comes with import-linter
 import pytest
 
 import labsupport
@@ -115,7 +116,7 @@ def test_links_between_our_files_lead_somewhere():
 
 # ------------------------------------------------------------------------------------------------ the package
 
-CHECK_LINES = 150  # of an exercise's check, on average
+CHECK_LINES = 175  # of an exercise's check, on average; a new one should do with 150
 
 
 def python_says(*words: str) -> subprocess.CompletedProcess[str]:
@@ -361,9 +362,11 @@ def test_an_exercise_has_enough_answers_and_each_wrong_one_bears_a_misconception
     assert wrong - {""} == set(exercise.misconceptions)
 
 
-def test_an_exercises_check_is_short():
-    """On average, and without the vocabulary that checks share."""
-    modules = {exercise.module for lesson in catalogue.lessons() for exercise in lesson.exercises}
-    places = [ROOT / f"{module.replace('.', '/')}.py" for module in modules]
-    lines = [len(place.read_text("utf-8").splitlines()) for place in places]
-    assert sum(lines) / len(lines) <= CHECK_LINES, sorted(zip(lines, (place.stem for place in places), strict=True))
+def test_checks_do_not_grow():
+    """To a check belongs each module of the lessons that no other check needs; what they share is their vocabulary."""
+    graph = grimp.build_graph("labsupport", cache_dir=None)
+    checks = [exercise.module for lesson in catalogue.lessons() for exercise in lesson.exercises]
+    users = collections.Counter(module for check in checks for module in {check, *graph.find_upstream_modules(check)})
+    own = {*checks, *(module for module in graph.find_descendants("labsupport.lessons") if users[module] == 1)}
+    lines = {module: (ROOT / f"{module.replace('.', '/')}.py").read_text("utf-8").count("\n") for module in own}
+    assert sum(lines.values()) / len(checks) <= CHECK_LINES, collections.Counter(lines).most_common(10)
