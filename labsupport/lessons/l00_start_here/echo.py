@@ -84,7 +84,6 @@ class Echoes(Trial):
         sent = self.play({"echo": self.kind, **askers}, 22.0).trace.of_kind("send")
         questions = [event for event in sent if event.node != "echo"]
         answers = [event for event in sent if event.node == "echo"]
-        open_ = list(questions)
         firsts: dict[object, Event] = {}  # the answer that each question got first
         for answer in answers:
             ids = (answer.peer, answer.fields.get("in_reply_to"))
@@ -94,7 +93,7 @@ class Echoes(Trial):
             question = (said or same or asked)[-1]
             first = firsts.setdefault(question.message, answer)
             self.judge(question, first, answer, not same or question in same, mixed_up)
-            open_.remove(question)
+        open_ = [question for question in questions if question.message not in firsts]
         payloads = [question.fields["payload"] for question in open_]
         names = {"silent_on_nothing": not any(payloads) and len(open_) < len(questions), mixed_up: answers}
         sentence = f"{len(open_)} of {len(questions)} questions were never answered"
