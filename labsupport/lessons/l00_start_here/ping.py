@@ -6,8 +6,6 @@ another question ("Sorcerer's Apprentice Syndrome"). https://www.rfc-editor.org/
 
 from __future__ import annotations
 
-import itertools
-from collections import defaultdict
 from collections.abc import Callable
 from typing import Any
 
@@ -65,8 +63,8 @@ class Pinging(Trial):
 
     def watch(self, *plan: Partition, **network: Any) -> None:
         """Play a pinger and a ponger, and follow the pinger event by event."""
-        self.sent: defaultdict[int, list[float]] = defaultdict(list)  # when each number was pinged
-        self.answered: set[int] = set()
+        self.awaited = 1  # all numbers below it are answered, and none above it may go out
+        self.times: list[float] = []  # when it was pinged
         self.counted = 0
         stale = False  # whether the pinger now reacts to a pong that can tell it nothing new
         world = self.play({"pinger": self.kind, "ponger": Ponger}, 26.0, *plan, until_s=21.0, **network)
@@ -78,10 +76,10 @@ class Pinging(Trial):
             elif event.kind == "note":
                 self.notes(event)
             else:
-                stale = False
-            if event.kind == "deliver":
-                stale = event.fields["number"] in self.answered
-                self.answered.add(event.fields["number"])
+                stale = event.kind == "deliver" and event.fields["number"] < self.awaited
+                if event.kind == "deliver" and not stale:
+                    self.awaited += 1
+                    self.times = []
         self.is_done(stale)
 
     def sends(self, event: Event, stale: bool) -> None:
@@ -95,27 +93,27 @@ class Pinging(Trial):
         asked_for = event.label == "ping" and event.peer == "ponger" and number in range(1, PINGS + 1)
         what = f"as {event.label}({said!r}) to {event.peer}; asked for are pings 1 to {PINGS} to the ponger"
         must(asked_for, "", what)
-        if number > 1 and number - 1 not in self.answered:
-            before = self.sent[number - 1]
-            must(not stale, "counts_every_pong", f"after an old pong, and ping {number - 1} is not answered yet")
-            at_once = not before or event.at_s - before[-1] < AGAIN_S - SLACK_S
-            name = "" if at_once else "new_number_on_every_resend" if len(before) == 1 else "gives_up"
-            must(False, name, f"and ping {number - 1}, which went out {len(before)} time(s), is not answered yet")
+        times = self.times
+        waited_s = event.at_s - times[-1] if times else 0.0
+        if number > self.awaited:
+            must(not stale, "counts_every_pong", f"after an old pong, and ping {self.awaited} is not answered yet")
+            at_once = waited_s < AGAIN_S - SLACK_S
+            name = "" if at_once else "new_number_on_every_resend" if len(times) == 1 else "gives_up"
+            must(False, name, f"and ping {self.awaited}, which went out {len(times)} time(s), is not answered yet")
         must(not stale, "answers_old_pongs", "once more because an old pong has come")
         name = "drops_late_pongs" if "msg_id" in event.fields else "resends_after_the_answer"
-        must(number not in self.answered, name, "again; its pong has come before")
-        times = self.sent[number] = [*self.sent[number], event.at_s]
-        for last_s, now_s in itertools.pairwise(times[-2:]):
-            again = f"again {now_s - last_s:.2f} s after the last time; {AGAIN_S} s were agreed"
-            # A timer that is left over from an earlier number may go off early, once for each of them.
-            most = PINGS + (now_s - times[0]) / (AGAIN_S - SLACK_S)
-            must(now_s > last_s and len(times) <= most, "does_not_wait" if now_s == last_s else "", again)
-            must(now_s - last_s < AGAIN_S + SLACK_S, "waits_too_long", again)
+        must(number == self.awaited, name, "again; its pong has come before")
+        times.append(event.at_s)
+        again = f"again {waited_s:.2f} s after the last time; {AGAIN_S} s were agreed"
+        must(waited_s or len(times) == 1, "does_not_wait", again)
+        # A timer that is left over from an earlier number may go off early, once for each of them.
+        must(len(times) <= PINGS + (event.at_s - times[0]) / (AGAIN_S - SLACK_S), "", again)
+        must(waited_s < AGAIN_S + SLACK_S, "waits_too_long", again)
 
     def notes(self, event: Event) -> None:
         """The pinger counts."""
         self.counted += event.label == "counted"
-        total, answered = event.fields.get("total"), len(self.answered)
+        total, answered = event.fields.get("total"), self.awaited - 1
         sentence = f"it has counted {total}; pings that were answered: {answered}"
         self.must(self.counted <= answered, "counts_every_pong", sentence, answered, total, self.about(None, event))
         sentence = f"its count number {self.counted} says total={total}"
@@ -123,12 +121,11 @@ class Pinging(Trial):
 
     def is_done(self, stale: bool) -> None:
         """All is well again, and has been for long; `stale`: an old pong was the last thing that the pinger noticed."""
-        number = next((number for number in range(1, PINGS + 1) if number not in self.answered), 0)
-        times = self.sent[number]
+        times = self.times
         names = {"waits_too_long": stale, "never_resends": len(times) == 1, "gives_up": times}
         last = f", the last time at {times[-1]:.1f} s" if times else ""
-        show = self.about(number)
-        self.must(not number, names, f"ping {number} went out {len(times)} time(s){last}, and has no answer", show=show)
+        sentence = f"ping {self.awaited} went out {len(times)} time(s){last}, and has no answer"
+        self.must(self.awaited > PINGS, names, sentence, show=self.about(self.awaited))
         sentence = f'all pings were answered, and {self.counted} counted with ctx.note("counted", total=…)'
         self.must(self.counted == PINGS, "", sentence, PINGS, self.counted)
 
