@@ -15,14 +15,13 @@ from labsupport.checkers.ids import unique_ids
 from labsupport.checkers.values import canonical
 from labsupport.checks.run import situation
 from labsupport.checks.trial import Trial, asking, names_of
-from labsupport.node.faults import Crash, Link, Partition, Planned, Skew
+from labsupport.node.faults import NO_FAULT, Crash, Link, Partition, Planned, Skew
 from labsupport.sim.bad_luck import UnluckyWorld
 from labsupport.sim.world import World
 from labsupport.workloads import Step
 
 MANY = [number / 512 for number in range(1, 301)]  # times that clocks can show exactly, each in its own millisecond
 SOME = [number / 16 for number in range(1, 49)]
-QUICK = Link(delay_ms=0.0, least_ms=0.0, distribution="constant")  # for clients: nodes are asked at these very times
 DIES: dict[str, Any] = {"silent": None, "patience_s": 0.05}  # who waits for a dead node asks nobody else
 
 # The seed of a world in which 300 draws of 12 bits all differ; `tests/lessons/test_situations.py` looks after it.
@@ -104,7 +103,7 @@ class Ids(Trial):
         unlucky: str = "small_random_space",
         **more: Any,
     ) -> None:
-        """Ask each node at these times, in an ordinary world and in an unlucky one.
+        """Ask each node at these very times, in an ordinary world and in an unlucky one.
 
         Args:
             nodes, plan, more: as in `Trial.ask`.
@@ -119,7 +118,7 @@ class Ids(Trial):
             for _ in range(at_once)
         ]
         for self.makes, name in ((World, twice), (UnluckyWorld, unlucky)):
-            history = self.ask("unique-ids", nodes, steps, *plan, client_link=QUICK, **more)
+            history = self.ask("unique-ids", nodes, steps, *plan, client_link=NO_FAULT, **more)
             for anomaly in unique_ids(history).anomalies:
                 who = " and ".join(dict.fromkeys(self.asked[one.client] for one in anomaly.operations))
                 sentence = f"{who} gave the same id twice, {anomaly.operations[0].result!r}"
