@@ -53,7 +53,7 @@ class Ids(Trial):
 
     @situation("five clients ask one node at the same time")
     def at_once(self) -> None:
-        self.ids(1, SOME, at_once=5, twice="reads_then_writes")
+        self.ids(1, SOME * 5, twice="reads_then_writes")
 
     @situation("twelve nodes are asked")
     def twelve(self) -> None:
@@ -98,7 +98,6 @@ class Ids(Trial):
         times: Iterable[float],
         *plan: Planned,
         apart_s: float = 0.0,
-        at_once: int = 1,
         twice: str = "",
         unlucky: str = "small_random_space",
         **more: Any,
@@ -107,15 +106,14 @@ class Ids(Trial):
 
         Args:
             nodes, plan, more: as in `Trial.ask`.
+            times: at one that comes several times, as many clients ask.
             apart_s: how much later each node is asked than the one before it.
-            at_once: how many clients ask each node each time.
             twice, unlucky: the misconception that equal ids prove; the same if it takes bad luck.
         """
         steps = [
             (at_s + apart_s * place, name, Step("generate"))
             for at_s in times
             for place, name in enumerate(names_of(nodes))
-            for _ in range(at_once)
         ]
         for self.makes, name in ((World, twice), (UnluckyWorld, unlucky)):
             history = self.ask("unique-ids", nodes, steps, *plan, client_link=NO_FAULT, **more)
