@@ -26,7 +26,7 @@ import grpc
 
 from labsupport.checks.peer import Peer
 from labsupport.checks.rpc import Called, RpcStage, one_line, report
-from labsupport.lessons.l02_grpc.idl import Method, idl
+from labsupport.lessons.l02_grpc.idl import Method, handler_of, idl, methods_of
 
 NUMBER = "check-call"  # in the metadata of our calls: by it the learner's process says which one it speaks of
 LIMIT = "check-limit"  # in the metadata of the learner's: when the call was made, and how long it may take
@@ -117,7 +117,7 @@ class GrpcStage(RpcStage):
         port = self.worker.expect("ready", what=f"your code to serve {self.service}")["port"]
         self.passes(f"serves {self.service}")
         self.channel = self._open.enter_context(channel_to(port))
-        self.methods = idl().methods(self.channel, self.service)
+        self.methods = methods_of(self.service, self.channel)
 
     def dial(self, method: str, *requests: Any, metadata: Any = (), timeout_s: float | None = None) -> Call:
         """Begin a call and say these requests; of a stream more may follow."""
@@ -187,7 +187,7 @@ def channel_to(port: int) -> Iterator[grpc.Channel]:
 @contextlib.contextmanager
 def serving(service: str, **methods: Callable[[Any, Any], Any]) -> Iterator[int]:
     """A server of the check itself, which the learner's code calls by a `stub_of`; gives its port."""
-    server = grpc.server(futures.ThreadPoolExecutor(16), handlers=[idl().handlers(service, methods)], options=OPTIONS)
+    server = grpc.server(futures.ThreadPoolExecutor(16), handlers=[handler_of(service, methods)], options=OPTIONS)
     try:
         port = server.add_insecure_port("127.0.0.1:0")
         server.start()
