@@ -24,8 +24,8 @@ DOWN = [StatusCode.UNAVAILABLE] * 99
 
 def serve_shop(given: Any, tell: Any, check: Any, depot: int) -> None:
     """In the child: the learner's Shop; its waits and its chance are the check's, as is the depot at that port."""
-    with stub_of("Depot", depot) as stub:
-        host(tell, check, "Shop", given.Shop(stub, check.function("sleep"), check.function("random")))
+    stub = stub_of("Depot", depot)
+    host(tell, check, "Shop", given.Shop(stub, check.function("sleep"), check.function("random")))
 
 
 class ShopStage(GrpcStage):

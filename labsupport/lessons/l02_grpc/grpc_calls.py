@@ -176,12 +176,10 @@ def shown(message: Any) -> str:
     return ", ".join(f"{field.name}={value!r}" for field, value in message.ListFields()) or "an empty message"
 
 
-@contextlib.contextmanager
-def channel_to(port: int) -> Iterator[grpc.Channel]:
-    """A channel to a server on this machine, with connections of its own, closed on exit."""
+def channel_to(port: int) -> grpc.Channel:
+    """A channel to a server on this machine, with connections of its own."""
     options = (("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0))
-    with grpc.insecure_channel(f"127.0.0.1:{port}", options=options) as channel:
-        yield channel
+    return grpc.insecure_channel(f"127.0.0.1:{port}", options=options)
 
 
 @contextlib.contextmanager
@@ -228,13 +226,11 @@ def host(tell: Any, check: Peer, service: str, servicer: Any, *interceptors: grp
     server.wait_for_termination()
 
 
-@contextlib.contextmanager
-def stub_of(service: str, port: int) -> Iterator[Any]:
+def stub_of(service: str, port: int) -> Any:
     """What the learner's code is given to call a server of ours."""
     import greeter_pb2_grpc
 
-    with channel_to(port) as channel:
-        yield getattr(greeter_pb2_grpc, f"{service}Stub")(grpc.intercept_channel(channel, Limits()))
+    return getattr(greeter_pb2_grpc, f"{service}Stub")(grpc.intercept_channel(channel_to(port), Limits()))
 
 
 class Limits(grpc.UnaryUnaryClientInterceptor):

@@ -27,13 +27,12 @@ FATES: dict[str, tuple[bool, Fate, str]] = {
 
 def use_teller(given: Any, tell: Any, check: Any, port: int, client: str) -> None:
     """In the child: one Teller, which makes the deposits that the check asks for."""
-    with stub_of("Bank", port) as stub:
-        teller = given.Teller(stub, client)
+    teller = given.Teller(stub_of("Bank", port), client)
 
-        def deposit(account: str, amount: int, attempts: int, timeout_s: float) -> Any:
-            return teller.deposit(account, amount, attempts=attempts, timeout_s=timeout_s)
+    def deposit(account: str, amount: int, attempts: int, timeout_s: float) -> Any:
+        return teller.deposit(account, amount, attempts=attempts, timeout_s=timeout_s)
 
-        obey(tell, check, deposit)
+    obey(tell, check, deposit)
 
 
 class TellerStage(RpcStage):
