@@ -104,7 +104,7 @@ class Greetings(GrpcStage):
         quick = [(self.dial(method, request), request) for method in KINDS for request in [self.greeting(2)]]
         for call, _ in quick:
             said = f"while others wait for what is looked up for them, a caller of {call.name} gets no answer"
-            self.must(self.finishes(call), "one_caller_at_a_time", said, "calls that go on side by side", "no end")
+            self.finish(call, "one_caller_at_a_time", said)
         for _, _, held in slow:
             self.let_go(held)
         for call, request in [*quick, *((call, request) for call, request, _ in slow)]:

@@ -131,16 +131,12 @@ class GrpcStage(RpcStage):
         """Make a call, and wait for its end."""
         return self.finish(self.dial(method, *requests, **options))
 
-    def finish(self, call: Call) -> Call:
-        """Say that no more requests come, and wait for the call's end."""
-        said = f"{call.name} does not come to its end"
-        self.must(self.finishes(call), "", said, "a reply or a status", "nothing")
-        return call
-
-    def finishes(self, call: Call) -> bool:
-        """As `finish`: whether it ends."""
+    def finish(self, call: Call, name: str = "", said: str = "") -> Call:
+        """Say that no more requests come, and wait for the call's end; `name` and `said` are for one that has none."""
         call.end()
-        return bool(self.happens(lambda: call.status))
+        said = said or f"{call.name} does not come to its end"
+        self.must(self.happens(lambda: call.status), name, said, "a reply or a status", "nothing")
+        return call
 
     def leave(self, call: Call) -> None:
         """Cancel a call, and wait until the server can know it."""
