@@ -26,19 +26,15 @@ def use_callers(given: Any, tell: Any, check: Any) -> None:
         callers.append(given.Caller(api.Shop, port, protocol, transport, timeout_s))
         return len(callers) - 1
 
-    def call(number: int, sku: str) -> Any:
-        """Let one find an item."""
-        got = callers[number].call("find", sku)
+    def call(number: int, method: str, text: str) -> Any:
+        """Let one call a method: find an item, or note something, which has no reply."""
+        got = callers[number].call(method, text)
         return [got.sku, got.quantity] if isinstance(got, api.Item) else repr(got)
-
-    def note(number: int, text: str) -> None:
-        """Let one call the other method, which has no reply."""
-        callers[number].call("note", text)
 
     def close(number: int) -> None:
         callers[number].close()
 
-    obey(tell, check, caller, call, note, close)
+    obey(tell, check, caller, call, close)
 
 
 class CallerStage(RpcStage):
@@ -69,7 +65,7 @@ class CallerStage(RpcStage):
     def must_find(self, caller: int, said: str, name: str = "", number: int = 1) -> None:
         """The next call of a Caller returns its own item."""
         sku = f"sku-{self.run.random.randrange(10**4):04}"
-        self.must_be(self.attempt("call", caller, sku), [sku, number], said, name)
+        self.must_be(self.attempt("call", caller, "find", sku), [sku, number], said, name)
 
     def must_be(self, call: Future, item: list[Any], said: str, name: str) -> None:
         got = call.exception() or call.result()
@@ -87,7 +83,7 @@ class CallerStage(RpcStage):
             held = self.wire.stop_at(self.calling("find"))
             with self.server(pair) as server:
                 caller = self.caller(server, pair)
-                first = self.peer.ask("call", caller, "book")
+                first = self.peer.ask("call", caller, "find", "book")
                 self.until(server.heard.is_set, "your Caller to call")
                 must_speak(self, server.spoken, pair, "your Caller")
                 self.within(SLOW_S, first.done)
@@ -98,7 +94,7 @@ class CallerStage(RpcStage):
                 self.must(got == ["book", 1], names, said, f"up to {LONG_S:g} s", got)
                 for _ in range(3):
                     self.must_find(caller, "a call went wrong")
-                self.ask("note", caller, "sold")
+                self.ask("call", caller, "note", "sold")
                 said = 'call("note", "sold") does not call that method'
                 self.must(self.happens(lambda: self.calls_of("note")), "", said, "note('sold')", "no such call")
                 self.ask("close", caller)
@@ -118,14 +114,14 @@ class CallerStage(RpcStage):
         held = self.wire.stop_at(self.calling("find"))
         with self.server(pair) as server:
             caller = self.caller(server, pair, SHORT_S)
-            asked = self.peer.ask("call", caller, "late")
+            asked = self.peer.ask("call", caller, "find", "late")
             said = f"a server does not answer, and holds your Caller for longer than its {SHORT_S} s"
             self.must(self.happens(asked.done), "waits_for_ever", said, "an exception", "no end")
             self.until(lambda: held.reached, "its request")  # which may still be on its way to us
             self.must_be_asked_once("there was no reply in time")
             said = "there was no reply in time, and the call returned as if there had been one"
             self.must(asked.exception(), "returns_nothing_for_a_timeout", said, "an exception", "none")
-            following = self.peer.ask("call", caller, "next")
+            following = self.peer.ask("call", caller, "find", "next")
             self.until(lambda: following.done() or server.unread, "the next call")  # it may wait behind the first
             self.let_go(held)
             self.until(following.done, "the next call to return")
@@ -141,11 +137,11 @@ class CallerStage(RpcStage):
             with self.server() as server:
                 server.ends = last != FATAL
                 caller = self.caller(server)
-                asked = self.peer.ask("call", caller, last)  # who calls again and again need not come to an end
+                asked = self.peer.ask("call", caller, "find", last)  # who calls again and again need not come to an end
                 self.until(lambda: asked.done() or len(self.calls_of("find")) > 1, "a call to return")  # noqa: B023
                 self.must_be_asked_once("the connection ended instead of a reply")
                 if last != FATAL:
-                    self.attempt("call", caller, "unlucky")  # it may find out only now
+                    self.attempt("call", caller, "find", "unlucky")  # it may find out only now
                 said = "a connection had ended, and your Caller does not open another"
                 self.must_find(caller, said, "keeps_a_broken_connection")
 
@@ -153,7 +149,7 @@ class CallerStage(RpcStage):
     def connects_again(self) -> None:
         server = self.server()
         caller = self.caller(server)
-        self.attempt("call", caller, "book")
+        self.attempt("call", caller, "find", "book")
         with server:
             self.wire.note("check: the server is up")
             said = "nobody listened at the first call, and the next one fails, too"
