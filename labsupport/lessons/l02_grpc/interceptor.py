@@ -25,34 +25,31 @@ OK, UNKNOWN = str(StatusCode.OK), str(StatusCode.UNKNOWN)
 def scripted_greeter(greet: Callable[[str], object]) -> Any:
     """In the child: a Greeter in which a request's name says how its method goes on; `greet` hears it first."""
     import greeter_pb2
-    import greeter_pb2_grpc
 
-    def reply(request: Any, context: Any) -> Any:
-        greet(request.name)
-        if request.name == "aborts":
-            context.abort(CODES["aborts"], "as you asked")
-        if request.name == "raises":
-            raise Accident("as you asked")
-        if request.name == "sets a code":
-            context.set_code(CODES["sets a code"])
-        return greeter_pb2.HelloResponse(message=f"Hello, {request.name}!")
-
-    class Greeter(greeter_pb2_grpc.GreeterServicer):
-        SayHello = staticmethod(reply)
+    class Greeter:
+        def SayHello(self, request: Any, context: Any) -> Any:
+            greet(request.name)
+            if request.name == "aborts":
+                context.abort(CODES["aborts"], "as you asked")
+            if request.name == "raises":
+                raise Accident("as you asked")
+            if request.name == "sets a code":
+                context.set_code(CODES["sets a code"])
+            return greeter_pb2.HelloResponse(message=f"Hello, {request.name}!")
 
         def SayHelloInEach(self, request: Any, context: Any) -> Iterator[Any]:
             yield greeter_pb2.HelloResponse(message="first")
             while request.name == "goes on":
                 time.sleep(0.01)
                 yield greeter_pb2.HelloResponse(message="and on")
-            yield reply(request, context)
+            yield self.SayHello(request, context)
 
         def SayHelloToAll(self, requests: Any, context: Any) -> Any:
-            return [reply(request, context) for request in requests][-1]
+            return [self.SayHello(request, context) for request in requests][-1]
 
         def Chat(self, requests: Any, context: Any) -> Iterator[Any]:
             for request in requests:
-                yield reply(request, context)
+                yield self.SayHello(request, context)
 
     return Greeter()
 
