@@ -84,8 +84,8 @@ class CallerStage(RpcStage):
             with self.server(pair) as server:
                 caller = self.caller(server, pair)
                 first = self.peer.ask("call", caller, "find", "book")
-                self.until(server.heard.is_set, "your Caller to call")
-                must_speak(self, server.spoken, pair, "your Caller")
+                self.until(lambda: server.spoken, "your Caller to call")
+                must_speak(self, server.spoken[-1], pair, "your Caller")
                 self.within(SLOW_S, first.done)
                 self.let_go(held)
                 self.until(first.done, "a first call to return")

@@ -65,7 +65,7 @@ class ThriftServer:
     Attributes:
         port: where it listens.
         connections: those that clients have opened.
-        heard: set when a client has begun to speak; `spoken` is the pair that it speaks.
+        spoken: for each client that has begun to speak, the pair that it speaks.
         ends: the connection on which the next reply is sent ends with it.
     """
 
@@ -75,7 +75,7 @@ class ThriftServer:
         self._socket.bind((HOST, 0))
         self.connections: list[socket.socket] = []
         self.port, self.ends = self._socket.getsockname()[1], False
-        self.heard, self.spoken = threading.Event(), None  # type: threading.Event, Pair | None
+        self.spoken: list[Pair | None] = []
 
     @property
     def unread(self) -> bool:
@@ -106,8 +106,7 @@ class ThriftServer:
 
     def _serve(self, connection: socket.socket) -> None:
         with contextlib.suppress(Exception), connection:  # a client of another protocol ends it in one way or another
-            self.spoken = spoken_in(connection.recv(6, socket.MSG_PEEK | socket.MSG_WAITALL))
-            self.heard.set()
+            self.spoken.append(spoken_in(connection.recv(6, socket.MSG_PEEK | socket.MSG_WAITALL)))
             stack = layers(connection, self._pair)
             while True:
                 self._processor.process(stack, stack)
