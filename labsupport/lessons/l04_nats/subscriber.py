@@ -7,6 +7,7 @@ read its SUB line, which the tap can hold back.
 from __future__ import annotations
 
 import asyncio
+import itertools
 import re
 from typing import Any
 
@@ -24,22 +25,17 @@ SAYS: tuple[Kind, ...] = ("other", "leave", "publish")  # all that a client can
 
 async def run_subscriber(given: Any, tell: Tell, check: Peer, url: str, prefix: str) -> None:
     """In the child: the learner's subscriber; no message is finished while the gate is shut."""
-    gate, stop, over = asyncio.Event(), asyncio.Event(), asyncio.Event()
+    gate, stop = asyncio.Event(), asyncio.Event()
     gate.set()
 
     async def handle(message: Any) -> None:
-        def is_now(word: str) -> None:
-            if not over.is_set():  # later its process would have ended
-                tell(word, text=message.data.decode())
-
-        is_now("begun")
+        tell("begun", text=message.data.decode())
         await gate.wait()
         await asyncio.sleep(0.01 if stop.is_set() else 0)  # whoever does not wait for it leaves earlier
-        is_now("handled")
+        tell("handled", text=message.data.decode())
 
     async with obeying(tell, check, url, stop=stop.set, shut=gate.clear, open=gate.set) as nc:
         await given.subscriber(nc, prefix, handle, lambda: tell("ready"), stop)
-        over.set()
         tell("returned")
         await asyncio.Event().wait()
 
@@ -52,7 +48,7 @@ class Listening(NatsStage):
     def begin(self) -> None:
         super().begin()
         draw = self.run.random.randrange
-        self.prefix, self.number = f"plant{draw(10, 99)}.hall{draw(10, 99)}", draw(100, 900)
+        self.prefix, self.numbers = f"plant{draw(10, 99)}.hall{draw(10, 99)}", itertools.count(draw(100, 900))
 
     @situation("it says that it is ready")
     def begins(self) -> None:
@@ -91,16 +87,15 @@ class Listening(NatsStage):
             self.client.subscribe(*group)
         self.story(self.prefix)
         self.command(self.worker, "shut")
-        before = len(self.worker.heard("begun"))
         texts = self._publish(f"{self.prefix}.line3.burst") + self._publish(f"{self.prefix}.burst", BURST - 1)
         came = len(self._arrived())
         what = f"another subscriber named your queue group, and got {BURST - came} of {BURST} messages"
         self.must(came == BURST, {"joins_a_queue_group": groups}, what, "a copy of each")
-        goes_on = self.happens(lambda: len(self.worker.heard("begun")) > before)
+        goes_on = self.happens(lambda: self._told("begun", texts))
         self.must(goes_on, "silence_ends_it", "nothing came for a while, and what comes now is not handled any more")
         for _ in range(3):  # turns of its event loop, in which a task that exists would begin
             self.command(self.worker)
-        begun = len(self.worker.heard("begun")) - before
+        begun = len(self._told("begun", texts))
         what = f"{begun} messages were in handle() at the same time"
         self.must(begun == 1, {"handles_in_background": begun > 2}, what, "one after the other")
         self.command(self.worker, "open")
@@ -126,8 +121,8 @@ class Listening(NatsStage):
         self.until(lambda: len(self.said(self.worker, *SAYS)) > said or self.worker.returned, what)
         held.release()
         self.until(lambda: self.worker.returned, "your function to return after stop was set")
-        lost = {text for text in here + under_way if not self._handled([text])}
-        with_it = {*here, *(event["text"] for event in self.worker.heard("begun"))}
+        lost = {text for text in here + under_way if not self._told("handled", [text])}
+        with_it = {*here, *self._told("begun", under_way)}
         name = "drops_backlog_on_exit" if lost & with_it else "empties_only_its_own_queue"
         what = f"stop was set, your function returned, and {len(lost)} messages that the server had sent it are lost"
         self.must(not lost, name, what, "all of them are handled first")
@@ -162,8 +157,7 @@ class Listening(NatsStage):
         self.must(not self.worker.returned, "returns_before_stop", what)
 
     def _publish(self, subject: str, count: int = 1) -> list[str]:
-        texts = [str(self.number + number) for number in range(count)]
-        self.number += count
+        texts = [str(next(self.numbers)) for _ in range(count)]
         self.wire.note(f"publisher: {subject} {texts[0]}" + (f" to {texts[-1]}" if count > 1 else ""))
         self.send(subject, *(text.encode() for text in texts))
         return texts
@@ -173,12 +167,15 @@ class Listening(NatsStage):
         self.command(self.worker, "flush")
         return [event.words[0] for event in self.events if event.kind == "deliver"]
 
-    def _handled(self, texts: list[str]) -> list[str]:
-        return [event["text"] for event in self.worker.heard("handled") if event["text"] in texts]
+    def _told(self, word: str, texts: list[str]) -> list[str]:
+        """Which of them were "begun", or "handled", before its function returned: then its process would have ended."""
+        in_time = itertools.takewhile(lambda event: event["event"] != "returned", self.worker.heard(word, "returned"))
+        return [event["text"] for event in in_time if event["text"] in texts]
 
     def _must_handle(self, texts: list[str]) -> None:
         """All that has reached its client is handed over, in its order."""
-        self.happens(lambda: len(self._handled(texts)) >= len(texts) or self.worker.returned)
+        self.happens(lambda: len(self._told("handled", texts)) >= len(texts) or self.worker.returned)
         self._must_run()
         what = f"{len(texts)} messages reached you, and were not handed to handle() once each, in their order"
-        self.must(self._handled(texts) == texts, "", what, " ".join(texts), " ".join(self._handled(texts)))
+        handled = self._told("handled", texts)
+        self.must(handled == texts, "", what, " ".join(texts), " ".join(handled))
