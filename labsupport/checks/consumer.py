@@ -97,8 +97,8 @@ class Consumer(Stage):
         """Whether the store has the effect of a job."""
         raise NotImplementedError
 
-    def changed(self) -> bool:
-        """Whether the store holds something else than when this was asked last."""
+    def version(self) -> int:
+        """A number that is a new one after each change of the store."""
         raise NotImplementedError
 
     def time_passes(self) -> bool:
@@ -242,8 +242,7 @@ class Consumer(Stage):
     def _killed_after_change(self, count: int) -> bool:
         """Whether there was one, with something behind it that has not happened yet."""
         job = self.next_job()
-        self.changed()
-        made = 0
+        versions = {self.version()}
         stop = self.wire.stop_at(self._says(self.worker))
         self.publish(job)
         for held in self.steps(self.worker, stop):
@@ -251,8 +250,8 @@ class Consumer(Stage):
             if held.event.kind == "ack":
                 held.release()
                 break
-            made += self.changed()
-            if made == count:
+            versions.add(self.version())
+            if len(versions) > count:
                 self._replace(held, f"{held.event} never reaches the store, all before it has", job)
                 self.must_be_right("mark_and_effect_in_two_steps", f"killed in the middle of {job}, which came again")
                 return True

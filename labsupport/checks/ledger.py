@@ -25,11 +25,9 @@ class LedgerConsumer(QueueConsumer):
         server = self._open.enter_context(self.run.lend(Redis))
         self.store: Any = redis.Redis.from_url(server.url, decode_responses=True)
         self.store_url = server.account()  # nobody puts another ledger in its place
-        self.changes = 0
 
-    def changed(self) -> bool:
-        before, self.changes = self.changes, self.store.info("persistence")["rdb_changes_since_last_save"]
-        return self.changes != before
+    def version(self) -> int:
+        return self.store.info("persistence")["rdb_changes_since_last_save"]
 
     def has(self, job: Job) -> bool:
         return bool(self.store.hexists(self.entries, job.marks[0]))

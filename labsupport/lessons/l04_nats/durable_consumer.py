@@ -49,7 +49,7 @@ class Billing(StreamConsumer):
         self.queue = f"orders.{self.account}"
         self.source.make_bucket("accounts")
         self.source.publish(f"$KV.accounts.{self.account}", b'{"total": 0, "orders": []}')
-        self.numbers, self.written = itertools.count(), 0
+        self.numbers = itertools.count()
 
     # ---------------------------------------------------------------- the situations
 
@@ -139,9 +139,8 @@ class Billing(StreamConsumer):
         order = {"id": name, "account": self.account, "items": [price - price // 2, price // 2]}
         return Job(json.dumps(order).encode(), (name, self.account))
 
-    def changed(self) -> bool:
-        before, self.written = self.written, self.source.writes()
-        return self.written != before
+    def version(self) -> int:
+        return self.source.writes()
 
     def has(self, job: Job) -> bool:
         return bool(self._total() & _price(job))
