@@ -125,9 +125,9 @@ class Consumer(Stage):
 
     def more(self, count: int = 1) -> list[Job]:
         """New jobs whose effect belongs into the store."""
-        drawn = [self.draw() for _ in range(count)]
-        self.jobs += drawn
-        return drawn
+        for _ in range(count):
+            self.jobs.append(self.draw())  # one by one: `draw` may look at those before it
+        return self.jobs[-count:]
 
     def next_job(self) -> Job:
         """A new job, with which a story begins."""

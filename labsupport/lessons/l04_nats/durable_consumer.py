@@ -6,7 +6,6 @@ How a stream delivers, and what a consumer may answer: https://docs.nats.io/nats
 from __future__ import annotations
 
 import asyncio
-import itertools
 import json
 from typing import Any
 
@@ -49,7 +48,6 @@ class Billing(StreamConsumer):
         self.queue = f"orders.{self.account}"
         self.source.make_bucket("accounts")
         self.source.publish(f"$KV.accounts.{self.account}", b'{"total": 0, "orders": []}')
-        self.numbers = itertools.count()
 
     # ---------------------------------------------------------------- the situations
 
@@ -133,7 +131,7 @@ class Billing(StreamConsumer):
         return self.connect(who, run_billing, is_open=self.lives > 1)
 
     def draw(self) -> Job:
-        number = next(self.numbers)
+        number = len(self.jobs)
         name = f"order-{self.run.random.randrange(100)}{number:02}"
         price = 1 << min(number, 9)  # a total tells which of the first nine are in it; the later ones cost the same
         order = {"id": name, "account": self.account, "items": [price - price // 2, price // 2]}
