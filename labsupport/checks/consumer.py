@@ -281,7 +281,21 @@ class Consumer(Stage):
         said = [event.kind for event in self.wire.events if event.who == held.event.who and event is not held.event]
         return said.count("command") == said.count("reply")
 
-    # ---------------------------------------------------------------- attacks: a job twice, and two consumers
+    # ---------------------------------------------------------------- attacks: a refusal, a job twice, two consumers
+
+    def gets_a_refusal(self, set_full: Callable[[bool], object], refusal: str) -> None:
+        """The store is full until it has refused a write, by an answer in which `refusal` stands."""
+        job = self.next_job()
+        self.wire.note("check: the store is full, and refuses every command that would write")
+        set_full(True)
+        self.publish(job)
+        refusals = lambda: [event for event in self.events if event.kind == "reply" and event.concerns([refusal])]  # noqa: E731
+        self.until(refusals, f"{job} to get to the store")
+        set_full(False)
+        self.wire.note("check: the store takes every command again")
+        self.is_done_at_last(job)
+        name = "takes_every_error_for_poison" if any(event.kind == "refuse" for event in self.events) else ""
+        self.must_be_right(name, f"the store was full for a moment, and had refused to write {job}")
 
     def gets_a_duplicate(self, job: Job, misconception: str, what: str) -> None:
         """Whoever saw no confirm sends again: the same job in a message of its own, and another one behind it."""

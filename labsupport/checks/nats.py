@@ -163,13 +163,10 @@ class Streams:
         """A key-value bucket, with the settings that clients give to one."""
         self._make(f"KV_{name}", f"$KV.{name}.>", max_msgs_per_subject=1, allow_rollup_hdrs=True, discard="new")
 
-    @contextlib.contextmanager
-    def refuses(self, bucket: str) -> Iterator[None]:
-        """While the block runs, the server takes no value for this bucket."""
+    def set_full(self, bucket: str, is_full: bool) -> None:
+        """While a bucket is full, the server takes no value for it."""
         config = self._ask(f"STREAM.INFO.KV_{bucket}")["config"]
-        self._ask(f"STREAM.UPDATE.KV_{bucket}", {**config, "max_msg_size": 1})
-        yield
-        self._ask(f"STREAM.UPDATE.KV_{bucket}", config)
+        self._ask(f"STREAM.UPDATE.KV_{bucket}", {**config, "max_msg_size": 1 if is_full else -1})  # -1 is no limit
 
     def value(self, bucket: str, key: str) -> bytes:
         found = self._ask(f"STREAM.MSG.GET.KV_{bucket}", {"last_by_subj": f"$KV.{bucket}.{key}"})

@@ -99,13 +99,7 @@ class Billing(StreamConsumer):
 
     @situation("the server fails, and refuses a booking")
     def refused(self) -> None:
-        job = self.next_job()
-        refusal = lambda: [event for event in self.events if event.kind == "reply" and b'"error"' in event.bodies[0]]  # noqa: E731
-        with self.source.refuses("accounts"):
-            self.publish(job)
-            self.until(refusal, f"{job} to be booked")
-        self.is_done_at_last(job)
-        self.must_be_right("", f"the server had refused to book {job}")
+        self.gets_a_refusal(lambda is_full: self.source.set_full("accounts", is_full), '"error"')
 
     @situation("killed in the middle of a booking")
     def halfway(self) -> None:

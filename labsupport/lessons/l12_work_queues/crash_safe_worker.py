@@ -53,17 +53,7 @@ class Sums(LedgerConsumer):
 
     @situation("the ledger refuses to write for a moment")
     def full(self) -> None:
-        job = self.next_job()
-        self.wire.note("check: the ledger is full, and refuses every command that would write")
-        self.store.config_set("maxmemory", 1)
-        self.publish(job)
-        refusals = lambda: [event for event in self.events if event.kind == "reply" and "OOM" in event.words[-1]]  # noqa: E731
-        self.until(refusals, f"{job} to get to the ledger")
-        self.store.config_set("maxmemory", 0)
-        self.wire.note("check: the ledger takes every command again")
-        self.is_done_at_last(job)
-        refused = any(event.kind == "refuse" for event in self.events)
-        self.must_be_right("takes_every_error_for_poison" if refused else "", "the ledger was full for a moment")
+        self.gets_a_refusal(lambda is_full: self.store.config_set("maxmemory", 1 if is_full else 0), "used memory >")
 
     @situation("the broker is restarted")
     def restarted(self) -> None:
