@@ -12,6 +12,7 @@ combined; each rests on what the ones before it have shown, so keep their order:
     killed_before_its_effect    loses what was acknowledged before it was done
     killed_after_its_effect     counts again what comes again, to another process or to the same one
     killed_between_its_changes  leaves a mark without its effect, or an effect without its mark
+    gets_a_refusal              gives a job up because the store has failed
     gets_a_duplicate            knows the message, and not the job
     has_company                 overwrites, or repeats, what another consumer does in the same moment
 
@@ -289,8 +290,8 @@ class Consumer(Stage):
         self.wire.note("check: the store is full, and refuses every command that would write")
         set_full(True)
         self.publish(job)
-        refusals = lambda: [event for event in self.events if event.kind == "reply" and event.concerns([refusal])]  # noqa: E731
-        self.until(refusals, f"{job} to get to the store")
+        what = f"{job} to get to the store"
+        self.until(lambda: any(event.kind == "reply" and event.concerns([refusal]) for event in self.events), what)
         set_full(False)
         self.wire.note("check: the store takes every command again")
         self.is_done_at_last(job)
