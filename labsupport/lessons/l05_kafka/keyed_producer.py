@@ -5,21 +5,26 @@ Which partition, and who confirms: https://kafka.apache.org/documentation/#produ
 
 from __future__ import annotations
 
+import functools
 from collections import Counter
-from collections.abc import Sequence
-from typing import Any
+from collections.abc import Callable, Sequence
+from typing import Any, TypeVar
 
+from labsupport.checks.answer import Child
 from labsupport.checks.kafka import LogRecord, Topic
 from labsupport.checks.peer import Peer
 from labsupport.checks.rpc import LEARNER, RpcStage, obey
 from labsupport.checks.run import situation
-from labsupport.checks.wire import ANSWER
+from labsupport.checks.wire import ANSWER, JOINS
 
 PARTITIONS = 3
 ACCOUNTS = 12  # chance puts them all into the right partitions once in half a million times
+MOST_ANSWERS = 4 * ACCOUNTS  # as many as there are events; who needs more sends again and again
 LARGEST = 20_000  # bytes that the topic takes at once
 MOMENT_S = 0.5  # in which whoever does not wait for an answer has returned
 PATIENT_S = 2.5  # in which whoever gives up after a second has sent again
+
+T = TypeVar("T")
 
 
 def run_sender(given: Any, tell: Any, check: Peer, options: dict[str, Any], topic: str) -> None:
@@ -49,6 +54,18 @@ class Sending(RpcStage):
 
     def round_trip(self) -> None:
         self.topic.publish([("", "are you there?")])
+        if any(event.name == JOINS for event in self.events):  # it reads the log, and may wait for its group
+            self.topic.wait_for_groups()
+            self.settles(self.topic.is_settled, "the group to share out the partitions")
+
+    def until(self, condition: Callable[[], T], what: str, by: Child | None = None) -> T:
+        """Each answer of the broker has our patience anew: one event after the other takes long on a busy machine."""
+        for answers in range(MOST_ANSWERS):
+            super().until(functools.partial(self._goes_on, condition, answers), what)
+        return super().until(condition, what)
+
+    def _goes_on(self, condition: Callable[[], object], answers: int) -> object:
+        return condition() or sum(event.name == ANSWER for event in self.events) > answers
 
     # ---------------------------------------------------------------- the situations
 

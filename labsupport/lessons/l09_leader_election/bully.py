@@ -36,7 +36,8 @@ class Voters(Trial):
 
     @situation("nothing happens for a while")
     def calm(self) -> None:
-        self.agree([(self.random.uniform(SOON_S, SOON_S + CALM_S), ALL, TOP) for _ in range(20)])
+        """Asked very often: who has no time to spare for a late heartbeat is wrong for some milliseconds only."""
+        self.agree([(self.random.uniform(SOON_S, SOON_S + CALM_S), ALL, TOP) for _ in range(300)])
 
     @situation("nobody has ever heard n5")
     def never_there(self) -> None:
