@@ -362,6 +362,13 @@ def test_an_exercise_has_enough_answers_and_each_wrong_one_bears_a_misconception
     assert wrong - {""} == set(exercise.misconceptions)
 
 
+@every_exercise
+def test_each_answer_defines_all_that_its_check_takes(exercise):
+    """Most are judged by a benchmark only, and a linter takes an import that is only handed on for an unused one."""
+    bound = {path.name: bound_and_read(ast.parse(path.read_text("utf-8")))[0] for path in answer_files(exercise.id)}
+    assert [name for name, names in bound.items() if not names.issuperset(exercise.takes)] == []
+
+
 def test_checks_do_not_grow():
     """To a check belongs each module of the lessons that no other check needs; what they share is their vocabulary."""
     graph = grimp.build_graph("labsupport", cache_dir=None)

@@ -77,7 +77,7 @@ class Coordinating(Trial):
             took_s = self.world.trace.notes("got")[0]["at_s"]
             what = f"one task was lost, and the job took {took_s:.0f} s"
             self.must(took_s < LOST_S, "", what, f"{LOST_S:g} s at most")
-        self.job([0.5, 0.5, 0.5], Crash("w2", 0.6, None), texts=24)  # its task is long overdue when the others run out
+        self.job([0.5, 0.5, 0.5], Crash("w2", 0.6, None), texts=12)  # its task is overdue when the others run out
         for one, next_one in itertools.pairwise(event for event in self.said("task") if named(event)[0] == "map"):
             if (idle_s := next_one.at_s - one.at_s) > IDLE_S:
                 self.reject("", "a task was overdue, and workers asked in vain", "no pause", f"{idle_s:.1f} s")
