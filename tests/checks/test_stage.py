@@ -58,7 +58,7 @@ def test_a_silent_program_is_not_waited_for_and_the_verdict_says_where_it_stands
         tmp_path,
         store,
         "store.set('a', 1); time.sleep(60)",
-        lambda actors, worker: actors.until(worker, lambda: asked(actors, "second"), "a second key"),
+        lambda actors, worker: actors.until(lambda: asked(actors, "second"), "a second key", by=worker),
     )
     assert verdict.outcome is Outcome.FAIL and "a second key" in verdict.summary
     assert any("time.sleep(60)" in line for line in verdict.evidence)
@@ -70,7 +70,7 @@ def test_who_is_answered_only_now_gets_a_moment_more(tmp_path, store, monkeypatc
 
     def play(actors, worker):
         actors.round_trip = lambda: ours.rpush("line", "an answer")
-        actors.until(worker, lambda: asked(actors, "afterwards"), "a key")
+        actors.until(lambda: asked(actors, "afterwards"), "a key", by=worker)
 
     verdict = verdict_on(tmp_path, store, "store.blpop('line'); store.set('afterwards', 1)", play)
     assert verdict.outcome is Outcome.PASS, verdict.summary
@@ -82,7 +82,7 @@ def test_a_program_that_has_not_said_anything_yet_is_no_silent_one(tmp_path, sto
         tmp_path,
         store,
         "time.sleep(1); store.set('late', 1)",
-        lambda actors, worker: actors.until(worker, lambda: asked(actors, "late"), "a key"),
+        lambda actors, worker: actors.until(lambda: asked(actors, "late"), "a key", by=worker),
     )
     assert verdict.outcome is Outcome.PASS
 
@@ -98,7 +98,7 @@ def test_a_program_has_not_spoken_when_an_earlier_one_of_its_name_has(tmp_path, 
 
 def test_a_time_out_is_nobodys_fault_where_the_program_got_no_processor(tmp_path, store, monkeypatch):
     lines = "time.sleep(0.5); raise TimeoutError('no answer')"
-    play = lambda actors, worker: actors.until(worker, lambda: False, "a key")  # noqa: E731
+    play = lambda actors, worker: actors.until(lambda: False, "a key", by=worker)  # noqa: E731
     monkeypatch.setattr(stage._TimeItHad, "_read", lambda self: 0.0)
     assert verdict_on(tmp_path, store, lines, play).outcome is Outcome.FAIL
     starved_s = itertools.count(0, 2)
@@ -141,10 +141,10 @@ def test_a_verdict_tells_what_became_of_its_messages_since_the_story_began(tmp_p
 
     def play(actors: Stage, worker) -> None:
         done = "answers SET mine before"
-        actors.until(worker, lambda: any(done in str(event) for event in actors.wire.events), "a key to be set")
+        actors.until(lambda: any(done in str(event) for event in actors.wire.events), "a key to be set", by=worker)
         actors.story("mine")
         ours.rpush("go on", 1)
-        actors.until(worker, lambda: asked(actors, "other"), "another key")
+        actors.until(lambda: asked(actors, "other"), "another key", by=worker)
         actors.must(False, "unknown to the exercise", "it is wrong")
 
     lines = "store.set('mine before', 1); store.blpop('go on'); store.set('mine', 1); store.set('other', 1); "

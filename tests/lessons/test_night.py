@@ -34,7 +34,7 @@ def test_a_night_that_somebody_stops_leaves_no_node_of_the_store_dead():
         assert [node.state for node in store.nodes].count("stopped") == 1
         raise KeyboardInterrupt
 
-    shop = types.SimpleNamespace(store="", new_order=str, pays=Future, comes=stopped)
+    shop = types.SimpleNamespace(store="", new_order=str, pays=Future, until=stopped)
     with Etcd(nodes=3) as store:
         with pytest.raises(KeyboardInterrupt):
             _through(shop, None, store, (), orders=0)
