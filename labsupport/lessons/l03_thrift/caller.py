@@ -72,6 +72,12 @@ class CallerStage(RpcStage):
         name = "late_reply_taken_for_the_next" if got == ["late", 1] else name
         self.must(got == item, name, said, item, got)
 
+    def must_ask_once(self, caller: int, sku: str) -> None:
+        """Whoever calls again and again need not come to an end."""
+        asked = self.peer.ask("call", caller, "find", sku)
+        self.until(lambda: asked.done() or len(self.calls_of("find")) > 1, "a call to return")
+        self.must_be_asked_once("the connection ended instead of a reply")
+
     def must_be_asked_once(self, what: str) -> None:
         times, said = len(self.calls_of("find")), f"{what}, and the call was made again"
         self.must(times == 1, "calls_again_without_a_reply", said, "1 request", f"{times} requests")
@@ -137,9 +143,7 @@ class CallerStage(RpcStage):
             with self.server() as server:
                 server.ends = last != FATAL
                 caller = self.caller(server)
-                asked = self.peer.ask("call", caller, "find", last)  # who calls again and again need not come to an end
-                self.until(lambda: asked.done() or len(self.calls_of("find")) > 1, "a call to return")  # noqa: B023
-                self.must_be_asked_once("the connection ended instead of a reply")
+                self.must_ask_once(caller, last)
                 if last != FATAL:
                     self.attempt("call", caller, "find", "unlucky")  # it may find out only now
                 said = "a connection had ended, and your Caller does not open another"

@@ -61,8 +61,8 @@ class Sending(RpcStage):
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None) -> T:
         """Each answer of the broker has our patience anew: one event after the other takes long on a busy machine."""
         for answers in range(MOST_ANSWERS):
-            super().until(functools.partial(self._goes_on, condition, answers), what)
-        return super().until(condition, what)
+            super().until(functools.partial(self._goes_on, condition, answers), what, by)
+        return super().until(condition, what, by)
 
     def _goes_on(self, condition: Callable[[], object], answers: int) -> object:
         return condition() or sum(event.name == ANSWER for event in self.events) > answers
