@@ -24,12 +24,13 @@ from types import FrameType, SimpleNamespace
 from typing import Any, NoReturn
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.child import node_protocol as protocol
 from labsupport.checks.child import reports
 from labsupport.checks.child.failures import MAX_OUTPUT_BYTES, ChildEnded, Failure, Gone, Stuck
 from labsupport.checks.child.main import load, write_files
 from labsupport.checks.child.nodes import NodeServer, side_effects_forbidden
 from labsupport.checks.child.reporting import Tell
-from labsupport.checks.node_judge import HANDLER_S, LOAD_TIMEOUT_S, BaseSession
+from labsupport.checks.node_judge import HANDLER_S, LOAD_TIMEOUT_S, BaseSession, Perform
 from labsupport.checks.run import Decided
 from labsupport.node.messages import KNOWN
 from labsupport.node.verdict import Outcome
@@ -193,7 +194,7 @@ class InProcessSession(BaseSession):
 
     def __init__(self, answer: Answer) -> None:
         self._child: Any = answer.start(InProcessSession)
-        self._perform: Callable[[list], None] = lambda action: None
+        self._perform: Perform = lambda action: None
         self._interruption: BaseException | None = None
         self._cleanup = contextlib.ExitStack()
         self._cleanup.callback(self._child.close)
@@ -210,39 +211,41 @@ class InProcessSession(BaseSession):
     def __exit__(self, *_: object) -> None:
         self._cleanup.close()
 
-    def ask(self, waiting_for: str, *request: Any) -> list:
-        """Pass one request to the host of the nodes, and return its response."""
+    def ask(self, waiting_for: str, request: protocol.Request) -> list[protocol.Action]:
+        """Pass one request to the host of the nodes, and return the actions with which it responds."""
 
-        def respond() -> list:
+        def respond() -> list[protocol.Action]:
+            received = protocol.decode_request(_through_json(protocol.encode(request)))
             with side_effects_forbidden():
-                return self._server.respond(_through_json(request))
+                return self._server.respond(received)
 
         return self._received(self._call(respond, HANDLER_S, waiting_for))
 
-    def deliver(self, waiting_for: str, request: tuple, perform: Callable[[list], None]) -> None:
+    def deliver(self, waiting_for: str, event: protocol.Event, perform: Perform) -> None:
         """Deliver an event to a node, and call `perform` with each action that the node takes."""
         self._perform = perform
         self._interruption = None
-        actions = self.ask(waiting_for, *request)
+        actions = self.ask(waiting_for, event)
         if self._interruption is not None:
             raise self._interruption
         for action in actions:
             perform(action)
 
-    def _perform_until_saved(self, actions: list) -> list:
+    def _perform_until_saved(self, actions: list[protocol.Action]) -> protocol.SaveFinished:
         """Perform the actions of a handler that is waiting in `ctx.save`, and tell it whether it may continue."""
         try:
             for action in self._received(actions):
                 self._perform(action)
         except BaseException as error:  # Usually, the simulator has crashed the node.
             self._interruption = error
-            return ["went", False]
-        return ["went", True]
+            return protocol.SaveFinished(succeeded=False)
+        return protocol.SaveFinished(succeeded=True)
 
-    def _received(self, response: list) -> list:
-        text = json.dumps(response)
+    def _received(self, actions: list[protocol.Action]) -> list[protocol.Action]:
+        """Return the actions as the judge would receive them from a child process."""
+        text = json.dumps(protocol.encode_actions(actions))
         self._count_bytes(len(text))
-        return json.loads(text)
+        return protocol.decode_actions(json.loads(text))
 
     def _call(self, function: Callable[[], Any], timeout_s: float, what: str) -> Any:
         try:

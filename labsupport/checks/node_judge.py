@@ -1,8 +1,9 @@
 """Represent a learner's nodes in the check's simulation, while their code runs in a child process.
 
-The *judge* is the check's process. In its simulation, a `RemoteNode` forwards each event to the child (`child.nodes`,
-which documents the protocol), and then performs the actions that the learner's node took there. The simulation, its
-faults and its properties thus stay out of the learner's reach: the child can only send back a node's legal actions.
+The *judge* is the check's process. In its simulation, a `RemoteNode` forwards each event to the child (`child.nodes`),
+and then performs the actions that the learner's node took there. The simulation, its faults and its properties thus
+stay out of the learner's reach: the child can only send back a node's legal actions. `child.node_protocol` defines the
+events and the actions.
 """
 
 from __future__ import annotations
@@ -15,10 +16,11 @@ import json
 import re
 import socket
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import Any
+from typing import Any, TypeVar
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import ChildEnded, Failure
+from labsupport.checks.child import node_protocol as protocol
 from labsupport.checks.child import nodes as child_nodes
 from labsupport.checks.child.failures import Gone, Interrupted
 from labsupport.checks.child.process import MAX_REPORT_BYTES, POLL_INTERVAL_S
@@ -36,9 +38,11 @@ from labsupport.sim.core import Core, Violated
 # The child process must load the learner's classes within this time. Imports are slow on a busy machine.
 LOAD_TIMEOUT_S = 60.0
 HANDLER_S = 20.0  # A node's handler that runs longer than this is considered stuck. It normally takes microseconds.
-ACTIONS = ("send", "rpc", "sleep", "timer", "cancel", "note", "save", "raised")
 _DECODER = json.JSONDecoder(parse_constant=int)  # `int` raises ValueError for NaN and Infinity, which are not JSON.
 _VALID_WIRE_TYPE = re.compile(r"[a-z0-9_]{1,200}\Z")
+
+T = TypeVar("T")
+Perform = Callable[[protocol.Action], None]
 
 
 class Raised(Exception):
@@ -66,11 +70,11 @@ class BaseSession(contextlib.AbstractContextManager["BaseSession"]):
         self.kinds: dict[str, type[Node]] = {name: self._proxy_class(name, types) for name, types in handlers.items()}
 
     @abc.abstractmethod
-    def ask(self, waiting_for: str, *request: Any) -> list:
-        """Send one request to the host, and return the response."""
+    def ask(self, waiting_for: str, request: protocol.Request) -> list[protocol.Action]:
+        """Send one request to the host, and return the actions with which it responds."""
 
     @abc.abstractmethod
-    def deliver(self, waiting_for: str, request: tuple, perform: Callable[[list], None]) -> None:
+    def deliver(self, waiting_for: str, event: protocol.Event, perform: Perform) -> None:
         """Deliver an event to a node, and call `perform` with each action that the node takes."""
 
     def enter(self, world: Core, name: str, seed_offset: int = 0) -> BaseSession:
@@ -82,11 +86,14 @@ class BaseSession(contextlib.AbstractContextManager["BaseSession"]):
             self._world = world
             self._received_bytes = 0
             hosts = world.hosts.values()
-            classes = {host.name: host.kind.class_name for host in hosts if issubclass(host.kind, RemoteNode)}
-            peers = [host.name for host in hosts if not host.client]
-            is_colliding = issubclass(world._Random, BadLuck)
-            seed = world.seed + seed_offset
-            self.ask("the simulation to start", "open", seed, list(world.hosts), peers, classes, is_colliding)
+            request = protocol.OpenSimulation(
+                seed=world.seed + seed_offset,
+                names=list(world.hosts),
+                peers=[host.name for host in hosts if not host.client],
+                class_names={host.name: host.kind.class_name for host in hosts if issubclass(host.kind, RemoteNode)},
+                is_colliding=issubclass(world._Random, BadLuck),
+            )
+            self.ask("the simulation to start", request)
         return self
 
     def _proxy_class(self, name: str, types: Sequence[str]) -> type[Node]:
@@ -114,50 +121,52 @@ class Session(BaseSession):
             self._child = answer.start(child_nodes.serve_nodes, fds=[fd], fd=fd, names=answer.takes)
         self._socket.settimeout(POLL_INTERVAL_S)
         try:
-            (handlers,) = self._exchange(b"", "your class to be loaded", LOAD_TIMEOUT_S)
+            ready = self._exchange(b"", protocol.decode_ready, "your class to be loaded", LOAD_TIMEOUT_S)
         except Gone:
             self._socket.close()
             raise
-        super().__init__(handlers)
+        super().__init__(ready.handlers)
 
     def __exit__(self, *_: object) -> None:
         self._socket.close()
         self._child.close()
         self._child.told.clear()  # Free the memory, because one check may open hundreds of sessions.
 
-    def ask(self, waiting_for: str, *request: Any) -> list:
-        """Send one request to the child process and return the response.
+    def ask(self, waiting_for: str, request: protocol.Request) -> list[protocol.Action]:
+        """Send one request to the child process, and return the actions with which it responds.
 
-        If none arrives, the verdict says that the check was waiting for `waiting_for`.
+        If no response arrives, the verdict says that the check was waiting for `waiting_for`.
 
         Raises:
             Gone: The child cannot continue. The reason is `ChildEnded`, `Stuck`, `TimeoutError`, `Interrupted`,
                 `Decided` or `LabBug`.
         """
-        return self._exchange(json.dumps(request).encode() + b"\n", waiting_for, HANDLER_S)
+        line = json.dumps(protocol.encode(request)).encode() + b"\n"
+        return self._exchange(line, protocol.decode_actions, waiting_for, HANDLER_S)
 
-    def deliver(self, waiting_for: str, request: tuple, perform: Callable[[list], None]) -> None:
+    def deliver(self, waiting_for: str, event: protocol.Event, perform: Perform) -> None:
         """Deliver an event to a node, and call `perform` with each action that the node takes."""
-        actions = self.ask(waiting_for, *request)
+        actions = self.ask(waiting_for, event)
         while actions:
             *earlier, last = actions
             for action in earlier:
                 perform(action)
-            if not (isinstance(last, list) and last[:1] == ["save"]):
+            if not isinstance(last, protocol.Save):
                 perform(last)
                 return
             # The handler is waiting in `ctx.save`, where the simulator may crash its node.
             try:
                 perform(last)
             except BaseException:
-                self.ask("a node to stop", "went", False)
+                self.ask("a node to stop", protocol.SaveFinished(succeeded=False))
                 raise
-            actions = self.ask(waiting_for, "went", True)
+            actions = self.ask(waiting_for, protocol.SaveFinished(succeeded=True))
 
-    def _exchange(self, unsent: bytes, waiting_for: str, timeout_s: float) -> list:
-        """Send the request bytes `unsent` to the child process, and return its one-line response, parsed as JSON.
+    def _exchange(self, unsent: bytes, decode: Callable[[Any], T], waiting_for: str, timeout_s: float) -> T:
+        """Send the request bytes `unsent` to the child process, and return its one-line response.
 
-        No data follows that line, because the child only responds to requests.
+        `decode` validates the parsed JSON and converts it to records. No data follows the line, because the child only
+        responds to requests.
         """
         line = bytearray()
 
@@ -179,14 +188,12 @@ class Session(BaseSession):
             return line if b"\n" in data else None
 
         try:
-            response = _DECODER.decode(self._child.until(poll, timeout_s, waiting_for).decode())
+            response = self._child.until(poll, timeout_s=timeout_s, what=waiting_for)
+            return decode(_DECODER.decode(response.decode()))
         except (ChildEnded, TimeoutError, Interrupted) as reason:
             raise Gone(reason) from None
-        except ValueError as error:
+        except (ValueError, RecursionError) as error:
             raise Gone(_protocol_error(str(error))) from None
-        if not isinstance(response, list):
-            raise Gone(_protocol_error(repr(response)[:100]))
-        return response
 
 
 class Apart(contextlib.ExitStack):
@@ -227,7 +234,7 @@ class RemoteNode(Node):
 
     def on_start(self, ctx):
         self.session = self.session.enter(ctx._world, ctx.me)
-        self._forward(ctx, "start", "on_start", ctx._host.disk)
+        self._forward(ctx, protocol.NodeStarted(ctx.me, ctx.now(), ctx._host.disk), handler="on_start")
 
     def forward_message(self, message, sender, ctx):
         """Forward a message to the learner's node in the child process.
@@ -235,10 +242,11 @@ class RemoteNode(Node):
         This method is the handler for every message type that the learner's class handles.
         """
         encoded = packed_body(type(message), message._pack(), message._msg_id)
-        self._forward(ctx, "hear", f"on_{message.wire_type}", sender, encoded)
+        event = protocol.MessageReceived(ctx.me, ctx.now(), sender, encoded)
+        self._forward(ctx, event, handler=f"on_{message.wire_type}")
 
     def on_timer(self, name, ctx):
-        self._forward(ctx, "ring", "on_timer", name)
+        self._forward(ctx, protocol.TimerFired(ctx.me, ctx.now(), name), handler="on_timer")
 
     async def _await(self, ctx: Context, token: int, awaited: Awaitable) -> None:
         """Wait for an RPC or a sleep that the learner's node has started, and send the outcome to the child process."""
@@ -248,38 +256,49 @@ class RemoteNode(Node):
             response = Error(refused.code, refused.text)
         except TimeoutError:
             response = None
+        event: protocol.Event
         if response is None:
-            self._forward(ctx, "late", "an `async def` handler", token)
+            event = protocol.WaitExpired(ctx.me, ctx.now(), token)
         else:
             encoded = body(response, getattr(response, "_msg_id", None))
-            self._forward(ctx, "told", "an `async def` handler", token, encoded)
+            event = protocol.ResponseReceived(ctx.me, ctx.now(), token, encoded)
+        self._forward(ctx, event, handler="an `async def` handler")
 
-    def _forward(self, ctx: Context, event: str, handler: str, *details: Any) -> None:
-        """Send an event to the learner's node, and perform the actions with which it responds."""
+    def _forward(self, ctx: Context, event: protocol.Event, *, handler: str) -> None:
+        """Send an event to the learner's node, and perform the actions with which it responds.
+
+        If the node does not respond, the verdict names `handler`.
+        """
         waiting_for = f"{handler} of {ctx.me} to return"
-        self.session.deliver(waiting_for, (event, ctx.me, ctx.now(), *details), functools.partial(self._perform, ctx))
+        self.session.deliver(waiting_for, event, functools.partial(self._perform, ctx))
 
-    def _perform(self, ctx: Context, action: list) -> None:
+    def _perform(self, ctx: Context, action: protocol.Action) -> None:
+        """Repeat an action of the learner's node in the judge's simulation."""
         try:
-            # JSON has turned tuples into lists, but timer names must be hashable.
-            name, *arguments = (tuple(part) if isinstance(part, list) else part for part in action)
-            if name not in ACTIONS:
-                raise ValueError(name)
-            getattr(self, f"_{name}")(ctx, *arguments)
+            match action:
+                case protocol.Send(in_reply_to=None):
+                    ctx.send(action.dest, _letter(action))
+                case protocol.Send():
+                    request = Letter._unpack((), action.dest, action.in_reply_to)
+                    ctx.reply(request, _letter(action))
+                case protocol.SetTimer():
+                    ctx.set_timer(protocol.restore_tuple(action.name), action.seconds)
+                case protocol.CancelTimer():
+                    ctx.cancel_timer(protocol.restore_tuple(action.name))
+                case protocol.Save():
+                    ctx.save(**action.values)
+                case protocol.Note():
+                    ctx.note(protocol.restore_tuple(action.what), **action.facts)
+                case protocol.Rpc():
+                    response = ctx.rpc(action.dest, _letter(action), action.timeout_s)
+                    self._begin(self._await(ctx, action.token, response))
+                case protocol.Sleep():
+                    self._begin(self._await(ctx, action.token, ctx.sleep(action.seconds)))
+                case protocol.HandlerFailed():
+                    raise _violation(action)
         except (KeyError, TypeError, IndexError, ValueError, AttributeError) as error:
+            # The fields have the right types, but a value is unusable, such as a timer name that is not hashable.
             raise Gone(_protocol_error(f"{str(action)[:100]}, {error!r}")) from error
-
-    def _send(self, ctx: Context, dest: str, wire_type: str, fields: dict, in_reply_to: int | None) -> None:
-        if in_reply_to is None:
-            ctx.send(dest, _letter(wire_type, fields))
-        else:
-            ctx.reply(Letter._unpack((), dest, in_reply_to), _letter(wire_type, fields))
-
-    def _rpc(self, ctx: Context, token: int, dest: str, wire_type: str, fields: dict, timeout_s: float) -> None:
-        self._begin(self._await(ctx, token, ctx.rpc(dest, _letter(wire_type, fields), timeout_s)))
-
-    def _sleep(self, ctx: Context, token: int, seconds: float) -> None:
-        self._begin(self._await(ctx, token, ctx.sleep(seconds)))
 
     @staticmethod
     def _begin(coroutine: Any) -> None:
@@ -288,29 +307,21 @@ class RemoteNode(Node):
         wait = coroutine.send(None)
         wait.coro = coroutine
 
-    def _timer(self, ctx: Context, name: Any, seconds: float) -> None:
-        ctx.set_timer(name, seconds)
 
-    def _cancel(self, ctx: Context, name: Any) -> None:
-        ctx.cancel_timer(name)
-
-    def _note(self, ctx: Context, what: str, facts: dict[str, Any]) -> None:
-        ctx.note(what, **facts)
-
-    def _save(self, ctx: Context, values: dict[str, Any]) -> None:
-        ctx.save(**values)
-
-    def _raised(self, ctx: Context, name: str, what: str, cause: str, do: str, failed: tuple) -> None:
-        failure = Failure.of(*failed)
-        error = LearnerError(what, cause=cause, do=do) if cause or do else Raised(failure)
-        place = "".join(f" in {function}, line {line}: {text}" for _, line, function, text in failure.frames[-1:])
-        raise Violated(name, what if isinstance(error, LearnerError) else f"{what}{place}", error)
+def _violation(failed: protocol.HandlerFailed) -> Violated:
+    """Return the exception that ends the simulation because one of the learner's handlers has failed."""
+    failure = Failure.of(failed.kind, failed.message, failed.frames)
+    if failed.cause or failed.do:
+        return Violated(failed.violation, failed.what, LearnerError(failed.what, cause=failed.cause, do=failed.do))
+    place = "".join(f" in {frame.function}, line {frame.line}: {frame.source}" for frame in failure.frames[-1:])
+    return Violated(failed.violation, f"{failed.what}{place}", Raised(failure))
 
 
-def _letter(wire_type: str, fields: dict[str, Any]) -> Message:
-    if not _VALID_WIRE_TYPE.match(wire_type):
-        raise _protocol_error(f"a message of type {wire_type!r}")
-    return letter(wire_type, fields)
+def _letter(action: protocol.Send | protocol.Rpc) -> Message:
+    """Return the message that an action sends."""
+    if not _VALID_WIRE_TYPE.match(action.wire_type):
+        raise _protocol_error(f"a message of type {action.wire_type!r}")
+    return letter(action.wire_type, action.fields)
 
 
 def _protocol_error(what: str) -> LabBug:

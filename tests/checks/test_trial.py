@@ -259,6 +259,12 @@ def test_an_exception_comes_with_the_learners_lines_and_the_events_before_it(tmp
     assert any("receives ask(number=1)" in line for line in verdict.evidence)
 
 
+def test_a_learner_error_whose_cause_is_none_is_reported(tmp_path):
+    line = "from labsupport import LearnerError; raise LearnerError('Wrong.', cause=None, do='fix it')"
+    verdict = verdict_on(tmp_path, f"def on_ask(self, message, sender, ctx):\n    {line}\n")
+    assert (verdict.outcome, verdict.summary, verdict.expected) == (Outcome.FAIL, "Wrong.", "fix it")
+
+
 def test_what_a_class_counts_for_all_its_objects_it_counts_for_one_node_and_one_life(tmp_path):
     class Counts(Trial):
         runs = 2
@@ -470,9 +476,9 @@ HOSTILE = [
     b'[["send", "n1", "ask", {"number); import os #": NaN}, null]]\n',
     b'[["send", "n1", "ask", {"number); import os #": 1}, null]]\n',
     b'[["note", "x", {"what": 1}]]\n',
-    b'[["raised"]]\n',
+    b'[["handler_failed"]]\n',
     b'[["save", 5]]\n',
-    b'[["timer", {}, 1]]\n',
+    b'[["set_timer", {}, 1]]\n',
 ]
 
 

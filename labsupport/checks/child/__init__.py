@@ -1,8 +1,8 @@
 """Run a learner's code in child processes, apart from the check that observes it.
 
 The check's side is in `process` (start, wait, kill) and `failures`. The child's side is in `main` (load the answer and
-call a driver), `reporting` and `nodes` (host simulated nodes). `peer` lets the two sides call each other's functions,
-and `fork_server` starts children quickly.
+call a driver), `reporting` and `nodes` (host simulated nodes). `reports` and `node_protocol` define the messages
+between the two sides, `peer` lets them call each other's functions, and `fork_server` starts children quickly.
 """
 
 from labsupport.checks.child.failures import ChildEnded, Failure

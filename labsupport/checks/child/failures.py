@@ -6,23 +6,15 @@ import dataclasses
 import operator
 import pathlib
 from collections.abc import Sequence
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Protocol
 
 from labsupport.checks.child.reporting import MAX_FRAMES
+from labsupport.checks.child.reports import Frame
 
 MAX_OUTPUT_BYTES = 10_000  # A verdict shows at most this many bytes of the child processes' output.
 MAX_LINE_LENGTH = 1_000  # Longer lines of a traceback are truncated.
 # Parsing a child's report can raise these errors, because the learner's code can write anything to the pipe.
 MALFORMED_REPORT_ERRORS = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
-
-
-class Frame(NamedTuple):
-    """One entry of a traceback in the learner's code."""
-
-    file: str
-    line: int
-    function: str
-    source: str
 
 
 @dataclasses.dataclass(frozen=True)

@@ -1,28 +1,10 @@
 """Run the handlers of a learner's nodes in a child process, and report their actions to the check's process.
 
-The check's process, called the *judge* (see `node_judge`), sends one JSON line per event. The child runs the handler
-and responds with one line that lists the node's actions in order. The simulator's own code validates those actions.
+The check's process, called the *judge* (see `node_judge`), sends one event at a time. The child runs the handler and
+responds with the node's actions, which the simulator's own code validates. `node_protocol` defines these messages.
+
 Each start of a node reloads the learner's code, so nodes share no state except in Python's own modules.
 `node_judge.Apart` separates that state too.
-
-The messages are plain lists, because a check exchanges hundreds of thousands of them. The judge sends:
-
-    ["open", seed, names, peers, {node: class}, colliding]   A new simulation replaces the previous one.
-    ["start", node, now, disk]                               The node starts or restarts.
-    ["hear", node, now, sender, body]                        A message arrives.
-    ["ring", node, now, timer]                               A timer fires.
-    ["told", node, now, token, body]                         The response to an RPC arrives.
-    ["late", node, now, token]                               An RPC times out, or a sleep ends.
-    ["went", succeeded]                                      A save has succeeded, or the node crashed during it.
-
-The child responds with these actions:
-
-    ["send", dest, type, fields, in_reply_to]      ["rpc", token, dest, type, fields, timeout_s]
-    ["sleep", token, seconds]                      ["timer", name, seconds]
-    ["cancel", name]                               ["note", what, facts]
-    ["save", values]                               ["raised", name, what, cause, do, [kind, message, frames]]
-
-A node can crash during a save, so "save" is always the last action of a line, and the child then waits for "went".
 """
 
 from __future__ import annotations
@@ -36,6 +18,7 @@ import traceback
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from labsupport.checks.child import node_protocol as protocol
 from labsupport.checks.child.reporting import Tell, learner_frames
 from labsupport.checks.child.reports import Failed
 from labsupport.errors import LabError, LearnerError
@@ -54,6 +37,10 @@ from labsupport.sim.watchdog import Endless
 
 MAX_ACTIONS = 10_000  # A handler call that performs more actions than this is assumed to be in an endless loop.
 
+# A function of this type sends actions to the judge. It returns the judge's next request, or None if the judge has
+# closed the connection.
+Exchange = Callable[[list[protocol.Action]], protocol.Request | None]
+
 
 class HostedNodes(Core):
     """A host for the learner's nodes in the child process. It records their actions instead of executing them.
@@ -71,17 +58,17 @@ class HostedNodes(Core):
     """
 
     def __init__(
-        self, kinds: Mapping[str, type[Node]], names: list[str], peers: list[str], seed: int, exchange: Callable
+        self, kinds: Mapping[str, type[Node]], names: list[str], peers: list[str], seed: int, exchange: Exchange
     ) -> None:
         super().__init__(kinds, 0, {}, seed, ())
         self.names = frozenset(names)
         self._exchange = exchange
-        self.actions: list[tuple] = []
+        self.actions: list[protocol.Action] = []
         self._log = lambda record: None  # Logging is disabled, because the check's process records the trace.
         for host in self.hosts.values():
             host.peers = tuple(name for name in peers if name != host.name)
 
-    def record_action(self, *action: Any) -> None:
+    def record_action(self, action: protocol.Action) -> None:
         """Append an action, such as sending a message, to the list that will be sent to the check's process."""
         self.actions.append(action)
         if len(self.actions) > MAX_ACTIONS:
@@ -92,43 +79,42 @@ class HostedNodes(Core):
             )
 
     @watchdog.driver
-    def handle(self, event: str, name: str, now: float, *details: Any) -> list[tuple]:
-        """Deliver an event to the node `name`, and return the node's actions."""
-        host = self._acting = self.hosts[name]
-        host.offset = now  # The node's clock does not advance while a handler runs.
+    def handle(self, event: protocol.Event) -> list[protocol.Action]:
+        """Deliver an event to its node, and return the node's actions."""
+        host = self._acting = self.hosts[event.node]
+        host.offset = event.now_s  # The node's clock does not advance while a handler runs.
         try:
-            getattr(self, f"_handle_{event}")(host, *details)
+            self._dispatch(host, event)
         except CrashNow:
             self._silence(host)
             host.forget()
         except (Exception, Endless) as error:
             self._spawned.clear()
-            self.actions.append(_raised(self, error))
+            self.actions.append(_handler_failed(self, error))
         actions = self.actions
         self.actions = []
         return actions
 
     # -------------------------------------------------------------------------------------------- events
 
-    def _handle_start(self, host: Host, disk: dict[str, Any]) -> None:
-        self._silence(host)
-        host.disk = disk
-        self._start(host)
-
-    def _handle_hear(self, host: Host, sender: str, body: dict[str, Any]) -> None:
-        self._hear(host, from_body(body, sender), sender)
-
-    def _handle_ring(self, host: Host, name: Any) -> None:
-        name = tuple(name) if isinstance(name, list) else name
-        host.timers.pop(name, None)
-        self._fire(host, name)
-
-    def _handle_told(self, host: Host, token: int, body: dict[str, Any]) -> None:
-        wait = host.waits.pop(token)
-        self._answer(wait, from_body(body, wait.dest))
-
-    def _handle_late(self, host: Host, token: int) -> None:
-        self._expire(host, host.waits.pop(token))
+    def _dispatch(self, host: Host, event: protocol.Event) -> None:
+        """Call the handler for `event`, or resume the handler that is waiting for it."""
+        match event:
+            case protocol.MessageReceived():
+                self._hear(host, from_body(event.body, event.sender), event.sender)
+            case protocol.TimerFired():
+                name = protocol.restore_tuple(event.name)
+                host.timers.pop(name, None)
+                self._fire(host, name)
+            case protocol.ResponseReceived():
+                wait = host.waits.pop(event.token)
+                self._answer(wait, from_body(event.body, wait.dest))
+            case protocol.WaitExpired():
+                self._expire(host, host.waits.pop(event.token))
+            case protocol.NodeStarted():
+                self._silence(host)
+                host.disk = event.disk
+                self._start(host)
 
     # -------------------------------------------------------------------------------------------- actions
 
@@ -145,33 +131,38 @@ class HostedNodes(Core):
         _, _, dest, kind, parts, msg_id, in_reply_to = envelope
         fields = dict(zip(kind.wire_names, parts, strict=True))
         if msg_id is None:
-            self.record_action("send", dest, kind.wire_type, fields, in_reply_to)
+            self.record_action(protocol.Send(dest, kind.wire_type, fields, in_reply_to))
         else:
             # This message is an RPC request. Save it, so that `_after` can record the request together with its
             # timeout.
-            self._request = (msg_id, dest, kind.wire_type, fields)
+            self._request = (dest, kind.wire_type, fields)
 
     def _after(self, host: Host, seconds: float, wait: Wait, call: str) -> None:
-        self.record_action(call, *(self._request if call == "rpc" else (wait.token,)), seconds)
+        if call == "rpc":
+            dest, wire_type, fields = self._request
+            self.record_action(protocol.Rpc(wait.token, dest, wire_type, fields, timeout_s=seconds))
+        else:
+            self.record_action(protocol.Sleep(wait.token, seconds))
 
     def _arm(self, host: Host, name: str, seconds: float) -> None:
         host.timers[name] = 0
-        self.record_action("timer", plain(name), seconds)
+        self.record_action(protocol.SetTimer(plain(name), seconds))
 
     def _cancel(self, host: Host, name: str) -> None:
         super()._cancel(host, name)
-        self.record_action("cancel", name)
+        self.record_action(protocol.CancelTimer(name))
 
     def _save(self, host: Host, values: dict[str, Any]) -> None:
         super()._save(host, values)
         actions = self.actions
         self.actions = []
-        if self._exchange([*actions, ("save", values)]) != ["went", True]:
+        outcome = self._exchange([*actions, protocol.Save(values)])
+        if not (isinstance(outcome, protocol.SaveFinished) and outcome.succeeded):
             raise CrashNow
 
     def _note(self, host: Host, what: str, facts: dict[str, Any]) -> dict[str, Any]:
         facts = super()._note(host, what, facts)
-        self.record_action("note", plain(what), facts)
+        self.record_action(protocol.Note(plain(what), facts))
         return facts
 
 
@@ -181,18 +172,21 @@ class CollidingHostedNodes(HostedNodes):
     _Random = BadLuck
 
 
-def _raised(world: Core, error: Exception | Endless) -> tuple:
-    """Convert an exception from a node's handler to a tuple that can be sent to the check's process.
-
-    The tuple is the "raised" action that the module docstring describes.
-    """
+def _handler_failed(world: Core, error: Exception | Endless) -> protocol.HandlerFailed:
+    """Describe an exception from a node's handler for the judge."""
     violated = exception_violation(world, error)
     reported = violated.error
-    if isinstance(reported, LabError):
-        explanation = (reported.what, reported.cause, reported.do)
-    else:
-        explanation = (repr(error), "", "")
-    return ("raised", violated.name, *explanation, (type(reported).__name__, str(error), learner_frames(error)))
+    explained = reported if isinstance(reported, LabError) else LabError(repr(error))
+    # The learner's code can raise a `LabError` whose parts are not strings, which the judge would not accept.
+    return protocol.HandlerFailed(
+        violation=violated.name,
+        what=str(explained.what),
+        cause=str(explained.cause or ""),
+        do=str(explained.do or ""),
+        kind=type(reported).__name__,
+        message=str(error),
+        frames=learner_frames(error),
+    )
 
 
 # ------------------------------------------------------------------------------------------------ the driver
@@ -250,7 +244,7 @@ class NodeServer:
         handlers: The message types that each class handles.
     """
 
-    def __init__(self, classes: Mapping[str, type[Node]], tell: Tell, exchange: Callable) -> None:
+    def __init__(self, classes: Mapping[str, type[Node]], tell: Tell, exchange: Exchange) -> None:
         self.handlers = {name: sorted(contract.handlers_of(kind)) for name, kind in classes.items()}
         self._classes = classes
         self._tell = tell
@@ -258,25 +252,28 @@ class NodeServer:
         self._world: Any = None
         self._reported_unimplemented = False
 
-    def respond(self, request: list) -> list[tuple]:
+    def respond(self, request: protocol.Request) -> list[protocol.Action]:
         """Start a new simulation or deliver an event, and return the resulting actions."""
-        if request[0] == "open":
-            self._open(*request[1:])
+        if isinstance(request, protocol.OpenSimulation):
+            self._open(request)
             return []
-        actions = self._world.handle(*request)
-        if actions and actions[-1][0] == "raised" and not self._reported_unimplemented:
-            kind, message, frames = actions[-1][-1]
-            if kind == "NotImplementedError":
-                self._reported_unimplemented = True
-                self._tell.send(Failed(kind, message, frames))
+        actions = self._world.handle(request)
+        if actions and isinstance(actions[-1], protocol.HandlerFailed):
+            self._report_if_unimplemented(actions[-1])
         return actions
 
-    def _open(self, seed: int, names: list[str], peers: list[str], kinds: dict[str, str], is_colliding: bool) -> None:
+    def _open(self, request: protocol.OpenSimulation) -> None:
         if self._world is not None:
             self._world.discard()
-        world_class = CollidingHostedNodes if is_colliding else HostedNodes
-        classes = {name: self._classes[kind] for name, kind in kinds.items()}
-        self._world = world_class(classes, names, peers, seed, self._exchange)
+        world_class = CollidingHostedNodes if request.is_colliding else HostedNodes
+        classes = {node: self._classes[class_name] for node, class_name in request.class_names.items()}
+        self._world = world_class(classes, request.names, request.peers, request.seed, self._exchange)
+
+    def _report_if_unimplemented(self, failed: protocol.HandlerFailed) -> None:
+        """Report the first NotImplementedError to the check, whose verdict is then *not started*."""
+        if failed.kind == "NotImplementedError" and not self._reported_unimplemented:
+            self._reported_unimplemented = True
+            self._tell.send(Failed(failed.kind, failed.message, failed.frames))
 
 
 def serve_nodes(given: Any, tell: Tell, fd: int, names: list[str]) -> None:
@@ -288,15 +285,18 @@ def serve_nodes(given: Any, tell: Tell, fd: int, names: list[str]) -> None:
     write = os.fdopen(fd, "wb")
     classes = {name: getattr(given, name) for name in names}
 
-    def exchange(response: list) -> list | None:
+    def send_and_receive(response: object) -> protocol.Request | None:
         """Send `response` to the check's process. Return the next request, or None if the connection has closed."""
         write.write(json.dumps(response).encode() + b"\n")
         write.flush()
         line = read.readline()
-        return json.loads(line) if line else None
+        return protocol.decode_request(json.loads(line.decode())) if line else None
+
+    def exchange(actions: list[protocol.Action]) -> protocol.Request | None:
+        return send_and_receive(protocol.encode_actions(actions))
 
     server = NodeServer(classes, tell, exchange)
     with side_effects_forbidden(), watchdog.watching(classes.values()):
-        request = exchange([server.handlers])
+        request = send_and_receive(protocol.encode(protocol.Ready(server.handlers)))
         while request is not None:
             request = exchange(server.respond(request))

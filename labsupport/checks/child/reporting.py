@@ -44,20 +44,20 @@ class Tell:
         self.send(reports.Failed(type(error).__name__, str(error), learner_frames(error)))
 
 
-def learner_frames(error: BaseException) -> list[list[Any]]:
+def learner_frames(error: BaseException) -> list[reports.Frame]:
     """Return the frames of an exception's traceback that are in the learner's code."""
     return user_frames(traceback.extract_tb(error.__traceback__))
 
 
-def user_frames(frames: traceback.StackSummary) -> list[list[Any]]:
-    """Return the last traceback frames in the learner's code, each as [file, line, function, source].
+def user_frames(frames: traceback.StackSummary) -> list[reports.Frame]:
+    """Return the last traceback frames in the learner's code.
 
     Frames in this package or in any library are left out.
     """
     ours = str(pathlib.Path(os.path.abspath(__file__)).parents[2])
     foreign = (ours, *{sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")}, "<frozen")
     return [
-        [frame.filename, frame.lineno, frame.name, frame.line or ""]
+        reports.Frame(frame.filename, frame.lineno or 0, frame.name, frame.line or "")
         for frame in frames
         if not frame.filename.startswith(foreign)
     ][-MAX_FRAMES:]

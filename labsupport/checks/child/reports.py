@@ -3,6 +3,8 @@
 {"event": NAME, ...}                                 `Event`
 {"result": VALUE}                                    `Result`
 {"failed": KIND, "message": ..., "frames": [...]}    `Failed`
+
+Each frame is a list with the fields of a `Frame`.
 """
 
 from __future__ import annotations
@@ -29,12 +31,21 @@ class Result(NamedTuple):
     value: Any
 
 
+class Frame(NamedTuple):
+    """One entry of a traceback in the learner's code."""
+
+    file: str
+    line: int
+    function: str
+    source: str
+
+
 class Failed(NamedTuple):
-    """The learner's code has raised an exception. Each frame is [file, line, function, source]."""
+    """The learner's code has raised an exception. Pass the fields to `Failure.of`, which validates them."""
 
     kind: str
     message: str
-    frames: Sequence[Sequence[Any]]
+    frames: Sequence[Frame]
 
 
 Report = Event | Result | Failed
@@ -58,4 +69,5 @@ def decode(line: str | bytes) -> Report:
         return Event(str(fields.pop("event")), fields)
     if "result" in fields:
         return Result(fields["result"])
-    return Failed(fields["failed"], fields["message"], fields["frames"])
+    frames = [Frame(*frame) for frame in fields["frames"]]
+    return Failed(fields["failed"], fields["message"], frames)

@@ -26,7 +26,7 @@ from traitlets.config import Config
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import learner_frames
-from labsupport.checks.child.reports import Failed
+from labsupport.checks.child.reports import Failed, Frame
 
 
 class Shell(InteractiveShell):
@@ -62,7 +62,7 @@ class _ShellClient(NotebookClient):
         if error := Shell.instance().run(cell.metadata.name, cell.source):
             frames = learner_frames(error)
             if isinstance(error, SyntaxError) and error.text:
-                frames.append([error.filename or "", error.lineno or 0, "the text", error.text.strip()])
+                frames.append(Frame(error.filename or "", error.lineno or 0, "the text", error.text.strip()))
             self.tell.send(Failed(type(error).__name__, str(error), frames))
             raise CellExecutionError(str(error), type(error).__name__, str(error))
         return cell
