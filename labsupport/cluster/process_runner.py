@@ -23,6 +23,7 @@ from collections.abc import Callable
 from typing import Any
 
 from labsupport.cluster import SERVICES, TOLD, TRACE, refusal
+from labsupport.cluster.local_events import LocalEvent
 from labsupport.errors import LearnerError
 from labsupport.node import contract
 from labsupport.node.codec import from_body, packed_body
@@ -78,7 +79,7 @@ class ProcessRunner(Runner):
         self.loop = asyncio.new_event_loop()
         self.error: BaseException | None = None
         self.host: Host | None = None  # The `Host` is created when the `init` message gives the node its name.
-        self._log = self._tell
+        self._log = self._report_event
         self._early: list[dict] = []
         self._settings = 0  # This counter gives each `set_timer` call a unique number.
         self._out: list[str] = []
@@ -226,13 +227,13 @@ class ProcessRunner(Runner):
 
     # Outgoing messages
 
-    def _tell(self, record: tuple) -> None:
+    def _report_event(self, record: tuple) -> None:
         """Report a local event, such as a timer or a save, to the cluster's trace. If tracing is off, write `ctx.note`
         events to standard error and ignore the other events.
         """
         _, kind, name, detail = record
         if self.given.traced and kind in TOLD:
-            self._put(name, TRACE, {"kind": kind, "detail": detail})
+            self._put(name, TRACE, LocalEvent(kind, detail).as_body())
         elif kind == "note":
             os.write(2, f"{name} {detail[0]} {_write(detail[1])}\n".encode())
 

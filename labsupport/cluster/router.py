@@ -26,8 +26,9 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from labsupport.cluster import SERVICES, TOLD, TRACE
+from labsupport.cluster import SERVICES, TRACE
 from labsupport.cluster.ends import End, NodeEnd, ServiceEnd, Way, read, write
+from labsupport.cluster.local_events import LocalEvent
 from labsupport.cluster.report import NodeCrashed, Problems
 from labsupport.errors import LearnerError, ServiceError
 from labsupport.node.faults import Faults, Link
@@ -248,7 +249,7 @@ class Router(Parted, LoopThread):
             self._stray(source, line)
             return line, None
         if dest == TRACE:
-            self._told(source, line, body)
+            self._record_local_event(source, line, body)
             return line, None
         if dest == STARTER:
             self._started(source, body)
@@ -270,17 +271,16 @@ class Router(Parted, LoopThread):
         if text.strip():
             self.problems.stray(source.name, text)
 
-    def _told(self, source: End, line: bytes, body: dict) -> None:
+    def _record_local_event(self, source: End, line: bytes, body: dict) -> None:
         """Add an event that a node's process has reported, such as a timer or a save, to the trace. `body` is the JSON
         body of the report.
         """
-        kind, detail = body.get("kind"), body.get("detail")
-        if kind not in TOLD:
+        event = LocalEvent.from_body(body)
+        if event is None:
             self._stray(source, line)
             return
-        detail = tuple(detail) if isinstance(detail, list) else detail
         self._recorded_bytes += len(line)
-        self.records.append((self.now_us, kind, source.name, detail))
+        self.records.append((self.now_us, event.kind, source.name, event.detail))
 
     def _started(self, source: End, body: dict) -> None:
         if body.get("type") == "init_ok" and isinstance(source, NodeEnd) and not source.ready:

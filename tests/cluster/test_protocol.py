@@ -9,6 +9,7 @@ import time
 import pytest
 
 from labsupport.cluster.cluster import Cluster
+from labsupport.cluster.local_events import LocalEvent
 from labsupport.cluster.report import NodeCrashed
 from labsupport.errors import LearnerError, ServiceError, SetupError
 from tests.cluster.test_cluster import LIMIT_S
@@ -40,6 +41,16 @@ def test_stray_lines_are_told_and_the_node_goes_on():
     assert len(texts) == 3 and "Hello, I am a node!" in texts[0] and "is not JSON" in texts[0]
     assert "truncated" in texts[1] and "standard error" in texts[1]
     assert "n1: 2 more of this kind (stray line)." in cluster.problems
+
+
+def test_a_local_event_keeps_the_wire_format_of_earlier_releases():
+    assert LocalEvent("timer", "election").as_body() == {"kind": "timer", "detail": "election"}
+    assert LocalEvent.from_body({"kind": "timeout", "detail": ["n2", "read"]}) == ("timeout", ("n2", "read"))
+
+
+@pytest.mark.parametrize("body", [{}, {"kind": "crash"}, {"kind": ["timer"]}])
+def test_a_body_without_a_valid_kind_is_not_a_local_event(body):
+    assert LocalEvent.from_body(body) is None
 
 
 def test_a_request_may_be_passed_on_under_the_clients_name():
