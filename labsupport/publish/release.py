@@ -12,6 +12,8 @@ that start with ``#: `` instead:
 A cell tagged ``exercise`` becomes nbgrader's *autograded answer*, and one tagged ``check`` becomes its *autograder
 tests* (https://nbgrader.readthedocs.io/en/stable/contributor_guide/metadata.html). A cell tagged ``instructor-only`` is
 omitted.
+
+`edition` packs the generated notebooks with the rest of the course.
 """
 
 from __future__ import annotations
@@ -20,37 +22,31 @@ import argparse
 import pathlib
 import re
 import sys
-import zipfile
-from collections.abc import Mapping
 from typing import Any
 
 from labsupport import formats, locations
 from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
-from labsupport.publish import glossary, versions
+from labsupport.publish import glossary
+
+# These names are also imported from this module, so the ones that it does not use stay available too.
+from labsupport.publish.edition import (  # noqa: F401
+    FOR_LEARNERS,
+    NOT_FOR_LEARNERS,
+    NOT_GIVEN_OUT,
+    WITHHELD_LINK,
+    ZIP_EPOCH,
+    for_learners,
+    given_out,
+    pack,
+)
 
 ROOT = locations.COURSE
 SOLUTIONS, LESSONS = catalogue.SOLUTIONS, ROOT / "lessons"
 
 # This matches the cells that call `predict` or `saw`. They are collapsed, because their source shows the answer.
 QUESTION = re.compile(r"^(?:predict|saw)\(", re.M)
-FOR_LEARNERS = (
-    "README.md",
-    "LICENSE",
-    "requirements.txt",
-    "pyproject.toml",
-    "docker-compose.yml",
-    "Dockerfile",
-    ".devcontainer",
-    "docs",
-    "lessons",
-    "labsupport",
-)
-NOT_GIVEN_OUT = re.compile(r"(^|/)(\.(?!devcontainer/)|__pycache__)|\.py[co]$")
-ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # This is the earliest date that a zip file can store.
-NOT_FOR_LEARNERS = re.compile(r"<!-- not for learners -->\n.*?<!-- for all -->\n", re.DOTALL)
-WITHHELD_LINK = re.compile(r"\[([^\]]+)\]\((?:\.\./)?(?:solutions/|tests/)[^)]*\)")
 REGION = re.compile(
     rf"^(?P<indent>[ \t]*){BEGIN}[ \t]*\n(?P<solution>(?:(?!.*{BEGIN}).*\n)*?)[ \t]*{END}[ \t]*$", re.MULTILINE
 )
@@ -148,50 +144,6 @@ def outdated() -> dict[pathlib.Path, str | None]:
         stray = {path: None for path in LESSONS.glob("*.ipynb") if path not in wanted}
     differing = {path: text for path, text in wanted.items() if not path.exists() or path.read_text("utf-8") != text}
     return {**differing, **stray}
-
-
-def given_out() -> dict[str, bytes]:
-    """Return the files of the learners' edition by name. It has no solutions and no tests."""
-    places = [ROOT / name for name in FOR_LEARNERS if (ROOT / name).exists()]
-    paths = [path for place in places for path in (sorted(place.rglob("*")) if place.is_dir() else [place])]
-    names = [str(path.relative_to(ROOT)) for path in paths if path.is_file()]
-    files = {name: (ROOT / name).read_bytes() for name in names if not NOT_GIVEN_OUT.search(name)}
-    # Record the digests of the unedited lessons. An unpacked copy of the course has no other way to tell what the
-    # learner has edited.
-    known = versions.released()
-    versions.add(known, {name: data for name, data in files.items() if name.startswith("lessons/")})
-    files[f"labsupport/publish/{versions.RELEASED_FILE.name}"] = versions.dumps(known).encode()
-    return {name: for_learners(name, data) for name, data in files.items()}
-
-
-def for_learners(name: str, data: bytes) -> bytes:
-    """Return a file's contents for the learners' edition, without instructor-only Markdown passages and links."""
-    if not name.endswith(".md"):
-        return data
-    return WITHHELD_LINK.sub(r"\1", NOT_FOR_LEARNERS.sub("", data.decode())).encode()
-
-
-def pack(folder: pathlib.Path, files: Mapping[str, bytes], inside: str = "") -> None:
-    """Write `files` to a new folder, and also to a reproducible zip file next to that folder.
-
-    In the zip file, each name gets the prefix `inside`. Files that start with "#!" are made executable.
-
-    Raises:
-        LearnerError: the folder exists and is not empty, or the zip file is there.
-    """
-    archive = folder.with_name(f"{folder.name}.zip")
-    if archive.exists() or (folder.exists() and any(folder.iterdir())):
-        raise LearnerError(f"{folder} or {archive} already exists", do="remove it, or choose another folder")
-    folder.mkdir(parents=True, exist_ok=True)
-    with zipfile.ZipFile(archive, "w", zipfile.ZIP_DEFLATED) as file:
-        for name, data in files.items():
-            path, entry = folder / name, zipfile.ZipInfo(f"{inside}{name}", ZIP_EPOCH)
-            mode = 0o755 if data.startswith(b"#!") else 0o644
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(data)
-            path.chmod(mode)
-            entry.external_attr = mode << 16
-            file.writestr(entry, data, zipfile.ZIP_DEFLATED)
 
 
 def main(args: argparse.Namespace) -> int:

@@ -14,7 +14,7 @@ import pytest
 
 from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
-from labsupport.publish import release
+from labsupport.publish import edition, release
 
 
 def notebook(*cells: dict) -> str:
@@ -29,7 +29,7 @@ def released(*cells: dict) -> list[dict]:
 def bundle(folder: pathlib.Path) -> list[str]:
     """What `release --for-learners` makes; the names of the files."""
     release.main(argparse.Namespace(for_learners=folder))
-    return list(release.given_out())
+    return list(edition.given_out())
 
 
 def test_lessons_is_what_solutions_gives():
@@ -124,7 +124,7 @@ def test_ids_must_be_readable_and_there_once(ids):
 
 def test_the_bundle_for_learners_has_lessons_and_the_package_and_nothing_to_copy_from(tmp_path):
     names = bundle(tmp_path / "course")
-    assert {name.split("/")[0] for name in names} == set(release.FOR_LEARNERS)
+    assert {name.split("/")[0] for name in names} == set(edition.FOR_LEARNERS)
     assert [name for name in names if name.startswith("solutions") or "_answers" in name or "__pycache__" in name] == []
     assert (tmp_path / "course/lessons/00_start_here.ipynb").read_bytes() == (
         release.LESSONS / "00_start_here.ipynb"
