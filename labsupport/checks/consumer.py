@@ -203,7 +203,7 @@ class Consumer(Stage):
         self._wait_for_requeue()
 
     def _wait_for_requeue(self) -> None:
-        self.settles(lambda: self.source.take_back(self.queue), "the broker to requeue the unacknowledged jobs")
+        self.settles(lambda: self.source.take_back(self.queue), what="the broker to requeue the unacknowledged jobs")
 
     def _replace_worker(self, held: Stop, why: str, job: Job) -> None:
         """Kill the worker, start a new one, and wait until the new one has acknowledged or rejected `job`."""
@@ -238,7 +238,7 @@ class Consumer(Stage):
         """
         stop = self.wire.stop_at(lambda event: event.sent and event.kind == kind and job.body in event.bodies)
         self.publish(job)
-        self.until(lambda: stop.reached, f"the worker to send the {kind} for {job}")
+        self.until(lambda: stop.reached, what=f"the worker to send the {kind} for {job}")
         return stop
 
     def settled(self, *jobs: Job, by: Child | None = None, times: int = 1) -> bool:
@@ -265,7 +265,7 @@ class Consumer(Stage):
             return self.settled(*jobs, by=by, times=times) or self._is_requeued_endlessly(*jobs)
 
         which = f"{jobs[0]}" if len(jobs) == 1 else f"{len(jobs)} jobs"
-        self.until(is_decided, f"{which} to be acknowledged", by=by)
+        self.until(is_decided, what=f"{which} to be acknowledged", by=by)
         self.must(
             not self._is_requeued_endlessly(*jobs),
             misconception="",
@@ -330,7 +330,7 @@ class Consumer(Stage):
         self.publish(*batch)
         if not self.workers_started:
             self.next_worker()
-        self.until(lambda: stop.reached, "the worker to send its first job to the store")
+        self.until(lambda: stop.reached, what="the worker to send its first job to the store")
         job = next(job for job in batch if stop.event.concerns(job.marks))
         self.about = job.marks
         prefetched = count - self.source.waiting(self.queue)
@@ -467,7 +467,7 @@ class Consumer(Stage):
         stop = self._hold_next_step()
         self.publish(job)
         for held in self.steps(self.worker, stop):
-            self.settles(functools.partial(self._earlier_commands_are_answered, held), "the store to respond")
+            self.settles(functools.partial(self._earlier_commands_are_answered, held), what="the store to respond")
             if held.event.kind == "ack":
                 held.release()
                 break
@@ -503,7 +503,7 @@ class Consumer(Stage):
         def store_has_refused() -> bool:
             return any(event.kind == "reply" and event.concerns([refusal]) for event in self.events)
 
-        self.until(store_has_refused, f"the worker to send {job} to the store")
+        self.until(store_has_refused, what=f"the worker to send {job} to the store")
         set_full(False)
         self.wire.note("check: the store accepts writes again")
         self.wait_for_recovery(job)
@@ -637,7 +637,7 @@ class Consumer(Stage):
         )
         if self.worker.failure and self.worker.failure.kind not in ("SystemExit", "KeyboardInterrupt"):
             raise ChildEnded(self.worker, "the worker to shut down after SIGTERM")
-        self.settles(lambda: self.wire.is_over(self._names[self.worker]), "the worker's connections to close")
+        self.settles(lambda: self.wire.is_over(self._names[self.worker]), what="the worker's connections to close")
         self._wait_for_requeue()
         self.must(
             self.settled(job) and self.has(job),

@@ -106,6 +106,10 @@ class _Lane(threading.Thread):
 
     def wait_for(self, condition: Callable[[], object]) -> None:
         """Wait until `condition` is true or this thread has ended. If the thread failed first, raise its exception."""
-        self._main_run.wait_until(lambda: condition() or not self.is_alive(), "a test case", math.inf, POLL_INTERVAL_S)
+
+        def is_over() -> object:
+            return condition() or not self.is_alive()
+
+        self._main_run.wait_until(is_over, what="a test case", timeout_s=math.inf, every_s=POLL_INTERVAL_S)
         if self._error is not None and not condition():
             raise self._error

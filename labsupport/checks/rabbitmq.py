@@ -73,8 +73,8 @@ class Queues:
             yield self._channel
         except REFUSALS as refusal:
             self._run.reject(
-                "",
-                f"after your code ran, the broker rejected an operation that it had accepted before: {refusal}",
+                misconception="",
+                summary=f"after your code ran, the broker rejected an operation that it had accepted before: {refusal}",
                 expected="the queues keep their original configuration",
                 got=refusal,
             )
@@ -204,7 +204,7 @@ class QueueConsumer(Consumer):
         try:
             self.until(
                 is_decided,
-                f"{len(poison)} malformed messages and the valid job after them to be acknowledged or rejected",
+                what=f"{len(poison)} malformed messages and the valid job after them to be acknowledged or rejected",
             )
         except ChildEnded as ended:
             if not (failure := ended.child.failure):

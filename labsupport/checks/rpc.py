@@ -121,7 +121,7 @@ class RpcStage(Stage):
 
     def let_go(self, held: Stop) -> None:
         """Wait until the breakpoint `held` has caught a call from the learner's code, then let that call proceed."""
-        self.until(lambda: held.reached, "the call that the check is delaying")
+        self.until(lambda: held.reached, what="the call that the check is delaying")
         self.wire.note(f"check: releases the delayed response to {str(held.event).removeprefix(f'{LEARNER}: ')}")
         held.release()
 
@@ -131,7 +131,7 @@ class RpcStage(Stage):
         # Record this note before making the call, so that a verdict shows it before the events that the call causes.
         self.wire.note(f"check: calls {shown}")
         asked = self.peer.ask(function, *arguments)
-        self.until(asked.done, f"{shown} to return")
+        self.until(asked.done, what=f"{shown} to return")
         self.passes(f"raises {asked.exception()}" if asked.exception() else f"returns {asked.result()!r}")
         return asked
 
@@ -144,7 +144,7 @@ class RpcStage(Stage):
 
         If the call raised an exception, the learner's answer fails.
         """
-        self.until(asked.done, f"{function} to return")
+        self.until(asked.done, what=f"{function} to return")
         self.must(
             not asked.exception(),
             misconception="",

@@ -52,9 +52,9 @@ inspects the server:
             held = self.wire.stop_at(lambda event: event.kind == "deliver")
             self.queues.publish("greetings", b"hello")
             self.worker = self.launch("worker", run_worker, url=self.wire.relay(self.queues.url, "worker"))
-            self.until(lambda: held.reached, "the broker to deliver the greeting")
+            self.until(lambda: held.reached, what="the broker to deliver the greeting")
             self.kill(self.worker, held, "the delivery never arrives")
-            self.settles(lambda: self.queues.take_back("greetings"), "the broker to requeue the message")
+            self.settles(lambda: self.queues.take_back("greetings"), what="the broker to requeue the message")
             left = self.queues.waiting("greetings")
             self.must(left == 1, misconception="auto_ack", sentence="the greeting is lost", expected=1, got=left)
 
@@ -295,8 +295,8 @@ class Stage:
         story = [*messages, *self.facts(), *more, *evidence]
         latest = [str(event) for event in self.wire.events[-6:]] if self.needs_servers else [sentence]
         self.run.reject(
-            proved(misconception),
-            sentence,
+            misconception=proved(misconception),
+            summary=sentence,
             expected=expected,
             got=got,
             evidence=story or latest or ["the check recorded no network messages"],
@@ -374,7 +374,7 @@ class Stage:
         Never fail an answer only because of this timeout, since the machine may be busy.
         """
         with contextlib.suppress(TimeoutError):
-            return self.run.wait_until(condition, "it", at_most_s, LOOK_S)
+            return self.run.wait_until(condition, what="it", timeout_s=at_most_s, every_s=LOOK_S)
         return None
 
     def sleep(self, seconds: float) -> None:
@@ -419,7 +419,7 @@ class Stage:
         A timeout ends the check with the verdict *unknown*.
         """
         try:
-            self.run.wait_until(condition, what, SERVERS_S, LOOK_S)
+            self.run.wait_until(condition, what=what, timeout_s=SERVERS_S, every_s=LOOK_S)
         except TimeoutError as late:
             self.run.unknown(f"{late}; the machine may be too busy, so run the check again")
 
@@ -442,9 +442,11 @@ class Stage:
         if self.wire.is_full:
             megabytes = self.wire.heard // 1_000_000
             self.run.reject(
-                "",
-                f"your code transferred {megabytes} MB over its connections without finishing; look for an "
-                "endless loop",
+                misconception="",
+                summary=(
+                    f"your code transferred {megabytes} MB over its connections without finishing; look for an "
+                    "endless loop"
+                ),
             )
 
     def _raise_child_ended(self, actor: Child, timer: _ProgressTimer) -> NoReturn:
@@ -488,7 +490,7 @@ class Stage:
 
         `function` is the name that the verdict uses for the function on timeout.
         """
-        return self.until(lambda: child.returned, f"{function} to return", by=child)[-1]
+        return self.until(lambda: child.returned, what=f"{function} to return", by=child)[-1]
 
     def went_well(self) -> None:
         """Record how many messages of each kind the learner's function has exchanged in a run without faults.
@@ -536,7 +538,7 @@ class Stage:
         actor.kill()
         if held:
             held.cut()
-        self.settles(lambda: self.wire.is_over(self._names[actor]), "the killed process's connections to close")
+        self.settles(lambda: self.wire.is_over(self._names[actor]), what="the killed process's connections to close")
 
 
 class _ProgressTimer:

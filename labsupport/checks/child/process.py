@@ -141,14 +141,14 @@ class Child(contextlib.AbstractContextManager["Child"]):
                     self._updated.wait(POLL_INTERVAL_S)
                 return event
 
-        return self.until(take_event, timeout_s, what or f"the event {name!r}")
+        return self.until(take_event, timeout_s=timeout_s, what=what or f"the event {name!r}")
 
     def result(self, timeout_s: float = 30.0, what: str = "your code to finish") -> Any:
         """Wait until the child process exits, and return the result of the function that it ran (the driver).
 
         See `until` for the errors.
         """
-        self.until(lambda: self._ended.wait(POLL_INTERVAL_S) or None, timeout_s, what)
+        self.until(lambda: self._ended.wait(POLL_INTERVAL_S) or None, timeout_s=timeout_s, what=what)
         if not self._result:
             raise ChildEnded(self, what)
         return self._result[0]
