@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import ast
 import doctest
+import importlib
 import json
 import os
 import re
@@ -13,8 +15,9 @@ from pathlib import Path
 import pytest
 
 import labsupport
+from labsupport.node.messages import Message
 from labsupport.publish import api_reference
-from labsupport.publish.api_reference import LESSON_LIBRARIES, SUPPORTING_TYPES, TOPICS, describe
+from labsupport.publish.api_reference import LESSON_LIBRARIES, SUPPORTING_TYPES, TOPICS, Entry, describe
 
 ROOT = Path(__file__).resolve().parents[1]
 NOTEBOOKS = sorted([*ROOT.glob("solutions/*.ipynb"), *ROOT.glob("lessons/*.ipynb")])
@@ -23,10 +26,17 @@ EXAMPLE_TIMEOUT_S = 900
 # The examples of these names start servers. Each runs in its own test, so that the suite can spread them out.
 NEED_SERVERS = [*TOPICS["Services"].split(), "LiveChart", "Assignment"]
 
+LESSONS = sorted({module.split(".")[2] for module in LESSON_LIBRARIES})
+CHECKED_LIBRARIES = list(LESSON_LIBRARIES)
+CHECKED_LIBRARIES = [module for module in CHECKED_LIBRARIES if module < "labsupport.lessons.l15"]  # Lessons 00 to 14.
+
 # Examples run in a fresh interpreter, as in a notebook, because they define messages and list the running services.
 RUN_EXAMPLES = """
 import doctest, json, sys
 
+from labsupport.lessons.l08_stores import etcd
+
+etcd.PATIENCE_S = 60  # On a busy machine, a request can take longer than the client's default timeout.
 runner = doctest.DocTestRunner(verbose=False)
 for name, docstring in json.load(sys.stdin).items():
     runner.run(doctest.DocTestParser().get_doctest(docstring, {"__name__": "__main__"}, name, name, 0))
@@ -34,11 +44,10 @@ sys.exit(1 if runner.failures or not runner.tries else 0)
 """
 
 
-@pytest.fixture(scope="module")
-def docstrings() -> dict[str, str]:
-    """The docstring of every object and member in the reference, by qualified name."""
+def docstrings_of(modules: dict[str, str]) -> dict[str, str]:
+    """Return the docstrings of these modules' listed objects and of their members, by qualified name."""
     found = {}
-    for module, names in {"labsupport": " ".join(TOPICS.values()), **SUPPORTING_TYPES, **LESSON_LIBRARIES}.items():
+    for module, names in modules.items():
         for name in names.split():
             entry = describe(module, name)
             found[f"{module}.{name}"] = entry.docstring
@@ -46,8 +55,56 @@ def docstrings() -> dict[str, str]:
     return found
 
 
+@pytest.fixture(scope="module")
+def docstrings() -> dict[str, str]:
+    """The docstring of every object and member in the reference, by qualified name."""
+    return docstrings_of({"labsupport": " ".join(TOPICS.values()), **SUPPORTING_TYPES, **LESSON_LIBRARIES})
+
+
 def example_of(docstring: str) -> list[tuple[str, str]]:
     return [(example.source, example.want) for example in doctest.DocTestParser().get_examples(docstring)]
+
+
+def demonstrates(docstring: str, name: str) -> bool:
+    """Return whether a docstring's example checks a result and uses `name`. An import alone is not a use."""
+    example = example_of(docstring)
+    nodes = list(ast.walk(ast.parse("".join(source for source, _ in example))))
+    used = {node.id for node in nodes if isinstance(node, ast.Name)}
+    used |= {node.attr for node in nodes if isinstance(node, ast.Attribute)}
+    return name in used and any(want for _, want in example)
+
+
+def is_plain_message(value: object, entry: Entry) -> bool:
+    """Return whether `value` is a message class that has only fields."""
+    return isinstance(value, type) and issubclass(value, Message) and not entry.members
+
+
+def names_without_example(module: str, entries: list[Entry]) -> list[str]:
+    """Return the functions and classes of a lesson library that no example demonstrates.
+
+    Each needs an example in its own docstring, with one exemption: a plain message class makes sense only as part of a
+    protocol, so the example of any name in the same library may demonstrate it. Constants need no example.
+    """
+    missing = []
+    for entry in entries:
+        value = getattr(importlib.import_module(module), entry.name)
+        candidates = entries if is_plain_message(value, entry) else [entry]
+        if callable(value) and not any(demonstrates(candidate.docstring, entry.name) for candidate in candidates):
+            missing.append(entry.name)
+    return missing
+
+
+def undocumented_parameters(entry: Entry) -> list[str]:
+    """Return the parameters of a function or constructor that have no item under "Args:" or "Attributes:"."""
+    sections = re.findall(r"^(?:Args|Attributes):\n((?: .*\n?)+)", entry.docstring, re.MULTILINE)
+    items = re.findall(r"^ {4}(\S[^:\n]*):", "".join(sections), re.MULTILINE)
+    documented = re.findall(r"\w+", " ".join(items))
+    names = [parameter.partition("=")[0].lstrip("*") for parameter in entry.parameters or ()]
+    return [name for name in names if name and name not in documented]
+
+
+def entries_of(module: str) -> list[Entry]:
+    return [describe(module, name) for name in LESSON_LIBRARIES[module].split()]
 
 
 def run_examples(docstrings: dict[str, str], directory: Path) -> subprocess.CompletedProcess[str]:
@@ -98,12 +155,54 @@ def test_every_exported_name_has_an_example_that_uses_it_and_checks_a_result(doc
     assert missing == []
 
 
+@pytest.mark.parametrize("module", CHECKED_LIBRARIES)
+def test_every_function_and_class_of_a_lesson_library_has_an_example(module):
+    assert names_without_example(module, entries_of(module)) == []
+
+
+@pytest.mark.parametrize("module", CHECKED_LIBRARIES)
+def test_every_function_and_class_of_a_lesson_library_documents_its_arguments(module):
+    missing = [f"{entry.name}({name})" for entry in entries_of(module) for name in undocumented_parameters(entry)]
+    assert missing == []
+
+
+@pytest.mark.parametrize(
+    ("example", "missing"),
+    [
+        (">>> Member, Propose\nresult", []),
+        (">>> Member\nresult", ["Propose"]),
+        (">>> from nodes import Propose\n>>> Member\nresult", ["Propose"]),
+        (">>> Member, Propose", ["Member", "Propose"]),
+        ("This docstring has no example.", ["Member", "Propose"]),
+    ],
+)
+def test_a_missing_example_is_detected(example, missing):
+    entries = [Entry("Member", example), Entry("Propose", "")]
+    assert names_without_example("labsupport.lessons.l11_paxos_zab.nodes", entries) == missing
+
+
+def test_only_a_plain_message_may_rely_on_the_example_of_another_name():
+    entries = [
+        Entry("Member", ">>> Member, QuorumNode, Propose, Chosen\nresult"),
+        Entry("QuorumNode", ""),
+        Entry("Propose", ""),
+        Entry("Chosen", "", members=(Entry("method", "Do something."),)),
+    ]
+    assert names_without_example("labsupport.lessons.l11_paxos_zab.nodes", entries) == ["QuorumNode", "Chosen"]
+
+
+def test_an_undocumented_argument_is_detected():
+    docstring = "Write `value`.\n\nArgs:\n    url, key: Where to write the\n        value: a string."
+    entry = Entry("put", docstring, parameters=("url", "key", "value", "*", "timeout_s=2", "**options"))
+    assert undocumented_parameters(entry) == ["value", "timeout_s", "options"]
+
+
 def test_no_example_is_skipped(docstrings):
     assert [name for name, docstring in docstrings.items() if "+SKIP" in docstring] == []
 
 
 def test_the_examples_without_servers_run(docstrings, tmp_path):
-    separate = {f"labsupport.{name}" for name in NEED_SERVERS}
+    separate = {f"labsupport.{name}" for name in NEED_SERVERS} | docstrings_of(LESSON_LIBRARIES).keys()
     result = run_examples({name: text for name, text in docstrings.items() if name not in separate}, tmp_path)
     assert result.returncode == 0, result.stdout + result.stderr
 
@@ -111,6 +210,14 @@ def test_the_examples_without_servers_run(docstrings, tmp_path):
 @pytest.mark.parametrize("name", [name for name in NEED_SERVERS if name != "open_session"])
 def test_the_example_runs_against_real_servers(name, tmp_path):
     result = run_examples({name: describe("labsupport", name).docstring}, tmp_path)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize("lesson", LESSONS)
+def test_the_examples_of_a_lesson_run(lesson, tmp_path):
+    """Each lesson gets its own interpreter, because different lessons have messages with the same name."""
+    libraries = {module: names for module, names in LESSON_LIBRARIES.items() if module.split(".")[2] == lesson}
+    result = run_examples(docstrings_of(libraries), tmp_path)
     assert result.returncode == 0, result.stdout + result.stderr
 
 

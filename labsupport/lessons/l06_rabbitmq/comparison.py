@@ -241,6 +241,23 @@ def compare_brokers(services: Sequence[Service], failure: str) -> dict[str, str]
 
     Returns:
         The anomalies and the recovery time for each broker's name, such as ``{"NATS": "1 late · 2.0 s"}``.
+
+    Raises:
+        KeyError: `failure` is not one of these names, or a service is not one of these brokers.
+        ServiceError: A step of an experiment did not finish within 60 seconds, usually because the machine is too busy.
+
+    In this example, the publisher crashes before it records a confirm, so its successor publishes that message again.
+    The recovery time differs from run to run.
+
+    >>> from labsupport import Nats
+    >>> from labsupport.lessons.l06_rabbitmq.comparison import compare_brokers
+    >>> cluster = Nats(nodes=3).start(external=False)
+    >>> results = compare_brokers([cluster], "publisher crash")  # doctest: +ELLIPSIS
+    Injected failure: publisher crash
+      NATS      ... s
+    >>> "repeated" in results["NATS"]
+    True
+    >>> cluster.stop()
     """
     print(f"Injected failure: {failure}")
     results = {}

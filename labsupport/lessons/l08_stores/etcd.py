@@ -17,7 +17,24 @@ PATIENCE_S = 2.0  # This is the default request timeout. An established watch ha
 
 
 class Compacted(Exception):
-    """The requested revision has been compacted. `revision` is the oldest one that is still available."""
+    """Raised by `changes` when the requested revision has been compacted.
+
+    Args:
+        revision: The oldest revision that is still available. It is stored in the attribute `revision`.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.lessons.l08_stores.etcd import Compacted, changes, compact, put
+    >>> server = Etcd().start(external=False)
+    >>> first = put(server.url, "color", "red")
+    >>> second = put(server.url, "color", "blue")
+    >>> compact(server.url, second)
+    >>> try:
+    ...     next(changes(server.url, "color", revision=first))
+    ... except Compacted as error:
+    ...     print(error.revision == second)
+    True
+    >>> server.stop()
+    """
 
     def __init__(self, revision: int) -> None:
         super().__init__(f"the history has been compacted up to revision {revision}")
@@ -44,17 +61,78 @@ def ask(url: str, path: str, patience_s: float | None = None, **body: Any) -> di
 
 
 def put(url: str, key: str, value: str, patience_s: float | None = None) -> int:
-    """Write a key and return the store's new revision. `patience_s` is the timeout in seconds."""
+    """Write a key and return the store's new revision.
+
+    Args:
+        url: The address of an etcd node.
+        key: The key to create or overwrite.
+        value: The new value.
+        patience_s: The timeout in seconds. The default is two seconds.
+
+    Raises:
+        OSError: The request failed, and the write may or may not have been applied.
+
+    A new store is at revision 1, and every write increases the revision, whichever key it changes.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.lessons.l08_stores.etcd import put
+    >>> server = Etcd().start(external=False)
+    >>> put(server.url, "color", "red")
+    2
+    >>> put(server.url, "size", "large")
+    3
+    >>> server.stop()
+    """
     return int(ask(url, "kv/put", patience_s, key=coded(key), value=coded(value))["header"]["revision"])
 
 
 def delete(url: str, key: str) -> int:
-    """Delete a key and return the store's revision afterwards."""
+    """Delete a key and return the store's revision afterwards.
+
+    Args:
+        url: The address of an etcd node.
+        key: The key to delete. If it does not exist, nothing changes.
+
+    Raises:
+        OSError: The request failed, and the key may or may not have been deleted.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.lessons.l08_stores.etcd import delete, put
+    >>> server = Etcd().start(external=False)
+    >>> put(server.url, "color", "red")
+    2
+    >>> delete(server.url, "color")
+    3
+    >>> delete(server.url, "color")  # The key no longer exists, so the revision stays the same.
+    3
+    >>> server.stop()
+    """
     return int(ask(url, "kv/deleterange", key=coded(key))["header"]["revision"])
 
 
 def compact(url: str, revision: int) -> None:
-    """Discard the history before `revision`. The current value of each key is kept."""
+    """Discard the history before `revision`. The current value of each key is kept.
+
+    Args:
+        url: The address of an etcd node.
+        revision: The oldest revision to keep.
+
+    Raises:
+        OSError: The connection broke, the request timed out, or `revision` is in the future or already compacted.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.lessons.l08_stores.etcd import changes, compact, put, read
+    >>> server = Etcd().start(external=False)
+    >>> first = put(server.url, "color", "red")
+    >>> second = put(server.url, "size", "large")
+    >>> compact(server.url, second)
+    >>> read(server.url, "color")
+    ({'color': 'red'}, 3)
+    >>> next(changes(server.url, "color", revision=first))
+    Traceback (most recent call last):
+    labsupport.lessons.l08_stores.etcd.Compacted: the history has been compacted up to revision 3
+    >>> server.stop()
+    """
     ask(url, "kv/compaction", revision=revision, physical=True)
 
 
@@ -64,8 +142,24 @@ def read(url: str, prefix: str, serializable: bool = False) -> tuple[dict[str, s
     By default the read is linearizable, which requires the node to reach a majority of the cluster. A serializable read
     is answered by the node alone, so it can be stale.
 
+    Args:
+        url: The address of an etcd node.
+        prefix: The prefix of the keys to read. It must not be empty.
+        serializable: Whether to read the node's local state without contacting the other nodes.
+
     Raises:
         OSError: The connection broke, the request timed out, or etcd returned an error.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.lessons.l08_stores.etcd import put, read
+    >>> server = Etcd().start(external=False)
+    >>> put(server.url, "config/color", "red")
+    2
+    >>> put(server.url, "users/ann", "admin")
+    3
+    >>> read(server.url, "config/")
+    ({'config/color': 'red'}, 3)
+    >>> server.stop()
     """
     answer = ask(url, "kv/range", **keys_with(prefix), serializable=serializable)
     found = {text(pair["key"]): text(pair.get("value", "")) for pair in answer.get("kvs", ())}
@@ -75,14 +169,30 @@ def read(url: str, prefix: str, serializable: bool = False) -> tuple[dict[str, s
 def changes(url: str, prefix: str, revision: int = 0) -> Iterator[tuple[int, str, str | None]]:
     """Watch a prefix and yield (revision, key, value) for each change. The value is None for a deletion.
 
+    The watch starts when you request the first change, and then waits for further changes without a timeout.
+
     Args:
         url: The address of an etcd node.
-        prefix: The prefix of the keys to watch.
+        prefix: The prefix of the keys to watch. It must not be empty.
         revision: The first revision to report. With 0, only future changes are reported.
 
     Raises:
         OSError: The connection broke, or etcd did not respond to the initial request in time.
         Compacted: The requested revision is no longer in the history.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.lessons.l08_stores.etcd import changes, delete, put
+    >>> server = Etcd().start(external=False)
+    >>> revision = put(server.url, "config/color", "red")
+    >>> watch = changes(server.url, "config/", revision)
+    >>> next(watch)
+    (2, 'config/color', 'red')
+    >>> delete(server.url, "config/color")
+    3
+    >>> next(watch)
+    (3, 'config/color', None)
+    >>> watch.close()
+    >>> server.stop()
     """
     wanted = {"create_request": {**keys_with(prefix), "start_revision": revision}}
     with _post(url, "watch", wanted) as (connection, answer):

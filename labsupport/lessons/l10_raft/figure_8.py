@@ -13,7 +13,16 @@ from labsupport.sim.steps import Steps
 
 
 class Hasty(Raft):
-    """An incorrect Raft that commits any entry that a majority stores, even an entry from an earlier term."""
+    """An incorrect Raft that commits any entry that a majority stores, even an entry from an earlier term.
+
+    A search that follows `STAGES` finds a run in which a later leader overwrites such an entry.
+
+    >>> from labsupport import explore
+    >>> from labsupport.lessons.l10_raft.figure_8 import STAGES, Hasty, SameEntries, Scribe
+    >>> result = explore(Hasty, nodes=3, clients={"scribe": Scribe}, properties=[SameEntries], stages=STAGES)
+    >>> print(result.finding.sentence)
+    at index 1, n1 applied ['write', 'x', 1] from term 1, but n3 applied ['write', 'x', 2] from term 2
+    """
 
     def advance_commit_index(self, ctx: Any) -> None:
         indexes = sorted([self.log.last_index, *self.match_index.values()], reverse=True)
@@ -21,7 +30,19 @@ class Hasty(Raft):
 
 
 class Scribe(Node):
-    """A client with one timer for each server. When a timer fires, the client sends a write to that server."""
+    """A client with one timer for each server. When a timer fires, the client sends a write to that server.
+
+    Each timer fires once, after one second. The writes set the key "x" to 1, 2 and so on, and the client ignores the
+    responses.
+
+    >>> from labsupport import World
+    >>> from labsupport.lessons.l10_raft.figure_8 import Scribe
+    >>> from labsupport.lessons.l10_raft.raft import Raft
+    >>> world = World(Raft, clients={"scribe": Scribe})
+    >>> world.run(until_s=2)
+    >>> sorted(entry.command for entry in world["n1"].log)
+    [['write', 'x', 1], ['write', 'x', 2], ['write', 'x', 3]]
+    """
 
     def on_start(self, ctx: Any) -> None:
         self.value = 0
@@ -39,7 +60,18 @@ class Scribe(Node):
 
 
 class SameEntries(Property):
-    """State Machine Safety: no two nodes apply different entries at the same index."""
+    """State Machine Safety: no two nodes apply different entries at the same index.
+
+    The property observes the note "applied", which a Raft server records for every entry that it applies.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l10_raft.figure_8 import SameEntries
+    >>> class Diverging(Node):
+    ...     def on_start(self, ctx):
+    ...         ctx.note("applied", index=1, term=1, command=f"x={ctx.me}")
+    >>> print(World(Diverging, properties=[SameEntries]).run())
+    SameEntries: at index 1, n1 applied x=n1 from term 1, but n2 applied x=n2 from term 1
+    """
 
     hears = ("applied",)
 

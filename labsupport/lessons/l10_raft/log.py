@@ -51,7 +51,13 @@ class Log:
         return None
 
     def entry_at(self, index: int) -> Entry:
-        """Return the entry at `index`."""
+        """Return the entry at `index`, which must be at least 1.
+
+        For the last entry that a snapshot replaces, the result has the term but no command.
+
+        Raises:
+            IndexError: `index` is greater than `last_index`, or less than `last_included_index`.
+        """
         return self[index - 1]
 
     def entries_after(self, index: int) -> list[Entry]:

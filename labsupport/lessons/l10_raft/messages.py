@@ -24,7 +24,22 @@ class RequestVote:
 
 @message
 class RequestVoteResponse:
-    """A server's response to `RequestVote`. `term` is the current term of the responding server."""
+    """A server's response to `RequestVote`.
+
+    Args:
+        term: The current term of the responding server.
+        vote_granted: Whether that server has voted for the candidate.
+
+    >>> from labsupport import World
+    >>> from labsupport.lessons.l10_raft.raft import Raft, RequestVoteResponse
+    >>> class Observed(Raft):
+    ...     def on_request_vote_response(self, message: RequestVoteResponse, sender, ctx):
+    ...         print(message)
+    ...         super().on_request_vote_response(message, sender, ctx)
+    >>> World(Observed).run(until_s=2)
+    RequestVoteResponse(term=1, vote_granted=True)
+    RequestVoteResponse(term=1, vote_granted=True)
+    """
 
     term: int
     vote_granted: bool
@@ -82,7 +97,11 @@ class ForwardedRequest:
 
 @message(wire_type="read")
 class ReadKey:
-    """A linearizable read."""
+    """A client's request for a linearizable read. The example of `Raft` sends one.
+
+    Args:
+        key: The key to read. The response has the field `value`, which is None if the key does not exist.
+    """
 
     key: Any
 
@@ -94,7 +113,12 @@ class KeyRead:
 
 @message(wire_type="write")
 class WriteKey:
-    """A client's request to set `key` to `value`."""
+    """A client's request to set `key` to `value`. The example of `Raft` sends one.
+
+    Args:
+        key: The key to create or overwrite.
+        value: The new value, which must be JSON-compatible.
+    """
 
     key: Any
     value: Any
@@ -107,7 +131,16 @@ class KeyWritten:
 
 @message(wire_type="cas")
 class CompareAndSet:
-    """Set `key` to `to` if its current value is `from_`."""
+    """A client's request to set `key` to `to` if its current value is `from_`. The example of `Raft` sends one.
+
+    If the value differs from `from_`, the response is error 22 (precondition failed), or error 20 if the key does not
+    exist.
+
+    Args:
+        key: The key to change.
+        from_: The value that the key must have.
+        to: The new value.
+    """
 
     key: Any
     from_: Any
@@ -121,6 +154,10 @@ class KeySet:
 
 @message
 class Peek:
-    """A read of one server's local state, which may be stale."""
+    """A client's request to read one server's local state, which may be stale. The example of `Raft` sends one.
+
+    Args:
+        key: The key to read. The response has the field `value`, which is None if that server does not have the key.
+    """
 
     key: Any

@@ -496,19 +496,77 @@ NEVER = 1 << 62
 
 
 class WithoutElections(Replication, Persistence, Snapshots, Clients):
-    """Raft without leader election: the base class for exercise 10.1."""
+    """Raft without leader election: the base class for exercise 10.1.
+
+    A subclass implements `observe_term`, `start_election`, `on_request_vote` and `on_request_vote_response`. The one in
+    this example holds no elections and needs no votes: it appoints n1, so it cannot survive the loss of that server.
+
+    >>> from labsupport import World
+    >>> from labsupport.lessons.l10_raft.raft import WithoutElections
+    >>> class FixedLeader(WithoutElections):
+    ...     def observe_term(self, term, ctx):
+    ...         pass  # Without elections, the term never changes.
+    ...     def start_election(self, ctx):
+    ...         if ctx.me == "n1":
+    ...             self.become_leader(ctx)
+    >>> world = World(FixedLeader)
+    >>> world.run(until_s=2)
+    >>> [server.leader_id for server in world.nodes.values()]
+    ['n1', 'n1', 'n1']
+    """
 
     SNAPSHOT_THRESHOLD = NEVER
 
 
 class WithoutReplication(Elections, Persistence, Snapshots, Clients):
-    """Raft without the rules for replicating and committing entries: the base class for exercise 10.2."""
+    """Raft without the rules for replicating and committing entries: the base class for exercise 10.2.
+
+    A subclass implements `is_up_to_date`, `handle_append_entries` and `advance_commit_index`. The one in this example
+    only acknowledges heartbeats, which is enough to keep a leader as long as there are no client requests.
+
+    >>> from labsupport import World
+    >>> from labsupport.lessons.l10_raft.raft import WithoutReplication
+    >>> class HeartbeatsOnly(WithoutReplication):
+    ...     def is_up_to_date(self, request):
+    ...         return True  # All logs are empty.
+    ...     def handle_append_entries(self, request, ctx):
+    ...         return 0
+    ...     def advance_commit_index(self, ctx):
+    ...         pass
+    >>> world = World(HeartbeatsOnly)
+    >>> world.run(until_s=2)
+    >>> sorted(server.role for server in world.nodes.values())
+    ['follower', 'follower', 'leader']
+    """
 
     SNAPSHOT_THRESHOLD = NEVER
 
 
 class WithoutPersistence(Elections, Replication, Snapshots, Clients):
-    """Raft without persistent state: the base class for exercise 10.3."""
+    """Raft without persistent state: the base class for exercise 10.3.
+
+    A subclass implements `load_state`, `set_term_and_vote` and `replace_entries_after`. The one in this example saves
+    nothing, so a crash erases its term.
+
+    >>> from labsupport import World
+    >>> from labsupport.lessons.l10_raft.raft import WithoutPersistence
+    >>> class InMemory(WithoutPersistence):
+    ...     def load_state(self, ctx):
+    ...         pass
+    ...     def set_term_and_vote(self, term, voted_for, ctx):
+    ...         self.current_term = term
+    ...         self.voted_for = voted_for
+    ...     def replace_entries_after(self, index, entries, ctx):
+    ...         self.log.replace_after(index, entries)
+    >>> world = World(InMemory)
+    >>> world.run(until_s=2)
+    >>> world["n1"].current_term
+    1
+    >>> world.crash("n1")
+    >>> world.restart("n1")
+    >>> world["n1"].current_term
+    0
+    """
 
     SNAPSHOT_THRESHOLD = NEVER
 
@@ -520,12 +578,80 @@ class WithoutPersistence(Elections, Replication, Snapshots, Clients):
 
 
 class WithoutSnapshots(Elections, Replication, Persistence, Clients):
-    """Raft without log compaction: the base class for exercise 10.4."""
+    """Raft without log compaction: the base class for exercise 10.4.
+
+    A subclass implements `take_snapshot`, `load_snapshot` and `handle_install_snapshot`. The one in this example never
+    takes a snapshot, so its log grows with every write, although the state has only one key.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l10_raft.raft import WithoutSnapshots, WriteKey
+    >>> class GrowingLog(WithoutSnapshots):
+    ...     def take_snapshot(self, ctx):
+    ...         pass
+    ...     def load_snapshot(self, ctx):
+    ...         pass
+    >>> class Client(Node):
+    ...     async def on_start(self, ctx):
+    ...         await ctx.sleep(2)  # The servers need time to elect a leader.
+    ...         for value in range(30):
+    ...             await ctx.rpc("n1", WriteKey("x", value))
+    >>> world = World(GrowingLog, clients={"client": Client})
+    >>> world.run(until_s=5)
+    >>> world["n1"].state, len(world["n1"].log.entries)
+    ({'x': 29}, 30)
+    """
 
 
 class WithoutClients(Elections, Replication, Persistence, Snapshots):
-    """Raft without replies to clients: the base class for exercise 10.5."""
+    """Raft without replies to clients: the base class for exercise 10.5.
+
+    A subclass implements `handle_client_request` and `handle_applied_entry`. The one in this example never replies, so
+    the client's request times out although the write takes effect.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l10_raft.raft import WithoutClients, WriteKey
+    >>> class Silent(WithoutClients):
+    ...     def handle_client_request(self, request, command, ctx):
+    ...         self.propose(command, ctx)
+    ...     def handle_applied_entry(self, index, term, result, ctx):
+    ...         pass
+    >>> class Client(Node):
+    ...     async def on_start(self, ctx):
+    ...         await ctx.sleep(2)  # The servers need time to elect a leader.
+    ...         try:
+    ...             await ctx.rpc("n1", WriteKey("x", 1))
+    ...         except TimeoutError:
+    ...             print("no response")
+    >>> world = World(Silent, clients={"client": Client})
+    >>> world.run(until_s=5)
+    no response
+    >>> world["n1"].state
+    {'x': 1}
+    """
 
 
 class Raft(Elections, Replication, Persistence, Snapshots, Clients):
-    """A complete Raft server with a key-value state machine."""
+    """A complete Raft server with a key-value state machine.
+
+    Clients send `ReadKey`, `WriteKey` and `CompareAndSet` to any server, and a follower forwards them to the leader. A
+    server that knows no leader responds with error 11 (temporarily unavailable).
+
+    >>> from labsupport import Node, RequestFailed, World
+    >>> from labsupport.lessons.l10_raft.raft import CompareAndSet, Peek, Raft, ReadKey, WriteKey
+    >>> class Client(Node):
+    ...     async def on_start(self, ctx):
+    ...         await ctx.sleep(2)  # The servers need time to elect a leader.
+    ...         await ctx.rpc("n1", WriteKey("x", 1))
+    ...         await ctx.rpc("n2", CompareAndSet("x", from_=1, to=2))
+    ...         try:
+    ...             await ctx.rpc("n2", CompareAndSet("x", from_=1, to=3))
+    ...         except RequestFailed as error:
+    ...             print(error)
+    ...         print("read:", await ctx.rpc("n3", ReadKey("x")))
+    ...         await ctx.sleep(1)  # A follower's local state lags behind the leader's.
+    ...         print("peek:", await ctx.rpc("n3", Peek("x")))
+    >>> World(Raft, clients={"client": Client}).run(until_s=5)
+    precondition-failed (code 22): the value of x is 2
+    read: KeyRead(value=2)
+    peek: KeyRead(value=2)
+    """

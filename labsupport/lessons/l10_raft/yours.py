@@ -22,6 +22,20 @@ def your_raft(written: Mapping[str, Any]) -> type[raft.Server]:
 
     Returns:
         A class whose ``__doc__`` lists which parts are yours and which are supplied.
+
+    In this example, `Snapshots` counts as finished and `Elections` does not.
+
+    >>> from labsupport.lessons.l10_raft.raft import WithoutElections, WithoutSnapshots
+    >>> from labsupport.lessons.l10_raft.yours import your_raft
+    >>> class Elections(WithoutElections):
+    ...     def start_election(self, ctx):
+    ...         raise NotImplementedError("become a candidate and request votes")
+    >>> class Snapshots(WithoutSnapshots):
+    ...     def take_snapshot(self, ctx):
+    ...         pass  # This part never compacts the log.
+    >>> MyRaft = your_raft(globals())
+    >>> print(MyRaft.__doc__)
+    Elections: supplied · Replication: supplied · Persistence: supplied · Snapshots: yours · Clients: supplied
     """
     combined: type[raft.Server] = raft.Raft
     origins = []

@@ -14,14 +14,22 @@ RPC_TIMEOUT_S = 0.1
 
 @message
 class Propose:
-    """A client's request to have `value` chosen."""
+    """A client's request to have `value` chosen. The reply is `Chosen`. See the example of `Member`.
+
+    Args:
+        value: The value that the client proposes.
+    """
 
     value: str
 
 
 @message
 class Chosen:
-    """The reply to `Propose`. The chosen value may be another client's."""
+    """The reply to `Propose`. See the example of `Member`.
+
+    Args:
+        value: The value that was chosen, which may be another client's.
+    """
 
     value: str
 
@@ -31,6 +39,29 @@ class Member(OldPaxosNames, Node):
 
     Attributes:
         waiting: The `Propose` requests that have no reply yet. The subclass creates this list in `on_start`.
+
+    The subclass in this example is not Paxos. It announces each proposal as chosen without a vote, so two concurrent
+    clients could get different values.
+
+    >>> from labsupport import Node, World, message
+    >>> from labsupport.lessons.l11_paxos_zab.nodes import Chosen, Member, Propose
+    >>> @message
+    ... class Announce:
+    ...     value: str
+    >>> class Announcer(Member):
+    ...     def on_start(self, ctx):
+    ...         self.waiting = []
+    ...     def on_propose(self, message, sender, ctx):
+    ...         self.waiting.append(message)
+    ...         self.broadcast(Announce(message.value), ctx)
+    ...     def on_announce(self, message, sender, ctx):
+    ...         self.reply_to_clients(message.value, ctx)
+    >>> class Client(Node):
+    ...     async def on_start(self, ctx):
+    ...         response: Chosen = await ctx.rpc("n1", Propose("red"))
+    ...         print(response)
+    >>> World(Announcer, clients={"client": Client}).run()
+    Chosen(value='red')
     """
 
     waiting: list[Propose]
@@ -48,13 +79,41 @@ class Member(OldPaxosNames, Node):
 
 
 class QuorumNode(OldZabNames, Node):
-    """A node that can wait for the responses of a majority."""
+    """A node that can wait for the responses of a majority.
+
+    In this example, n1 collects a quorum although n3 is down.
+
+    >>> from labsupport import Crash, Faults, World, message
+    >>> from labsupport.lessons.l11_paxos_zab.nodes import QuorumNode
+    >>> @message
+    ... class Ping:
+    ...     pass
+    >>> @message
+    ... class Pong:
+    ...     name: str
+    >>> class Pinger(QuorumNode):
+    ...     async def on_start(self, ctx):
+    ...         if ctx.me == "n1":
+    ...             print(await self.call_quorum(Ping(), ctx))
+    ...     def on_ping(self, message, sender, ctx):
+    ...         ctx.reply(message, Pong(ctx.me))
+    >>> faults = Faults(plan=[Crash("n3", at_s=0, restart_after_s=None)])
+    >>> World(Pinger, faults=faults).run()
+    [Pong(name='n1'), Pong(name='n2')]
+    """
 
     async def call_quorum(self, request: Any, ctx: Any) -> list[Any]:
         """Send `request` to every node, starting with this one, and return the responses of a quorum.
 
         The result has this node's own response and the responses of more than half of the cluster. Until it has them,
         the call keeps retrying the nodes that have not responded, so it never returns if no quorum responds.
+
+        Args:
+            request: The message to send. A node can receive it more than once, so its handler must be idempotent.
+            ctx: This node's context.
+
+        Raises:
+            RequestFailed: A node responded with an `Error`.
         """
         nodes = (ctx.me, *ctx.peers)
         responses: dict[str, Any] = {}

@@ -18,26 +18,65 @@ PARTS = 3  # This is the number of partitions, each of which has one reduce task
 
 @message
 class Count:
-    """A client's request to count the words in `texts`. The reply is `Counted`."""
+    """A client's request to count the words in `texts`. The reply is `Counted`.
+
+    Args:
+        texts: The strings whose words are counted. Each is the input of one map task.
+
+    This example shows all six messages. Its coordinator handles only one text and one worker, needs no reduce step and
+    tolerates no failure. `Worker` is the worker that the check of exercise 13.2 runs.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l13_task_frameworks.map_reduce import Count, Counted, Done, Free, Leave, Task, Worker
+    >>> class OneTask(Node):
+    ...     request = None
+    ...     def on_count(self, message: Count, sender, ctx):
+    ...         self.request = message
+    ...     def on_free(self, message: Free, sender, ctx):
+    ...         if self.request is not None:
+    ...             ctx.send(sender, Task(id=1, step="map", data=self.request.texts[0]))
+    ...     def on_done(self, message: Done, sender, ctx):
+    ...         print(message)
+    ...         counts = {word: count for partition in message.data for word, count in partition.items()}
+    ...         ctx.reply(self.request, Counted(counts))
+    ...         ctx.send(sender, Leave())
+    ...         self.request = None
+    >>> class Client(Node):
+    ...     async def on_start(self, ctx):
+    ...         print(await ctx.rpc("coordinator", Count(["to be or not to be"]), 5))
+    >>> World({"coordinator": OneTask, "worker": Worker}, clients={"client": Client}).run()
+    Done(id=1, data=[{'to': 2}, {'be': 2}, {'or': 1, 'not': 1}])
+    Counted(counts={'to': 2, 'be': 2, 'or': 1, 'not': 1})
+    """
 
     texts: list
 
 
 @message
 class Counted:
-    """The coordinator's reply to `Count`, which maps each word to its count."""
+    """The coordinator's reply to `Count`. See the example of `Count`.
+
+    Args:
+        counts: A dictionary that maps each word to the number of its occurrences in all texts.
+    """
 
     counts: dict
 
 
 @message
 class Free:
-    """An idle worker's request for a task, which it sends ten times per second."""
+    """An idle worker's request for a task, which it sends ten times per second. See the example of `Count`."""
 
 
 @message
 class Task:
-    """An assignment for a worker: run `step`, which is "map" or "reduce", on `data`."""
+    """The coordinator's assignment for a worker, which sends `Done` when it has finished. See the example of `Count`.
+
+    Args:
+        id: A number that the coordinator chooses. The worker repeats it in `Done`.
+        step: "map" or "reduce".
+        data: For a map task, one string. For a reduce task, a list of the map tasks' dictionaries for one partition.
+    """
 
     id: int
     step: str
@@ -46,7 +85,13 @@ class Task:
 
 @message
 class Done:
-    """A worker's result for the task with this `id`."""
+    """A worker's result for a `Task`. See the example of `Count`.
+
+    Args:
+        id: The ID of the task.
+        data: For a map task, a list with one dictionary of word counts for each of the three partitions. For a reduce
+            task, one dictionary of word counts.
+    """
 
     id: int
     data: object
@@ -54,7 +99,7 @@ class Done:
 
 @message
 class Leave:
-    """The coordinator's notice to a worker that the job is finished."""
+    """The coordinator's notice to a worker that the job is finished. See the example of `Count`."""
 
 
 def map_words(text: str) -> list[dict[str, int]]:

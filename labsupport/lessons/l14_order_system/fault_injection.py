@@ -142,13 +142,40 @@ def run_with_faults(
     Args:
         store: A running etcd cluster with three nodes.
         broker: A running RabbitMQ broker.
-        pay, relay, lead: The functions that are described in `pieces`.
+        pay: The function ``pay(store, broker, order)``, which the API service calls for each payment request. It
+            receives the addresses of etcd and RabbitMQ, and the order's ID.
+        relay: The function ``relay(store, broker)``, which the leading scheduler calls repeatedly.
+        lead: The function ``lead(store, me, work)``, with which each scheduler campaigns, such as `pieces.lead`.
         seed: The seed from which the faults are chosen.
         faults: The faults to choose from.
         orders: The number of orders that get a random fault.
 
+    Returns:
+        A report that a notebook displays as a timeline and an audit table. Its attribute `violations` maps the
+        description of each invariant to the number of times that it was violated.
+
     Raises:
         LearnerError: A function raised an exception other than a connection error, or an order never finished.
+
+    In this example, `pay` charges the customer but never publishes an event, so the audit finds paid orders without a
+    parcel.
+
+    >>> from labsupport import Etcd, RabbitMQ
+    >>> from labsupport.lessons.l14_order_system.fault_injection import run_with_faults
+    >>> from labsupport.lessons.l14_order_system.pieces import lead, write_new
+    >>> from labsupport.lessons.l14_order_system.shop import API_CRASHES
+    >>> def pay(store, broker, order):
+    ...     write_new(store, {f"orders/{order}": "paid"})
+    >>> def relay(store, broker):
+    ...     pass
+    >>> etcd = Etcd(nodes=3).start(external=False)
+    >>> rabbitmq = RabbitMQ().start(external=False)
+    >>> report = run_with_faults(etcd, rabbitmq, pay, relay, lead, seed=1, faults=(API_CRASHES,), orders=1)
+    order 1 of 1 · killing etcd's leader · pausing the leading scheduler
+    >>> [invariant for invariant, count in report.violations.items() if count]
+    ['every paid order is packed']
+    >>> rabbitmq.stop()
+    >>> etcd.stop()
     """
     exercise = catalogue.find("14.1")
     answer = Answer.of(exercise.takes, (pay, relay, lead))

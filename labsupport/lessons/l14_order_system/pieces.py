@@ -30,8 +30,25 @@ LEASE_S = 2
 def write_new(store: str, keys: dict[str, str]) -> bool:
     """Write all of the keys in one transaction if none of them exists. Return whether they were written.
 
+    Args:
+        store: The address of an etcd node.
+        keys: A dictionary of the keys to create and their values.
+
     Raises:
         OSError: The request failed, and the transaction may or may not have been applied.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.lessons.l08_stores.etcd import read
+    >>> from labsupport.lessons.l14_order_system.pieces import write_new
+    >>> server = Etcd().start(external=False)
+    >>> write_new(server.url, {"seats/1": "ann", "seats/2": "ann"})
+    True
+    >>> write_new(server.url, {"seats/2": "bob", "seats/3": "bob"})  # Seat 2 exists, so neither key is written.
+    False
+    >>> seats, _ = read(server.url, "seats/")
+    >>> seats
+    {'seats/1': 'ann', 'seats/2': 'ann'}
+    >>> server.stop()
     """
     absent = [{"key": coded(key), "target": "CREATE", "create_revision": 0} for key in keys]
     writes = [{"request_put": {"key": coded(key), "value": coded(value)}} for key, value in keys.items()]
@@ -39,7 +56,35 @@ def write_new(store: str, keys: dict[str, str]) -> bool:
 
 
 def lead(store: str, me: str, work: Callable[[], str]) -> None:
-    """Campaign for leadership forever. While leading, call `work` repeatedly and write its result to `schedule`."""
+    """Campaign for leadership forever. While leading, call `work` repeatedly and write its result to `schedule`.
+
+    Every write carries the fencing token, so etcd rejects the write of a scheduler that has lost its lease. That
+    scheduler then campaigns again. The call ends only if `work` or a request to etcd raises an exception.
+
+    Args:
+        store: The address of an etcd node.
+        me: This scheduler's name, which is the value of the key `leader` while it leads.
+        work: A function without arguments that returns the new schedule as a string. The lease is renewed only between
+            calls, so a call must take less than the lease's two seconds.
+
+    Raises:
+        OSError: The connection broke, a request timed out, or etcd returned an error.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.lessons.l09_leader_election.leases import get
+    >>> from labsupport.lessons.l14_order_system.pieces import lead
+    >>> server = Etcd().start(external=False)
+    >>> def work():
+    ...     if get(server.url, "schedule") is not None:
+    ...         raise RuntimeError("shutting down")
+    ...     return "backup at 3"
+    >>> lead(server.url, "ann", work)
+    Traceback (most recent call last):
+    RuntimeError: shutting down
+    >>> get(server.url, "schedule")
+    'backup at 3'
+    >>> server.stop()
+    """
     while True:
         lease = grant(store, LEASE_S)
         token = create(store, "leader", me, lease)
