@@ -25,7 +25,10 @@ class Letter(Message):
     @classmethod
     def _unpack(cls, parts: tuple, sender: str, msg_id: int | None) -> Letter:
         letter = object.__new__(cls)
-        letter._parts, letter._sender, letter._msg_id = parts, sender, msg_id
+        letter._parts = parts
+        letter._sender = sender
+        letter._msg_id = msg_id
+        letter._answered = False
         return letter
 
     def _pack(self) -> tuple:

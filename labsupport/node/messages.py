@@ -182,23 +182,32 @@ def _write_copying(made: Any) -> None:
     """Generate the methods `_pack` and `_unpack`, which copy a message's fields when it is sent and received.
     Generating the code for each message class makes sending faster than a generic loop over the fields.
     """
-    space: dict[str, Any] = {"made": made, "new": object.__new__, "odd": _odd, "copied": copied, "atoms": ATOMS}
-    pack, unpack, every = [], ["c = new(made)", "c._sender, c._msg_id, c._answered = sender, msg_id, False"], ""
+    space: dict[str, Any] = {"made": made, "new": object.__new__, "odd": _odd, "copied": copied}
+    space.update(atoms=ATOMS, whole=WHOLE)
+    pack = ["def _pack(m):"]
+    unpack = ["def _unpack(parts, sender, msg_id):", "c = new(made)"]
+    unpack += ["c._sender = sender", "c._msg_id = msg_id", "c._answered = False"]
+    values = ""
     for number, field in enumerate(dataclasses.fields(made)):
-        value, kind, fits = f"v{number}", f"kind{number}", f"fits{number}"
+        value = f"v{number}"
+        kind = f"kind{number}"
         declared = space[kind] = _declared(field)
-        space[fits] = WHOLE if declared is None else WHOLE & {declared}
-        pack += [f"{value} = m.{field.name}"]
-        pack += [f"if type({value}) not in {fits}: {value} = odd(made, {field.name!r}, {kind}, {value})"]
-        unpack += [f"{value} = parts[{number}]"]
-        unpack += [f"c.{field.name} = {value} if type({value}) in atoms else copied({value})"]
-        every += f"{value}, "
-    for head, *lines in (
-        ["_pack(m)", *pack, f"return ({every})"],
-        ["_unpack(parts, sender, msg_id)", *unpack, "return c"],
-    ):
-        exec("\n ".join([f"def {head}:", *lines]), space)
-    made._pack, made._unpack = space["_pack"], staticmethod(space["_unpack"])
+        validate = f"{value} = odd(made, {field.name!r}, {kind}, {value})"
+        pack.append(f"{value} = m.{field.name}")
+        if declared in WHOLE:  # Such a value is immutable, so the receiver needs no copy of it.
+            pack.append(f"if type({value}) is not {kind}: {validate}")
+            unpack.append(f"c.{field.name} = parts[{number}]")
+        else:
+            pack.append(validate if declared else f"if type({value}) not in whole: {validate}")
+            unpack.append(f"{value} = parts[{number}]")
+            unpack.append(f"c.{field.name} = {value} if type({value}) in atoms else copied({value})")
+        values += f"{value}, "
+    pack.append(f"return ({values})")
+    unpack.append("return c")
+    for lines in (pack, unpack):
+        exec("\n ".join(lines), space)
+    made._pack = space["_pack"]
+    made._unpack = space["_unpack"]
 
 
 def _odd(kind: type[Message], name: str, declared: type | None, value: Any) -> Any:

@@ -33,8 +33,8 @@ SECOND = 1_000_000  # Time is measured in whole microseconds, so that arithmetic
 class Wait:
     """A record of what a suspended coroutine is waiting for: the response to a request, or the end of a sleep.
 
-    This class and `Awaited` have no `__init__`: one of each is created per request, and assigning their attributes
-    directly makes the simulator measurably faster.
+    The class has no `__init__`: there is one object per request, and assigning its attributes directly makes the
+    simulator measurably faster.
 
     Attributes:
         token: Identifies the wait on its node. For a request, it is also the msg_id.
@@ -44,49 +44,48 @@ class Wait:
         coro: The coroutine to resume.
     """
 
-    __slots__ = ("coro", "dest", "seconds", "token", "what")
+    __slots__ = ("_call", "coro", "dest", "seconds", "token", "what")
 
     token: int
     dest: str
     what: str
     seconds: float
     coro: Any
+    # The call that created this object: (context, "rpc" or "sleep", seconds, receiving node, request).
+    _call: tuple[Context, str, float, str, Any]
+
+    def __await__(self) -> Generator[Wait, Any, Any]:
+        raise LearnerError(f"The same ctx.{self._call[1]}(...) was awaited twice.", do="call it again for each await")
 
 
-class Awaited:
+class NotYetAwaited(Wait):
     """The awaitable that `Context.rpc` and `Context.sleep` return. The request is sent, or the sleep begins, only when
     a handler awaits this object.
 
-    If a learner forgets the ``await``, the object is discarded by the statement that created it. `__del__` detects
-    that, and the error is raised when the handler returns.
+    `__getattr__` and `__del__` detect that a learner forgot the ``await``. Both would slow every request down, so the
+    object turns into a plain `Wait` as soon as it is awaited.
     """
 
-    __slots__ = ("_call", "_pending")
-
-    # This tuple describes the `ctx.rpc` or `ctx.sleep` call that is waiting to be awaited: (context, "rpc" or "sleep",
-    # seconds, receiving node, request).
-    _call: tuple[Context, str, float, str, Any]
-    _pending: bool
+    __slots__ = ()
 
     def __await__(self) -> Generator[Wait, Any, Any]:
-        ctx, what, seconds, dest, message = self._call
-        if not self._pending:
-            raise LearnerError(f"The same ctx.{what}(...) was awaited twice.", do="call it again for each await")
-        self._pending = False
-        return (yield ctx._world._await(ctx._host, what, seconds, dest, message))
+        self.__class__ = Wait  # type: ignore[assignment]
+        ctx, call, seconds, dest, message = self._call
+        ctx._world._begin_wait(ctx._host, self, call, seconds, dest, message)
+        return (yield self)
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_"):
             raise AttributeError(name)
-        what = self._call[1]
-        raise contract.not_awaited(what, sys._getframe(1), f".{name} was accessed without awaiting the result")
+        call = self._call[1]
+        raise contract.not_awaited(call, sys._getframe(1), f".{name} was accessed without awaiting the result")
 
     def __del__(self) -> None:
-        if self._pending:
-            ctx, what, *_ = self._call
-            frame = sys._getframe(1)
-            if _drops_a_result(frame.f_code.co_code, frame.f_lasti):
-                ctx._world._spawned.append(_complain(contract.not_awaited(what, frame)))
+        # An exception cannot leave `__del__`, so a coroutine raises the error when the handler returns.
+        ctx, call, *_ = self._call
+        frame = sys._getframe(1)
+        if _drops_a_result(frame.f_code.co_code, frame.f_lasti):
+            ctx._world._spawned.append(_complain(contract.not_awaited(call, frame)))
 
 
 def _drops_a_result(code: bytes, place: int) -> bool:
@@ -185,7 +184,7 @@ class Context:
         except AttributeError:
             sender, msg_id = sender_of(message)
         if msg_id is not None:
-            if getattr(message, "_answered", False):
+            if message._answered:
                 self._world._answered_again(self._host, message)
             message._answered = True
         self._world._send(self._host, sender, answer, None, msg_id)
@@ -203,10 +202,9 @@ class Context:
             RequestFailed: The response was an `Error`.
             LearnerError: An argument is invalid, or the result is not awaited.
         """
-        awaited = Awaited()
-        awaited._call = (self, "rpc", timeout_s, dest, message)
-        awaited._pending = True
-        return awaited
+        awaitable = NotYetAwaited()
+        awaitable._call = (self, "rpc", timeout_s, dest, message)
+        return awaitable
 
     def sleep(self, seconds: float) -> Awaitable[None]:
         """Suspend this handler for `seconds` on the node's clock. Use it as ``await ctx.sleep(seconds)``.
@@ -214,10 +212,9 @@ class Context:
         Raises:
             LearnerError: `seconds` is negative or not a finite number, or the result is not awaited.
         """
-        awaited = Awaited()
-        awaited._call = (self, "sleep", seconds, "", None)
-        awaited._pending = True
-        return awaited
+        awaitable = NotYetAwaited()
+        awaitable._call = (self, "sleep", seconds, "", None)
+        return awaitable
 
     def spawn(self, coroutine: Coroutine) -> None:
         """Run a coroutine as a background task, which starts when the current handler returns or awaits.
@@ -381,7 +378,7 @@ class Runner:
         """
         if type(result) is types.CoroutineType:
             self._resume(result)
-        elif isinstance(result, (Message, Awaited)):
+        elif isinstance(result, (Message, Wait)):
             raise contract.useless_result(host.kind, f"on_{event}", result)
         elif self._spawned:
             self._resume(self._spawned.pop(0))
@@ -405,36 +402,39 @@ class Runner:
             coro = self._spawned.pop(0)
             value = error = None
 
-    def _await(self, host: Host, call: str, seconds: float, dest: str, message: Any) -> Wait:
-        """Start a request or a sleep, and return the `Wait` object that describes it. `call` is "rpc" or "sleep"."""
+    def _begin_wait(self, host: Host, wait: Wait, call: str, seconds: float, dest: str, message: Any) -> None:
+        """Start a request or a sleep, and describe it in `wait`. `call` is "rpc" or "sleep"."""
         # For speed, skip `check_duration` in the usual case of a valid float.
         if type(seconds) is not float or not 0.0 <= seconds < math.inf:
             contract.check_duration(host.name, call, seconds)
         host.token = token = host.token + 1
         if call == "rpc":
             self._send(host, dest, message, token)
-        wait = host.waits[token] = Wait()
+        host.waits[token] = wait
         wait.token = token
         wait.dest = dest
         wait.what = message.wire_type if dest else ""
         wait.seconds = seconds
         wait.coro = None
         self._after(host, seconds, wait, call)
-        return wait
 
     # Operations of the context
 
     def _send(
         self, host: Host, dest: str, message: Message, msg_id: int | None = None, in_reply_to: int | None = None
     ) -> None:
-        if not isinstance(message, Message):
-            raise not_a_message(message)
-        parts = message._pack()
+        try:  # For speed, the type of `message` is checked only after a failure.
+            parts = message._pack()
+        except (AttributeError, TypeError):
+            if not isinstance(message, Message):
+                raise not_a_message(message) from None
+            raise
         link = host.links.get(dest) or self._link(host, dest)
         self._number = number = self._number + 1
         host.sent += 1
         envelope = (number, host.name, dest, type(message), parts, msg_id, in_reply_to)
-        self._log((self.now_us, "send", host.name, envelope))
+        log = self._log  # CPython calls a stored function faster through a local variable.
+        log((self.now_us, "send", host.name, envelope))
         self._transmit(link, envelope)
 
     def _link(self, host: Host, dest: str) -> Any:

@@ -303,18 +303,19 @@ class Core(Runner):
 
     def _deliver(self, host: Host, envelope: tuple) -> int:
         _, source, dest, kind, parts, msg_id, in_reply_to = envelope
-        self._log((self.now_us, "deliver", dest, envelope))
+        log = self._log  # CPython calls a stored function faster through a local variable.
+        log((self.now_us, "deliver", dest, envelope))
         message = kind._unpack(parts, source, msg_id)
-        if in_reply_to is not None:
-            wait = host.waits.pop(in_reply_to, None)
-            if wait is None:  # The request has timed out, or the node has restarted since it sent the request.
-                return 1
-            if kind is Error:
-                self._answer(wait, message)
-            else:
-                self._resume(wait.coro, message)
+        if in_reply_to is None:
+            self._hear(host, message, source)
             return 1
-        self._hear(host, message, source)
+        wait = host.waits.pop(in_reply_to, None)
+        if wait is None:  # The request has timed out, or the node has restarted since it sent the request.
+            return 1
+        if kind is Error:
+            self._answer(wait, message)
+        else:
+            self._resume(wait.coro, message)
         return 1
 
     def _note(self, host: Host, what: str, facts: dict[str, Any]) -> dict[str, Any]:

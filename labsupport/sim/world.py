@@ -96,6 +96,9 @@ class World(Parted, Core):
         # This counter breaks ties between scheduled events that have the same time. Messages use their positive message
         # number instead. The counter is always negative, so timers and faults come before messages in a tie.
         self._turn = -_NEVER
+        # Every message uses these two attributes, and CPython finds them faster on the instance than on its class.
+        self._bound_arrive = self._arrive
+        self.cuts = frozenset()
         self.nemesis = Nemesis(self, self.faults)
         for host in self.hosts.values():
             self._at(0, self._start_due, host, "start")
@@ -195,23 +198,29 @@ class World(Parted, Core):
             if chance < rule.loss:
                 self._lose(target, envelope, "lost on the way")
                 return
-            if chance < rule.loss + (1 - rule.loss) * rule.duplicate:
+            if rule.duplicate and chance < rule.loss + (1 - rule.loss) * rule.duplicate:
                 self._at(self.now_us + rule.draw_delay_us(stream), self._arrive, target, envelope)
-        heappush(self._heap, (self.now_us + rule.draw_delay_us(stream), envelope[0], self._arrive, target, envelope))
+        if rule.distribution == "uniform" and not rule.straggle:  # For speed, this inlines `Link.draw_delay_us`.
+            delay_us = int((rule.least_ms + rule.delay_ms * (2.0 * stream.random())) * 1000.0)
+        else:
+            delay_us = rule.draw_delay_us(stream)
+        heappush(self._heap, (self.now_us + delay_us, envelope[0], self._bound_arrive, target, envelope))
 
     def _lose(self, host: Host, envelope: tuple, why: str) -> None:
         self._log((self.now_us, "lose", host.name, (envelope, why)))
 
     def _arrive(self, host: Host, envelope: tuple) -> int:
+        """Deliver a message if its receiver can get it now. Return the number of events that happened: 1 or 0."""
         if self.cuts and (envelope[1], host.name) in self.cuts:
             self._lose(host, envelope, "partition")
-        elif host.paused:
+            return 0
+        if host.paused:
             host.backlog.append((self._arrive, host, envelope))
-        elif not host.up:
+            return 0
+        if not host.up:
             self._lose(host, envelope, "receiver is down")
-        else:
-            return self._deliver(host, envelope)
-        return 0
+            return 0
+        return self._deliver(host, envelope)
 
     def _arm(self, host: Host, name: str, seconds: float) -> None:
         due = host.timers[name] = self._when(host, seconds)
@@ -257,12 +266,12 @@ class World(Parted, Core):
         if not queue:
             del self._timeouts[delay_us]
         while queue:
-            due, turn, next_host, next_wait = queue[0]
+            due, turn, next_host, next_wait = head = queue.popleft()
             # The last timeout is scheduled in any case, because it determines the time at which an idle run ends.
-            if next_wait.token in next_host.waits or len(queue) == 1:
+            if next_wait.token in next_host.waits or not queue:
+                queue.appendleft(head)
                 heappush(self._heap, (due, turn, self._timeout_due, next_host, delay_us))
                 break
-            queue.popleft()
         return self._wait_due(host, wait)
 
     def _wait_due(self, host: Host, wait: Wait) -> int:

@@ -481,6 +481,20 @@ class UsesTheAnswer(Node):
         ctx.note("answered", number=answer.number)
 
 
+class ReadsAToken(Node):
+    """Read a field whose name is also an attribute of the runner's `Wait`."""
+
+    def on_start(self, ctx):
+        ctx.note("granted", token=ctx.rpc(ctx.peers[0], Ask(1)).token)
+
+
+class AwaitsTwice(Node):
+    async def on_start(self, ctx):
+        pause = ctx.sleep(1)
+        await pause
+        await pause
+
+
 class Returns(Node):
     def on_start(self, ctx):
         return ctx.sleep(1)
@@ -492,10 +506,12 @@ class Returns(Node):
         (Forgets, r"on_start, line \d+, called ctx.rpc\(...\), but the result was never awaited: ctx.rpc\(ctx.peers"),
         (ForgetsToSleep, r"called ctx.sleep\(...\), but the result was never awaited"),
         (UsesTheAnswer, r"called ctx.rpc\(...\), but .number was accessed"),
+        (ReadsAToken, r"called ctx.rpc\(...\), but .token was accessed"),
+        (AwaitsTwice, r"The same ctx.sleep\(...\) was awaited twice"),
         (Returns, "without awaiting it"),
     ],
 )
-def test_a_forgotten_await_is_called_so(kind, said):
+def test_a_missing_or_repeated_await_is_reported(kind, said):
     with pytest.raises(LearnerError, match=said):
         World(kind, nodes=2).run(until_s=3)
 
