@@ -101,6 +101,7 @@ class Trial:
     before_errors: ClassVar[Sequence[str]] = ()
     makes: type[World] = World
     dies_at: int | None = None
+    _has_tried_crash_points = False
     world: World
 
     def __init__(self, kinds: Mapping[str, type[Node]], title: str, seed: int, run: Run | None = None) -> None:
@@ -177,13 +178,16 @@ class Trial:
     def sample(trials: Iterable[Trial], seed: int) -> Trial:
         """Choose one of the finished `trials` to repeat, as a test that the learner's nodes are deterministic.
 
-        The choice is a random trial in which no node restarted, or the first trial if there is none.
+        The choice is a random trial in which no node restarted, or the first trial if there is none. That excludes a
+        trial that tried every crash point, although its last simulation has no crash: grading would repeat all its
+        simulations with a new process for every node.
         """
         chosen: Trial | None = None
         candidates = 0
         generator = random.Random(seed)
         for trial in trials:
-            is_candidate = all(kind != "restart" for _, kind, *_ in trial.world.records)
+            has_restart = any(kind == "restart" for _, kind, *_ in trial.world.records)
+            is_candidate = not has_restart and not trial._has_tried_crash_points
             candidates += is_candidate
             if chosen is None or (is_candidate and generator.randrange(candidates) == 0):
                 chosen = trial
@@ -281,6 +285,7 @@ class Trial:
 
         The crash points are the start and the end of each `ctx.save`.
         """
+        self._has_tried_crash_points = True
         for self.dies_at in itertools.count():
             play()
             if not self.world.trace.of_kind("crash"):
@@ -464,8 +469,8 @@ class Trial:
                 results = []
             lines[1 + half : -half] = [f"          ... {omitted - len(results)} events are not shown ...", *results]
         self.run.reject(
-            misconception,
-            sentence,
+            misconception=misconception,
+            summary=sentence,
             expected=expected,
             got=got,
             evidence=[*more, *lines],

@@ -545,3 +545,26 @@ def test_screening_spares_the_judge_all_runs_but_one_except_in_grading(tmp_path,
     monkeypatch.setattr(screening, "RUN_TIMEOUT_S", 120.0)
     verdict = run_check(exercise(), answered(tmp_path, RIGHT), seed=1, full=full, interactive=True)
     assert (verdict.outcome, len(judged)) == (Outcome.PASS, judged_runs)
+
+
+class Saver(Node):
+    def on_start(self, ctx):
+        ctx.save(started=True)
+
+
+class Sweeping(Trial):
+    @situation("a node crashes at each save")
+    def crash_at_each_save(self):
+        for _ in self.whenever_it_dies(lambda: self.play(1, 1.0)):
+            pass
+
+    @situation("no fault")
+    def no_fault(self):
+        self.play(1, 1.0)
+
+
+def test_a_case_that_tries_every_crash_point_is_not_repeated_with_a_process_per_node():
+    trials = [Sweeping({"Saver": Saver}, title, seed=1) for title in ("a node crashes at each save", "no fault")]
+    for trial in trials:
+        trial.play_case()
+    assert {Trial.sample(trials, seed).title for seed in range(20)} == {"no fault"}
