@@ -1,17 +1,13 @@
 """Test the checks with model-written answers: a right one passes, and each mistake gets its diagnosis.
 
 For each exercise, one right answer is judged here at grading strength, and one wrong answer per misconception at
-notebook strength. A sample of the other answers, which changes with every commit to the package, is judged at grading
-strength. `bench answers` judges all stored answers,
-and tests/judging.py explains their file names.
+notebook strength. The other answers take turns at grading strength (see tests/rotation.py). `bench answers` judges all
+stored answers, and tests/judging.py explains their file names.
 """
 
 from __future__ import annotations
 
-import os
 import pathlib
-import random
-import subprocess
 
 import pytest
 
@@ -24,19 +20,7 @@ from labsupport.lessons import catalogue
 from labsupport.node.verdict import Verdict
 from labsupport.view.cards import VerdictCard
 from tests.judging import TESTS, Judge, answer_files, exercises_of, is_right, misconception
-
-ROTATING_SAMPLE = 80
-
-
-def rotation() -> str:
-    """Return the seed of the rotating sample: LAB_ROTATION, or else the Git ID of the committed package."""
-    if chosen := os.environ.get("LAB_ROTATION"):
-        return chosen
-    try:
-        git = subprocess.run(["git", "rev-parse", "HEAD:labsupport"], cwd=TESTS, capture_output=True, text=True)
-    except FileNotFoundError:
-        return ""
-    return git.stdout.strip()
+from tests.rotation import current_turn, share_of
 
 
 def answers_to_judge() -> list:
@@ -45,7 +29,7 @@ def answers_to_judge() -> list:
     named = [path for path in everything if misconception(path) != ""]
     fixed = set({(path.parent, misconception(path)): path for path in named}.values())
     others = [path for path in everything if path not in fixed]
-    chosen = fixed.union(random.Random(rotation()).sample(others, ROTATING_SAMPLE))
+    chosen = fixed.union(share_of(others, current_turn()))
     # The answers to one exercise run in the same process, so that they share its servers.
     return [
         pytest.param(

@@ -1,13 +1,11 @@
 """The lessons and their checks work in the browser edition's Python, which has no threads or processes."""
 
-import random
-
 import nbformat
 import pytest
 
 from labsupport.lessons import catalogue
-from tests.checks.test_answers import rotation
 from tests.judging import answer_files, misconception
+from tests.rotation import current_turn
 from tests.site.bare_pyodide import bare_pyodide
 
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises if not exercise.needs_servers]
@@ -51,7 +49,8 @@ def test_the_reference_solutions_pass_in_their_notebooks(in_browser, number):
 @pytest.mark.parametrize("exercise", EXERCISES, ids=lambda exercise: exercise.id)
 def test_a_wrong_answer_gets_its_diagnosis(in_browser, exercise):
     """The answer changes with each commit to the package. `bench browser/answers` judges all of them."""
-    path = random.Random(rotation()).choice([path for path in answer_files(exercise.id) if misconception(path)])
+    paths = [path for path in answer_files(exercise.id) if misconception(path)]
+    path = paths[current_turn() % len(paths)]
     verdict = in_browser("judge", exercise.id, path.read_text("utf-8"), SEED)
     assert (verdict["outcome"], verdict["misconception"]) == ("fail", misconception(path)), path.name
 
