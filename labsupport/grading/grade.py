@@ -92,7 +92,7 @@ def grade(places: Sequence[str], out: Path, options: Options, progress: Callable
             weaknesses = []
         to_judge = [one for versions in candidates.values() for one in versions]
         again = {one.digest for one in to_judge if one.owner in once_more}
-        judge = Judge(verdicts, timeout_s=options.timeout_s, cell_s=options.cell_s)
+        judge = Judge(verdicts, timeout_s=options.timeout_s, cell_s=options.cell_s, is_remote=remote is not None)
         judge.judge(to_judge, pool, progress, again=again, replace_outdated=options.regrade)
         pools.close()
         gradebook = Gradebook(verdicts, options, changes, class_list)

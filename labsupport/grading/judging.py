@@ -4,8 +4,10 @@ Three rules protect a correct answer from a wrong verdict:
 
 1. A failure on an overloaded machine is judged again while nothing else runs.
 2. If the notebook checks an exercise several times, each of those attempts is judged until one passes.
-3. If a learner fails an exercise, its reference solution is judged with the same seed. When that fails too, the seed or
-   the machine is at fault, and the learner's verdict is *unknown*. The next run judges both again.
+3. If a learner fails an exercise, its reference solution is then judged with the same seed on the same machine. Unless
+   that passes, the seed or the machine may be at fault, so the learner's verdict is *unknown*, and the next run judges
+   both again. A local run judges each reference solution once, at its end. The grader cannot choose which remote worker
+   takes a request, so there each request carries the reference solutions, and the worker judges one after each failure.
 
 A verdict stays in the journal when the course is updated, so marks never change unless the instructor asks for it.
 """
@@ -13,16 +15,18 @@ A verdict stays in the journal when the course is updated, so marks never change
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
 from labsupport.grading.collect import Notebook
 from labsupport.grading.execution.orders import Code, Judgment, Order, Runner
 from labsupport.grading.journal import verdict_key
-from labsupport.grading.verdicts import Job, Verdicts, reference_job
+from labsupport.grading.verdicts import Job, Verdicts
 from labsupport.node.verdict import Outcome, Verdict
 
 CRASHED = "this answer crashed every grading process that ran it; please review it manually"
 BUSY = "the check timed out on a busy machine, so the result is unknown; regrade it with --learner"
+# An attempt is sent to the remote workers up to this many times while the reference solution fails with it.
+REMOTE_ROUNDS = 3
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,11 +37,13 @@ class Judge:
         verdicts: The verdicts so far. New ones are appended to their journal.
         timeout_s: The time limit of one check.
         cell_s: The time limit of the cells that define one answer.
+        is_remote: Whether the pool sends the requests to workers on other machines.
     """
 
     verdicts: Verdicts
     timeout_s: float
     cell_s: float
+    is_remote: bool = False
 
     def judge(
         self,
@@ -58,32 +64,39 @@ class Judge:
         for notebook, answer in self.verdicts.answers(notebooks):
             stored = self.verdicts.stored(notebook, answer.exercise)
             is_outdated = replace_outdated and stored is not None and stored.course != self.verdicts.course
-            is_needed = stored is None or is_outdated or self._is_suspect(stored) or notebook.digest in again
+            is_needed = stored is None or is_outdated or stored.is_suspect or notebook.digest in again
             if is_needed and not answer.missing:
                 attempts = [Code(other.parts, other.files) for other in answer.alternatives]
                 pending[Job(notebook.digest, answer.exercise)] = [Code(answer.parts, answer.files), *attempts]
         progress(0, len(pending))
+        # A local failure enters the journal only with the reference solution's outcome. After an interruption, it could
+        # otherwise be confirmed on another machine, or on one that has been repaired since.
+        unconfirmed = {}
         for done, (job, judgment) in enumerate(self._best_attempts(pending, pool), 1):
-            self._store(job, judgment)
+            if judgment.verdict.outcome is Outcome.FAIL and not self.is_remote and self._references([job.exercise]):
+                unconfirmed[job] = judgment
+            else:
+                self._store(job, judgment)
             progress(done, len(pending))
-        failed = {
-            answer.exercise
-            for notebook, answer in self.verdicts.answers(notebooks)
-            if (stored := self.verdicts.stored(notebook, answer.exercise))
-            and stored.verdict.outcome is Outcome.FAIL
-            and stored.course == self.verdicts.course
-        }
-        self._judge_references(failed, pool, again=bool(again))
+        self._confirm_locally(unconfirmed, pool)
 
-    def _is_suspect(self, stored: Judgment) -> bool:
-        """Return whether a stored failure is unreliable, because the exercise's reference solution failed too.
+    def _confirm_locally(self, failures: Mapping[Job, Judgment], pool: Runner) -> None:
+        """Judge the reference solution of each failed exercise once, and record the failures with its outcome."""
+        references = self._references(sorted({job.exercise for job in failures}))
+        attempts = {Job(f"reference solution {exercise}", exercise): code for exercise, code in references.items()}
+        for reference_job, reference in self._trusted(attempts, pool):
+            for job, failure in failures.items():
+                if job.exercise == reference_job.exercise:
+                    self._store(job, dataclasses.replace(failure, reference=reference.verdict.outcome))
 
-        Such an answer must be judged again. If the machine has been repaired since, the reference solution now passes,
-        which would otherwise make the stored failure final.
-        """
-        verdict = stored.verdict
-        is_current_failure = verdict.outcome is Outcome.FAIL and stored.course == self.verdicts.course
-        return is_current_failure and self.verdicts.reference_fails(verdict.exercise, stored.course)
+    def _references(self, exercises: Iterable[str]) -> dict[str, Code]:
+        """Return the reference solutions of these exercises. The learners' edition of the course has none."""
+        found = {}
+        for exercise in exercises:
+            lesson = self.verdicts.lessons[exercise.partition(".")[0]]
+            if reference := lesson.references.get(exercise):
+                found[exercise] = Code(reference.parts, reference.files)
+        return found
 
     def _store(self, job: Job, judgment: Judgment) -> None:
         key = verdict_key(job.digest, job.exercise, self.verdicts.seed)
@@ -94,14 +107,32 @@ class Judge:
         left = {job: list(attempts) for job, attempts in answers.items()}
         best: dict[Job, Judgment] = {}
         while left:
-            for job, judgment in self._trusted({job: attempts.pop(0) for job, attempts in left.items()}, pool):
+            for job, judgment in self._confirmed({job: attempts.pop(0) for job, attempts in left.items()}, pool):
                 if job not in best or _rank(judgment) > _rank(best[job]):
                     best[job] = judgment
                 if judgment.verdict.outcome is Outcome.PASS or not left[job]:
                     del left[job]
                     yield job, best.pop(job)
 
-    def _trusted(self, attempts: Mapping[Job, Code], pool: Runner) -> Iterator[tuple[Job, Judgment]]:
+    def _confirmed(self, attempts: Mapping[Job, Code], pool: Runner) -> Iterator[tuple[Job, Judgment]]:
+        """Judge each attempt and yield its result, retrying if a remote worker also failed the reference solution.
+
+        Another worker may take the retry. After the last round, a suspect failure is yielded as it is.
+        """
+        for round_number in range(1, REMOTE_ROUNDS + 1):
+            retries = {}
+            for job, judgment in self._trusted(attempts, pool, round_number):
+                if judgment.is_suspect and round_number < REMOTE_ROUNDS:
+                    retries[job] = attempts[job]
+                else:
+                    yield job, judgment
+            if not retries:
+                return
+            attempts = retries
+
+    def _trusted(
+        self, attempts: Mapping[Job, Code], pool: Runner, round_number: int = 1
+    ) -> Iterator[tuple[Job, Judgment]]:
         """Judge each attempt and yield its result, retrying when an overload or a crash makes the result unreliable.
 
         An attempt that failed while processor time was scarce is judged again, alone. So is each exercise of a notebook
@@ -111,14 +142,16 @@ class Judge:
         for job, attempt in attempts.items():
             by_notebook.setdefault(job.digest, {})[job.exercise] = attempt
         doubtful = []
-        for digest, reply in pool.run({digest: self._order(some) for digest, some in by_notebook.items()}):
+        # The keys include the round, because a remote pool returns the stored reply to a request that it has seen.
+        orders = {(digest, round_number): self._order(some) for digest, some in by_notebook.items()}
+        for (digest, _), reply in pool.run(orders):
             for exercise in by_notebook[digest]:
                 if reply and not reply.judgments[exercise].starved:
                     yield Job(digest, exercise), reply.judgments[exercise]
                 else:
                     doubtful.append(Job(digest, exercise))
         for job in doubtful:
-            [(_, reply)] = pool.run({job: self._order({job.exercise: attempts[job]}, alone=True)})
+            [(_, reply)] = pool.run({(job, round_number): self._order({job.exercise: attempts[job]}, alone=True)})
             if reply is None or reply.judgments[job.exercise].starved:
                 summary = BUSY if reply else CRASHED
                 yield job, Judgment(Verdict(job.exercise, Outcome.UNKNOWN, summary, seed=self.verdicts.seed))
@@ -127,29 +160,19 @@ class Judge:
 
     def _order(self, attempts: dict[str, Code], alone: bool = False) -> Order:
         return Order(
-            exercises=attempts, seed=self.verdicts.seed, timeout_s=self.timeout_s, cell_s=self.cell_s, alone=alone
+            exercises=attempts,
+            seed=self.verdicts.seed,
+            timeout_s=self.timeout_s,
+            cell_s=self.cell_s,
+            alone=alone,
+            references=self._references(attempts) if self.is_remote else {},
         )
-
-    def _judge_references(self, exercises: Collection[str], pool: Runner, again: bool) -> None:
-        """Judge the reference solutions of these exercises.
-
-        A reference solution that has not passed is judged again in every grading run.
-        """
-        pending = {}
-        for exercise in sorted(exercises):
-            job = reference_job(exercise, self.verdicts.course)
-            stored = self.verdicts.get(job)
-            # The learners' edition of the course has no solutions.
-            reference = self.verdicts.lessons[exercise.partition(".")[0]].references.get(exercise)
-            if reference and (again or stored is None or stored.verdict.outcome is not Outcome.PASS):
-                pending[job] = [Code(reference.parts, reference.files)]
-        for job, judgment in self._best_attempts(pending, pool):
-            self._store(job, judgment)
 
 
 def _rank(judgment: Judgment) -> int:
     """Return a sort key that is higher for a better result of an attempt.
 
-    An attempt that could not be judged might have passed, so it ranks above a failure.
+    An attempt that could not be judged, or whose failure is suspect, might have passed, so it ranks above a failure.
     """
-    return (Outcome.NOT_STARTED, Outcome.FAIL, Outcome.UNKNOWN, Outcome.PASS).index(judgment.verdict.outcome)
+    outcome = Outcome.UNKNOWN if judgment.is_suspect else judgment.verdict.outcome
+    return (Outcome.NOT_STARTED, Outcome.FAIL, Outcome.UNKNOWN, Outcome.PASS).index(outcome)

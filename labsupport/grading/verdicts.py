@@ -16,9 +16,9 @@ from labsupport.grading.execution.orders import Judgment
 from labsupport.grading.journal import Journal, verdict_key
 from labsupport.node.verdict import Outcome, Verdict
 
-REFERENCE_FAILS = (
-    "the reference solution also fails with seed {seed} on this machine, so this result cannot be trusted; "
-    "grade again with another --seed (the answer's verdict was: {summary})"
+SUSPECT_FAILURE = (
+    "the reference solution {result} with seed {seed} on {machine}, so this result cannot be trusted; "
+    "{advice} (the answer's verdict was: {summary})"
 )
 SAVED_PASS = "the saved notebook shows PASS for {exercise}, but the grader's verdict is {outcome}: {summary}"
 
@@ -59,9 +59,8 @@ class Verdicts:
         unanswered = Judgment(Verdict(exercise, answer.outcome, answer.missing, seed=self.seed))
         judgment = self.stored(notebook, exercise) or unanswered
         verdict = apply_exemption(judgment.verdict, answer)
-        if verdict.outcome is Outcome.FAIL and self.reference_fails(exercise, judgment.course):
-            summary = REFERENCE_FAILS.format(seed=self.seed, summary=verdict.summary)
-            verdict = Verdict(exercise, Outcome.UNKNOWN, summary, seed=self.seed)
+        if verdict.outcome is Outcome.FAIL and judgment.is_suspect:
+            verdict = Verdict(exercise, Outcome.UNKNOWN, self._why_suspect(judgment), seed=self.seed)
         if verdict.outcome in (Outcome.PASS, Outcome.UNKNOWN):
             return Judged(verdict)
         if answer.saved_pass:
@@ -93,15 +92,14 @@ class Verdicts:
         """Return the result that the journal has for the notebook and exercise that `job` identifies, or None."""
         return self.journal.get(verdict_key(job.digest, job.exercise, self.seed), Judgment)
 
-    def reference_fails(self, exercise: str, course: str) -> bool:
-        """Return whether the exercise's reference solution has a recorded failure in the course version `course`."""
-        stored = self.get(reference_job(exercise, course))
-        return stored is not None and stored.verdict.outcome is Outcome.FAIL
-
-
-def reference_job(exercise: str, course: str) -> Job:
-    """Return the `Job` under which the verdict on an exercise's reference solution is stored.
-
-    Each version of the course has its own.
-    """
-    return Job(f"reference solution {course}", exercise)
+    def _why_suspect(self, judgment: Judgment) -> str:
+        """Return the explanation that replaces a failure which the reference solution has not confirmed."""
+        has_failed = judgment.reference is Outcome.FAIL
+        advice = "grade again with another --seed" if has_failed else "grade again"
+        return SUSPECT_FAILURE.format(
+            result="also fails" if has_failed else "gave no result",
+            seed=self.seed,
+            machine=f"worker {judgment.worker}" if judgment.worker else "this machine",
+            advice="grade again without that worker, or with another --seed" if judgment.worker else advice,
+            summary=judgment.verdict.summary,
+        )

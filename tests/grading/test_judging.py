@@ -1,29 +1,102 @@
 """A failure that the machine caused never becomes a final mark."""
 
+import itertools
 from types import SimpleNamespace
 
+import pytest
+
 from labsupport.grading.assembly.assemble import Assembled
+from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.execution.orders import Judgment, Reply
 from labsupport.grading.journal import Journal
 from labsupport.grading.judging import Judge
 from labsupport.grading.verdicts import Verdicts
 from labsupport.node.verdict import Outcome, Verdict
 
-ANSWER = Assembled("12.1")
-NOTEBOOK = SimpleNamespace(digest="digest", file_digest="digest", exercises=[ANSWER])
-LESSON = SimpleNamespace(lesson=SimpleNamespace(exercises=[SimpleNamespace(id="12.1")]), references={"12.1": ANSWER})
+REFERENCE = Assembled("12.1", parts=(Part("x-12-1", "reference"),))
+LESSON = SimpleNamespace(lesson=SimpleNamespace(exercises=[SimpleNamespace(id="12.1")]), references={"12.1": REFERENCE})
 
 
-def outcome_of_a_run(folder, outcome_of_every_check):
+def notebook(name):
+    answer = Assembled("12.1", parts=(Part("x-12-1", name),))
+    return SimpleNamespace(digest=name, file_digest=name, exercises=[answer])
+
+
+ANN = notebook("ann")
+BOB = notebook("bob")
+
+
+def machine(answers, reference):
+    """Return a local pool that gives these outcomes. Judging the reference solution is interrupted if it has none."""
+
     def run(orders):
-        for key in orders:
-            yield key, Reply(judgments={"12.1": Judgment(Verdict("12.1", outcome_of_every_check, "", seed=1))})
+        for key, order in orders.items():
+            outcome = reference if order.exercises["12.1"].parts == REFERENCE.parts else answers
+            if outcome is None:
+                raise InterruptedError
+            yield key, Reply(judgments={"12.1": Judgment(Verdict("12.1", outcome, "", seed=1))})
 
+    return SimpleNamespace(run=run)
+
+
+HEALTHY = machine(answers=Outcome.PASS, reference=Outcome.PASS)
+FAULTY = machine(answers=Outcome.FAIL, reference=Outcome.FAIL)
+
+
+def verdicts_of_a_run(folder, pool, notebooks=(ANN,), is_remote=False):
     verdicts = Verdicts({"12": LESSON}, Journal(folder), seed=1, course="version")
-    Judge(verdicts, timeout_s=1, cell_s=1).judge([NOTEBOOK], SimpleNamespace(run=run), lambda done, total: None)
-    return verdicts.judged(NOTEBOOK, ANSWER).verdict.outcome
+    Judge(verdicts, timeout_s=1, cell_s=1, is_remote=is_remote).judge(notebooks, pool, lambda done, total: None)
+    return [verdicts.judged(one, one.exercises[0]).verdict for one in notebooks]
 
 
-def test_an_answer_that_failed_together_with_the_reference_is_judged_again_in_the_next_run(tmp_path):
-    assert outcome_of_a_run(tmp_path, Outcome.FAIL) is Outcome.UNKNOWN
-    assert outcome_of_a_run(tmp_path, Outcome.PASS) is Outcome.PASS
+def outcomes_of_a_run(*arguments, **keywords):
+    return [verdict.outcome for verdict in verdicts_of_a_run(*arguments, **keywords)]
+
+
+@pytest.mark.parametrize("reference", [Outcome.FAIL, Outcome.UNKNOWN])
+def test_a_failure_is_unknown_and_judged_again_unless_the_reference_passes(reference, tmp_path):
+    assert outcomes_of_a_run(tmp_path, machine(Outcome.FAIL, reference)) == [Outcome.UNKNOWN]
+    assert outcomes_of_a_run(tmp_path, HEALTHY) == [Outcome.PASS]
+
+
+def test_a_reference_that_passed_in_an_earlier_run_confirms_only_the_failures_of_that_run(tmp_path):
+    assert outcomes_of_a_run(tmp_path, machine(answers=Outcome.FAIL, reference=Outcome.PASS)) == [Outcome.FAIL]
+    assert outcomes_of_a_run(tmp_path, FAULTY, [ANN, BOB]) == [Outcome.FAIL, Outcome.UNKNOWN]
+
+
+def test_a_resumed_run_does_not_confirm_the_failures_of_an_interrupted_one(tmp_path):
+    with pytest.raises(InterruptedError):
+        outcomes_of_a_run(tmp_path, machine(answers=Outcome.FAIL, reference=None))
+    assert outcomes_of_a_run(tmp_path, HEALTHY) == [Outcome.PASS]
+
+
+def workers(*judgments):
+    """Return a remote pool whose workers give these judgments in turn. A repeated request gets its first reply."""
+    turns = itertools.cycle(judgments)
+    replies = {}
+
+    def run(orders):
+        for key, order in orders.items():
+            assert order.references["12.1"].parts == REFERENCE.parts
+            if key not in replies:
+                replies[key] = Reply(judgments={"12.1": next(turns)})
+            yield key, replies[key]
+
+    return SimpleNamespace(run=run)
+
+
+SUSPECT = Judgment(Verdict("12.1", Outcome.FAIL, ""), reference=Outcome.FAIL, worker="lab2-77")
+CONFIRMED = Judgment(Verdict("12.1", Outcome.FAIL, ""), reference=Outcome.PASS, worker="lab1-55")
+PASSED = Judgment(Verdict("12.1", Outcome.PASS, ""))
+
+
+@pytest.mark.parametrize("last", [PASSED, CONFIRMED], ids=["passed", "confirmed"])
+def test_an_answer_that_a_faulty_worker_failed_is_sent_again(last, tmp_path):
+    assert outcomes_of_a_run(tmp_path, workers(SUSPECT, SUSPECT, last), is_remote=True) == [last.verdict.outcome]
+
+
+def test_an_answer_that_only_faulty_workers_judged_is_unknown_and_names_the_worker(tmp_path):
+    [verdict] = verdicts_of_a_run(tmp_path, workers(SUSPECT), is_remote=True)
+    assert verdict.outcome is Outcome.UNKNOWN
+    assert "on worker lab2-77" in verdict.summary
+    assert outcomes_of_a_run(tmp_path, workers(PASSED), is_remote=True) == [Outcome.PASS]

@@ -282,6 +282,30 @@ def test_an_order_that_crashes_worker_after_worker_is_given_up(servers):
     assert store.reply("run", "order") is None
 
 
+@needs_sandbox
+def test_a_worker_judges_the_reference_solution_after_each_failure(servers):
+    """The second reference solution is wrong, so that it fails as it would on a machine that has become faulty."""
+    right = ORDER.exercises
+    wrong = {"99.1": Code((Part("x-99-1", RIGHT["99.1"].replace("max(self.time, time)", "self.time")),))}
+    orders = {
+        "confirmed": Order(exercises=wrong, seed=7, references=right),
+        "suspect": Order(exercises=wrong, seed=7, references=wrong),
+        "passed": Order(exercises=right, seed=7, references=wrong),
+    }
+    store = Store(servers)
+    store.add("run", orders)
+    machine = worker.Worker(servers, command.Settings(MODULES, isolated=True), jobs=1)
+    with machine._pool:
+        for order_id in orders:
+            machine._handle("run", order_id)
+    judgments = [store.reply("run", order_id).judgments["99.1"] for order_id in orders]
+    assert [(one.verdict.outcome, one.reference, one.worker) for one in judgments] == [
+        (Outcome.FAIL, Outcome.PASS, machine._peer.name),
+        (Outcome.FAIL, Outcome.FAIL, machine._peer.name),
+        (Outcome.PASS, None, ""),
+    ]
+
+
 def test_a_worker_whose_course_has_changed_leaves_the_order_to_others(servers, monkeypatch):
     store = Store(servers)
     store.add("run", {"order": ORDER})

@@ -8,7 +8,7 @@ from typing import Protocol, TypeVar
 
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.intake.contents import FileContents, FileRequest
-from labsupport.node.verdict import Verdict
+from labsupport.node.verdict import Outcome, Verdict
 
 Key = TypeVar("Key")
 
@@ -46,6 +46,7 @@ class Order:
         timeout_s: The time limit of each check.
         cell_s: The time limit of the cells that define one answer.
         alone: Whether no other grading request runs at the same time.
+        references: The reference solutions by exercise ID, which a remote worker judges after a failed answer.
     """
 
     files: tuple[FileRequest, ...] = ()
@@ -54,6 +55,7 @@ class Order:
     timeout_s: float = 300.0
     cell_s: float = 20.0
     alone: bool = False
+    references: dict[str, Code] = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,12 +67,22 @@ class Judgment:
         review: A reason to think that the answer passes in the learner's notebook, or an empty string.
         course: The `fingerprint` of the course version that produced the verdict. It is set in the journal, and is
             empty in migrated verdicts.
+        reference: For a failure, the outcome of the reference solution, which was judged afterward on the same machine.
+            It is None if the reference solution was not judged.
+        worker: The name of the remote worker that judged the reference solution, or an empty string.
     """
 
     verdict: Verdict
     starved: bool = False
     review: str = ""
     course: str = ""
+    reference: Outcome | None = None
+    worker: str = ""
+
+    @property
+    def is_suspect(self) -> bool:
+        """Return whether the machine or the seed may have caused this failure, because the reference did not pass."""
+        return self.reference not in (None, Outcome.PASS)
 
 
 @dataclasses.dataclass(frozen=True)

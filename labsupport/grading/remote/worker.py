@@ -7,6 +7,7 @@ grading process gets neither those nor a network, and submitted code runs in a s
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 import multiprocessing
 import os
@@ -22,13 +23,14 @@ import celery
 from celery.exceptions import Reject, SecurityWarning
 
 from labsupport.errors import LabError, ServiceError, SetupError
-from labsupport.grading.execution.orders import Order, Reply, Settings
+from labsupport.grading.execution.orders import Judgment, Order, Reply, Settings
 from labsupport.grading.execution.pace import every
 from labsupport.grading.execution.pool import Pool
 from labsupport.grading.fingerprint import fingerprint
 from labsupport.grading.remote.addresses import Servers
 from labsupport.grading.remote.broker import TASK, Broker
 from labsupport.grading.remote.store import RENEW_INTERVAL_S, Peer, Store
+from labsupport.node.verdict import Outcome
 from labsupport.processes import orphans
 
 T = TypeVar("T")
@@ -146,7 +148,7 @@ class Worker:
             try:
                 # A remote worker refuses requests to read submitted files, because the paths would refer to the
                 # worker's own disk.
-                reply = None if is_hopeless or order.files else self._execute(order)
+                reply = None if is_hopeless or order.files else self._execute_and_confirm(order)
             except LabError:
                 with contextlib.suppress(ServiceError):
                     # Undo the increment of the request's attempt counter, because this machine caused the error, not
@@ -155,6 +157,29 @@ class Worker:
                 raise
             _retried(lambda: self._store.finish(run, order_id, reply))
             return True
+
+    def _execute_and_confirm(self, order: Order) -> Reply | None:
+        """Execute a grading request, and add the reference solution's outcome to each failure in the reply."""
+        reply = self._execute(dataclasses.replace(order, references={}))
+        if reply is None:
+            return None
+        judgments = {exercise: self._confirm(order, exercise, one) for exercise, one in reply.judgments.items()}
+        return dataclasses.replace(reply, judgments=judgments)
+
+    def _confirm(self, order: Order, exercise: str, judgment: Judgment) -> Judgment:
+        """Return the judgment, with the outcome of the reference solution on this machine if the answer has failed.
+
+        That outcome is never reused for another failure, because the machine may become faulty in between.
+        """
+        # The grader discards a failure on an overloaded machine anyway.
+        if judgment.verdict.outcome is not Outcome.FAIL or judgment.starved or exercise not in order.references:
+            return judgment
+        solution = {exercise: order.references[exercise]}
+        reply = self._execute(dataclasses.replace(order, exercises=solution, references={}))
+        outcome = reply.judgments[exercise].verdict.outcome if reply else Outcome.UNKNOWN
+        if outcome is not Outcome.PASS:
+            _say(f"The reference solution of {exercise} did not pass on this worker with seed {order.seed}.")
+        return dataclasses.replace(judgment, reference=outcome, worker=self._peer.name)
 
     def _execute(self, order: Order) -> Reply | None:
         if time.monotonic() >= self._next_verification:
