@@ -15,8 +15,10 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
+from labsupport.checks.child.failures import ChildEnded, Gone, Interrupted, Stuck
 from labsupport.checks.lanes import has_spare_memory
-from labsupport.checks.run import Lend
+from labsupport.checks.run import Decided, Lend
+from labsupport.node.verdict import Outcome
 
 if TYPE_CHECKING:
     from labsupport.services import Service
@@ -40,7 +42,8 @@ class WarmServers(contextlib.AbstractContextManager["WarmServers"]):
     def for_check(self) -> Iterator[Lend]:
         """Yield a function with which one check borrows servers from this pool.
 
-        When the `with` block ends, the borrowed servers are kept for the next check.
+        When the `with` block ends, the borrowed servers are kept for the next check. A server is not kept if the check
+        ended with an error that the server may have caused.
         """
         available = self._replace([])
         returned: list[Service] = []
@@ -54,12 +57,16 @@ class WarmServers(contextlib.AbstractContextManager["WarmServers"]):
                     available.remove(server)
             if server is None or not _reset(server):
                 server = _start(kind)
+            is_suspect = False
             try:
                 yield server
+            except BaseException as error:
+                is_suspect = _may_be_server_fault(error)
+                raise
             finally:
                 with self._lock:
                     # An interrupted check may return a server after `for_check` has exited, too late to keep it.
-                    keep = not is_over and _is_reusable(server)
+                    keep = not is_over and not is_suspect and _is_reusable(server)
                     if keep:
                         returned.append(server)
                 if not keep:
@@ -102,6 +109,16 @@ def _start(kind: type[Service]) -> Service:
     # Clear the ID of the notebook cell that created the server. Otherwise, rerunning that cell would stop the server.
     server._cell = ""
     return server.start(external=False)
+
+
+def _may_be_server_fault(error: BaseException) -> bool:
+    """Return whether a check ended for a reason other than the learner's code or an interruption.
+
+    A server can pass its reset and still be broken. Keeping it would then spoil every later check.
+    """
+    if isinstance(error, Decided):
+        return error.outcome is Outcome.UNKNOWN
+    return not isinstance(error, ChildEnded | Gone | Interrupted | Stuck)
 
 
 def _is_reusable(server: Service) -> bool:

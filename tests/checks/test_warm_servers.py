@@ -7,7 +7,11 @@ import contextlib
 import pytest
 
 from labsupport.checks import lanes, warm_servers
+from labsupport.checks.child.failures import Interrupted, Stuck
+from labsupport.checks.run import Decided
 from labsupport.checks.warm_servers import WarmServers
+from labsupport.errors import ServiceError
+from labsupport.node.verdict import Outcome
 from labsupport.services import Redis, notebook_errors, running_services
 from tests.waiting import until
 
@@ -77,6 +81,24 @@ def test_a_server_that_cannot_be_kept_is_replaced(pool, resets, monkeypatch, fau
         first.stop()
     assert server_of_a_check(pool) is not first
     assert first not in running_services()
+
+
+@pytest.mark.parametrize(
+    ("error", "is_kept"),
+    [
+        (Decided(Outcome.FAIL, "a job was lost"), True),
+        (Stuck("the answer made no progress"), True),
+        (Interrupted(), True),
+        (Decided(Outcome.UNKNOWN, "the server did not respond"), False),
+        (ServiceError("The server did not respond."), False),
+        (TimeoutError(), False),
+    ],
+    ids=["fail", "stuck", "interrupted", "unknown", "service error", "timeout"],
+)
+def test_a_server_is_not_kept_after_an_error_that_it_may_have_caused(pool, resets, error, is_kept):
+    with pytest.raises(type(error)), check_with(pool) as server:
+        raise error
+    assert (server in running_services()) == is_kept
 
 
 def test_an_idle_server_is_stopped_after_the_timeout(pool, resets, monkeypatch):
