@@ -5,6 +5,7 @@ The project is the manual's token server with two milestones, because it is much
 
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
@@ -19,6 +20,7 @@ from labsupport.grading import collect
 from labsupport.grading.assembly import projects
 from labsupport.grading.intake import submissions
 from labsupport.lessons import catalogue
+from labsupport.notebook.answer_file import AnswerFile
 from tests.test_own_exercise import CALL, FORGETFUL, LESSON, NOTEBOOK, SETUP, SOLUTION, labsupport, write_course
 
 FILE = "token_server.py"
@@ -99,6 +101,17 @@ def test_a_project_file_may_import_modules_from_its_folder(project):
     (project / "src" / "token_messages.py").write_text(SETUP)
     (project / "src" / FILE).write_text(f"from token_messages import *\n{SOLUTION}")
     assert check_file("50.1", project / "src" / FILE)
+
+
+def test_only_the_modules_that_a_file_imports_are_read(tmp_path, monkeypatch):
+    sources = {"main.py": b"import first, binary", "first.py": b"import second", "second.py": b"", "unrelated.py": b""}
+    for name, source in (sources | {"binary.py": b"\xff\xfe"}).items():
+        (tmp_path / name).write_bytes(source)
+    read = set()
+    read_bytes = pathlib.Path.read_bytes
+    monkeypatch.setattr(pathlib.Path, "read_bytes", lambda path: read.add(path.name) or read_bytes(path))
+    assert set(AnswerFile(tmp_path / "main.py").files) == {"main.py", "first.py", "second.py"}
+    assert "second.py" in read and "unrelated.py" not in read
 
 
 def test_a_file_gets_another_hash_function_in_each_process(project):

@@ -6,7 +6,7 @@ Only regular expressions look at the submitted text here, so this code is safe t
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import PurePosixPath
 
 MAX_MODULE_BYTES = 100_000  # The grader does not read a larger Python file.
@@ -48,16 +48,30 @@ def needed(code: str, files: Mapping[str, str]) -> dict[str, str]:
     Returns:
         Their contents, by the relative path under which the code expects them.
     """
+    return read_needed(code, files, files.get)
+
+
+def read_needed(code: str, paths: Collection[str], read: Callable[[str], str | None]) -> dict[str, str]:
+    """Return the same files as `needed`, but read only those that the code refers to.
+
+    Args:
+        code: The source that will run.
+        paths: The paths of the available files.
+        read: Returns the contents of the file with a given path, or None if it is unreadable.
+    """
     found: dict[str, str] = {}
     seen: set[str] = set()
     unread = [code]
     while unread:
         text = unread.pop()
-        more = {path: content for path, content in files.items() if not path.endswith(".py") and path in text}
+        wanted = [(path, path) for path in paths if not path.endswith(".py") and path in text]
         for name in _imported(text) - seen:
             seen.add(name)
-            more |= {place: content for path, content in files.items() if (place := _as_module(name, path))}
-        more = {path: content for path, content in more.items() if path not in found and _is_harmless(path)}
+            wanted += [(place, path) for path in paths if (place := _as_module(name, path))]
+        more = {}
+        for place, path in wanted:
+            if place not in found and _is_harmless(place) and (content := read(path)) is not None:
+                more[place] = content
         found |= more
         unread += more.values()
     return found

@@ -32,8 +32,15 @@ class AnswerFile:
         stem = self.path.stem
         self.module = stem if stem.isidentifier() and stem not in EVERYWHERE else "answer"
         # The imported modules are found as the grader finds them, so that both run the same code.
-        imported = answer_files.needed(self.source, _modules_in(self.path.parent))
+        imported = answer_files.read_needed(self.source, _modules_in(self.path.parent), self._read_module)
         self.files = imported | {f"{self.module}.py": self.source}
+
+    def _read_module(self, name: str) -> str | None:
+        """Return the source of the module with the relative path `name`, or None if it cannot be read."""
+        try:
+            return importlib.util.decode_source((self.path.parent / name).read_bytes())
+        except (OSError, SyntaxError, ValueError):
+            return None
 
     def answer(self, names: Sequence[str]) -> Answer:
         """Return an `Answer` with the objects called `names`. The file runs only in the check's child processes."""
@@ -90,17 +97,16 @@ def _read(path: Path) -> str:
     return source
 
 
-def _modules_in(folder: Path) -> dict[str, str]:
-    """Return the source of the Python files in and just below `folder`, by relative path. The nearest come last."""
-    found = {}
+def _modules_in(folder: Path) -> list[str]:
+    """Return the relative paths of the Python files in and just below `folder`. The nearest come last."""
+    found = []
     for pattern in ("[!.]*/*/*.py", "[!.]*/*.py", "*.py"):
         for path in sorted(folder.glob(pattern)):
             name = path.relative_to(folder).as_posix()
             # A file in a subfolder counts only if that is a package, because Python could not import it otherwise.
             top = folder / name.partition("/")[0]
             if answer_files.is_module(name) and (top == path or (top / "__init__.py").is_file()):
-                with contextlib.suppress(OSError, SyntaxError, ValueError):
-                    found[name] = importlib.util.decode_source(path.read_bytes())
+                found.append(name)
     return found
 
 
