@@ -13,7 +13,7 @@ from labsupport.node.text import cut
 from labsupport.node.trace import Event, Trace
 
 WIDTH = 6  # This is the minimum width of a node's column, in characters.
-MOST_WORDS = 150  # The description of an event is truncated to this many characters.
+MAX_DESCRIPTION_CHARS = 150  # The description of an event is truncated to this many characters.
 MOST_LINES = 120  # By default, a diagram shows at most this many events, the most recent ones.
 
 _MARKS = {"deliver": "*", "lose": "x", "crash": "x", "error": "!", "violation": "!"}
@@ -76,7 +76,7 @@ def _line(event: Event, lanes: Sequence[str], width: int, down: set[str], arrive
     if event.kind == "send" and not arrives:
         words += " (not delivered yet)"
     who = event.node or "network"
-    return f"{event.at_s:9.4f} {''.join(cells)} {who} {cut(words, MOST_WORDS)}"
+    return f"{event.at_s:9.4f} {''.join(cells)} {who} {cut(words, MAX_DESCRIPTION_CHARS)}"
 
 
 def _arrow(cells: list[str], here: int, there: int, mark: str, width: int) -> None:

@@ -126,8 +126,8 @@ class World(Parted, Core):
         return self.violation
 
     def advance(self, until_s: float | None = None, max_events: int = MOST_EVENTS) -> Violated | None:
-        """Run the simulation as the method `run` does. If a handler raises an exception, return it as a `Violated`
-        object instead of raising an error.
+        """Run the simulation as the method `run` does, with the same limits `until_s` and `max_events`. If a handler
+        raises an exception, return it as a `Violated` object instead of raising an error.
         """
         until = _NEVER if until_s is None else int(until_s * SECOND)
         before, limit = self.now_us, self.events + max_events
