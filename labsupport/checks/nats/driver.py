@@ -1,0 +1,68 @@
+"""Connect a child process to NATS, and execute the check's commands in its event loop.
+
+This code runs in the child. The check's side is in `commands`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import inspect
+from collections.abc import AsyncIterator, Callable
+from typing import Any
+
+import nats
+
+from labsupport.checks.child import Tell, learner_frames
+from labsupport.checks.child.peer import Peer
+from labsupport.checks.stage import PATIENCE_S
+
+
+async def round_trip(nc: Any) -> None:
+    """Wait for a round trip to the NATS server on the connection `nc`.
+
+    Afterward, the server has processed everything that `nc` has sent, and earlier deliveries have arrived.
+
+    One `flush` is not enough. In nats-py 2.16, `_send_ping` writes the PING ahead of the data in the client's buffer.
+    That buffer is written during the first flush, so the PING of the second flush follows it.
+    """
+    await nc.flush()
+    await nc.flush()
+
+
+@contextlib.asynccontextmanager
+async def obeying(tell: Tell, check: Peer, url: str, **commands: Callable[..., Any]) -> AsyncIterator[Any]:
+    """Connect a child process to NATS and yield the connection. Let the check call `commands` in the event loop.
+
+    Args:
+        tell: The function that reports events to the check. The driver receives it as an argument.
+        check: The connection on which the check's commands arrive. The driver receives it too.
+        url: The server's URL.
+        commands: Plain or ``async`` functions that the check can call by name. Two more commands always exist: "turn"
+            only lets the event loop run, and "flush" calls `round_trip`.
+    """
+
+    async def report_error(error: Exception) -> None:
+        """Report an exception from a callback, which nats-py would only log."""
+        if isinstance(error, NotImplementedError):
+            tell.failed(error)
+        places = [f"line {frame.line}, in {frame.function}" for frame in learner_frames(error)]
+        tell("complained", lines=[*places, repr(error)])
+
+    def in_event_loop(command: Callable[..., Any]) -> Callable[..., Any]:
+        async def execute(*arguments: Any) -> Any:
+            try:
+                value = command(*arguments)
+                return await value if inspect.isawaitable(value) else value
+            except Exception as error:
+                tell.failed(error)
+                raise
+
+        return lambda *arguments: asyncio.run_coroutine_threadsafe(execute(*arguments), loop).result()
+
+    loop = asyncio.get_running_loop()
+    connection = await nats.connect(url, connect_timeout=PATIENCE_S, error_cb=report_error)
+    commands |= {"turn": lambda: None, "flush": functools.partial(round_trip, connection)}
+    check.offer({name: in_event_loop(command) for name, command in commands.items()})
+    yield connection
