@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import ast
-import contextlib
 import sys
 from typing import Any
 
 from labsupport.browser import recordings
 from labsupport.browser.cell_filter import CellFilter, Handling
 from labsupport.browser.recordings import Notice, Recordings
+from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 
 
 class BrowserCells(ast.NodeTransformer):
     """An IPython AST transformer that replaces the cells that need servers with their recordings."""
 
     def __init__(self, shell: Any, recorded: Recordings) -> None:
-        self._shell = shell
         self._recorded = recorded
         self._filter = CellFilter(shell.user_ns, recorded.imports)
         self._source = ""
@@ -34,22 +33,14 @@ class BrowserCells(ast.NodeTransformer):
         if filtered.handling is Handling.NOT_CHECKED:
             display(Notice(*recordings.NOT_CHECKED))
         elif filtered.handling is Handling.SHOW_RECORDING:
-            self._recorded.show(self._source, self._cell_id())
+            self._recorded.show(self._source, running_cell_id())
         module.body = filtered.statements
         return module
-
-    def _cell_id(self) -> str:
-        """Return the ID that JupyterLab sent with the running cell, or "" if it sent none."""
-        with contextlib.suppress(AttributeError, KeyError):
-            return self._shell.kernel.get_parent()["metadata"]["cellId"]
-        return ""
 
 
 def install() -> None:
     """Make the running IPython shell filter every cell."""
-    from IPython.core.getipython import get_ipython
-
-    shell: Any = get_ipython()
+    shell = ipython_shell()
     cells = BrowserCells(shell, Recordings())
     shell.events.register("pre_run_cell", cells.before_cell)
     shell.ast_transformers.append(cells)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import os
 import reprlib
-import sys
 import time
 from collections.abc import Mapping, Sequence
 from html import escape
@@ -23,6 +22,7 @@ from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import debugger, record
 from labsupport.notebook.answer_file import AnswerFile
 from labsupport.notebook.progress import course_map, standing
+from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.view.cards import Table, VerdictCard
 
@@ -99,8 +99,7 @@ def check(exercise_id: str, *objects: Any, seed: int = SEED) -> VerdictCard:
     _require_objects(exercise, objects)
     answer = Answer.of(exercise.takes, objects)
     verdict = _judge(exercise, answer, seed)
-    unused = Answer(answer.takes, answer.kind, answer.data)  # The judged answer is tied to the check's fork server.
-    debugger.open_after_cell(exercise, verdict, unused)
+    debugger.open_after_cell(exercise, verdict, answer)
     return _report(exercise, verdict)
 
 
@@ -127,25 +126,27 @@ def check_file(exercise_id: str, path: str | os.PathLike[str], *, seed: int = SE
     False
     """
     exercise = _find(exercise_id)
-    file = AnswerFile(path)
-    verdict = _judge(exercise, file.answer(exercise.takes), seed)
+    answer = AnswerFile(path).answer(exercise.takes)
+    verdict = _judge(exercise, answer, seed)
 
     arguments = f'"{exercise.id}", {os.fspath(path)!r}'
     again = verdict.again.replace(exercise.call.removeprefix("check(").removesuffix(")"), arguments, 1)
     verdict = dataclasses.replace(verdict, again=again, replay=f"check_file({arguments}, seed={seed})")
-    debugger.open_after_cell(exercise, verdict, file.answer(exercise.takes))
+    debugger.open_after_cell(exercise, verdict, answer)
     return _report(exercise, verdict)
 
 
 def _judge(exercise: Exercise, answer: Answer, seed: int) -> Verdict:
-    """Run an exercise's check while a status line shows its progress."""
+    """Run an exercise's check on a copy of `answer`, while a status line shows its progress."""
     if IN_BROWSER:
         return run_check(exercise, InProcessAnswer.like(answer), seed=seed, interactive=True)
     playing = NowPlaying()
     try:
         with ForkServer(exercise.module) as server, _warm_servers.for_check() as lend:
-            answer.launch = server.launch
-            return run_check(exercise, answer, seed=seed, lend=lend, watch=playing.tell, interactive=True)
+            forked = Answer(
+                answer.takes, answer.kind, answer.data, answer.name, files=answer.files, launch=server.launch
+            )
+            return run_check(exercise, forked, seed=seed, lend=lend, watch=playing.tell, interactive=True)
     except KeyboardInterrupt:
         raise LearnerError("You stopped the check.", do=f"run {exercise.call} to start it again") from None
     finally:
@@ -278,8 +279,7 @@ class NowPlaying:
     """
 
     def __init__(self) -> None:
-        shell: Any = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
-        self._can_show = hasattr(shell, "kernel")
+        self._can_show = hasattr(ipython_shell(), "kernel")
         self._began = self._since = time.monotonic()
         self._now, self._words = GETTING_READY, ""
         self._line: Any = None

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import contextlib
-import sys
 from typing import Any
 
 from labsupport.checks.answer import Answer
@@ -14,6 +13,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.checks.in_process import InProcessAnswer
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.view import recorded_run
 from labsupport.view.recorded_run import RecordedRun
@@ -28,9 +28,10 @@ def open_after_cell(exercise: Exercise, verdict: Verdict, answer: Answer) -> Non
     Programs that execute a notebook, such as testbook and nbgrader, therefore still find the verdict as the cell's last
     output, and spend no time on the recording.
     """
-    shell: Any = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
-    if verdict.outcome is not Outcome.FAIL or not verdict.again or not _has_editor(shell):
+    # Only an editor such as JupyterLab sends the ID of the cell.
+    if verdict.outcome is not Outcome.FAIL or not verdict.again or not running_cell_id():
         return
+    shell = ipython_shell()
 
     def show(result: Any) -> None:
         from IPython.display import display
@@ -75,11 +76,3 @@ def replay_and_record(given: Any, tell: Tell, exercise: str, case: str, seed: in
     classes = [kind for kind in kinds.values() if isinstance(kind, type)]
     with side_effects_forbidden():
         return recorded_run.record(lambda: replay(kinds, case, seed), until_s, classes).as_json()
-
-
-def _has_editor(shell: Any) -> bool:
-    """Return whether the running cell was sent by an editor such as JupyterLab, which includes the cell's ID."""
-    try:
-        return bool(shell.kernel.get_parent()["metadata"]["cellId"])
-    except (AttributeError, KeyError, TypeError):
-        return False

@@ -14,6 +14,7 @@ from types import TracebackType
 from typing import Any
 
 from labsupport.errors import LabError, ServiceError
+from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 from labsupport.services.node import Keeper, ServiceNode
 
 # This matches the names of the Kafka error codes that indicate an unreachable broker. The exception's type does not
@@ -117,14 +118,5 @@ def _explain(error: BaseException, service: Keeper, node: ServiceNode, variable:
 
 def this_run() -> tuple[str, int]:
     """Return the ID of the running notebook cell and its execution count, or ("", 0) if they are unknown."""
-    shell = ipython_shell()
-    parent = shell.get_parent() if hasattr(shell, "get_parent") else {}
-    # JupyterLab and similar front ends send the cell's ID with each request.
-    cell = parent.get("metadata", {}).get("cellId")
-    return (cell, shell.execution_count) if cell else ("", 0)
-
-
-def ipython_shell() -> Any:
-    """Return the current IPython shell, or None. This does not import IPython."""
-    ipython = sys.modules.get("IPython")
-    return ipython.get_ipython() if ipython is not None else None
+    cell = running_cell_id()
+    return (cell, ipython_shell().execution_count) if cell else ("", 0)

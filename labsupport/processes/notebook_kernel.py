@@ -1,0 +1,23 @@
+"""Find the IPython shell in which this process runs, and the notebook cell that it is executing."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+
+
+def ipython_shell() -> Any:
+    """Return the current IPython shell, or None. This does not import IPython."""
+    ipython = sys.modules.get("IPython")
+    return ipython.get_ipython() if ipython is not None else None
+
+
+def running_cell_id() -> str:
+    """Return the ID that an editor such as JupyterLab sent with the running cell.
+
+    Return "" outside a kernel, and under programs such as nbclient that send no ID.
+    """
+    try:
+        return ipython_shell().kernel.get_parent()["metadata"]["cellId"] or ""
+    except (AttributeError, KeyError, TypeError):
+        return ""
