@@ -80,7 +80,7 @@ def _node(row: Row, place: Place, chosen: bool, clickable: bool) -> str:
     colour = GREY if down else BLUE if leads else "currentColor"
     dashes = ' stroke-dasharray="6 5"' if row.state == "paused" else ""
     grey = f' fill="{GREY}"' if down else ""
-    second = "✗ dead" if down else "‖ frozen" if row.state == "paused" else f"★ {row.role}" if leads else row.role
+    second = "✗ crashed" if down else "‖ paused" if row.state == "paused" else f"★ {row.role}" if leads else row.role
     x, y = place
     words = "".join(
         f'<text x="{x:.0f}" y="{y + 4 + 15 * line:.0f}"{weight}>{escape(text[:14])}</text>'

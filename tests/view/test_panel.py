@@ -83,12 +83,12 @@ def test_all_forms_show_the_nodes():
 def test_the_buttons_of_a_node_break_and_mend_it(panel):
     press(panel, "kill", "etcd-1")
     says(panel, "etcd-1: stopped")
-    assert "✗ dead" in page(panel)
+    assert "✗ crashed" in page(panel)
     assert re.findall(r'<button data-do="([\w ]+)\|etcd-1">', page(panel)) == ["restart", "cut off"]
     press(panel, "restart", "etcd-1")
     says(panel, "restart etcd-1: done")
     press(panel, "pause", "etcd-2")
-    says(panel, "‖ frozen")
+    says(panel, "‖ paused</text>")
     press(panel, "resume", "etcd-2")
     says(panel, "resume etcd-2: done")
     assert [row.state for row in panel.rows()] == ["running"] * 3
