@@ -89,7 +89,7 @@ def replace_earlier_results(folder: Path, results: Results) -> list[str]:
     papers = collections.defaultdict(list)
     for learner in results.learners:
         for paper in learner.papers:
-            for name in {learner.name, *(file.submitted_as for file in paper.files)}:
+            for name in _names(learner, paper):
                 papers[name, paper.lesson.number].append(paper)
     warnings = [
         f"An earlier release wrote this results folder. Its seed and verdicts were kept, and {backup.name}/ has a copy "
@@ -115,8 +115,7 @@ def review_new_late_penalties(folder: Path, results: Results) -> Results:
     on_time = {(one["learner"], old["lesson"]) for one in earlier for old in one["lessons"] if not old.get("late")}
 
     def reviewed(learner: Learner, paper: Paper) -> Paper:
-        names = {learner.name, *(file.submitted_as for file in paper.files)}
-        was_on_time = any((name, paper.lesson.number) in on_time for name in names)
+        was_on_time = any((name, paper.lesson.number) in on_time for name in _names(learner, paper))
         if not (was_on_time and paper.late and paper.late_percent and paper.change.late is None):
             return paper
         return dataclasses.replace(paper, review=(*paper.review, LATENESS_CHANGED.format(lesson=paper.lesson.number)))
@@ -126,6 +125,11 @@ def review_new_late_penalties(folder: Path, results: Results) -> Results:
         for learner in results.learners
     )
     return dataclasses.replace(results, learners=learners)
+
+
+def _names(learner: Learner, paper: Paper) -> set[str]:
+    """Return the names under which earlier results may list this paper."""
+    return {learner.name, *(file.submitted_as for file in paper.files)}
 
 
 @contextlib.contextmanager

@@ -123,9 +123,7 @@ def notebook_folder(lesson: Lesson) -> Path:
 
 def solved_notebook(lesson: Lesson) -> Path:
     """Return the path of a lesson's solved notebook. Learners do not have that file."""
-    folder = notebook_folder(lesson).parent
-    solutions = SOLUTIONS if folder == locations.COURSE else folder / "solutions"
-    return solutions / f"{lesson.notebook}.ipynb"
+    return notebook_folder(lesson).parent / "solutions" / f"{lesson.notebook}.ipynb"
 
 
 def solution_of(exercise: Exercise) -> str:
