@@ -1,8 +1,7 @@
 """Shrink a failing run to the steps that matter, using delta debugging.
 
-A failing random run may have a thousand events, of which ten are relevant. The shrinker removes a chunk of steps and
-keeps the result if it still fails. It then tries smaller chunks, down to single steps (A. Zeller and R. Hildebrandt,
-*Simplifying and Isolating Failure-Inducing Input*, IEEE TSE 28, 2002). Three details matter here:
+A failing random run may have a thousand events, of which ten are relevant. `labsupport.sim.delta_debugging` finds them
+by removing steps for as long as the run still fails. Three details matter here:
 
 - Steps are replayed without a scheduler (`labsupport.sim.steps`). A step that has become impossible, such as the
   delivery of a message that was never sent, is skipped, so any subset of steps is a valid candidate.
@@ -14,10 +13,10 @@ Unless the event budget runs out, no single step can be removed from the result.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 from labsupport.sim.core import Core
+from labsupport.sim.delta_debugging import Shrinker
 from labsupport.sim.steps import RunStep, Steps, steps_of
 
 MOST_EVENTS = 100_000  # Shrinking one run stops after it has replayed about this many events in total.
@@ -57,41 +56,23 @@ class TraceMinimizer:
         """
         if not self.fails(steps):
             return
+        shrinker = Shrinker(
+            self.steps,
+            reproduce=lambda candidate: self.steps if self.fails(candidate) else None,
+            may_continue=lambda: self.left > 0,
+        )
         size = FINE
         # First try only the last steps of the run, because the start of a long run is usually irrelevant.
-        while size < len(self.steps):
-            self._try(self.steps[-size:])
+        while size < len(shrinker.steps):
+            shrinker.attempt(shrinker.steps[-size:])
             size = size * 3 // 2
-        self._without_groups(lambda step: step.node)
-        size = len(self.steps) // 2
+        shrinker.remove_groups(lambda step: step.node)
+        size = len(shrinker.steps) // 2
         while size >= FINE:
-            self._without_runs(size)
-            size = min(size, len(self.steps)) // 2
-        self._without_groups(lambda step: (step.node, step.kind, _what(step)))
-        size = FINE
-        while self.left > 0:
-            before = len(self.steps)
-            self._without_runs(size)
-            if size > 1:
-                size //= 2
-            elif len(self.steps) == before:
-                break
-
-    def _try(self, steps: Sequence[RunStep]) -> None:
-        if len(steps) < len(self.steps) and self.left > 0:
-            self.fails(steps)
-
-    def _without_groups(self, group: Callable[[RunStep], Any]) -> None:
-        """Group the steps by the key function `group`, and try removing each group in turn."""
-        for kind in sorted({group(step) for step in self.steps}):
-            self._try([step for step in self.steps if group(step) != kind])
-
-    def _without_runs(self, size: int) -> None:
-        """Try removing each chunk of `size` consecutive steps, starting at the end."""
-        start = len(self.steps) - size
-        while start > -size and self.left > 0:
-            self._try(self.steps[: max(start, 0)] + self.steps[start + size :])
-            start = min(start, len(self.steps)) - size
+            shrinker.remove_chunks(size)
+            size = min(size, len(shrinker.steps)) // 2
+        shrinker.remove_groups(lambda step: (step.node, step.kind, _what(step)))
+        shrinker.minimize(FINE)
 
 
 def _what(step: RunStep) -> str:

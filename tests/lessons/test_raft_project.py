@@ -120,7 +120,7 @@ def test_shrinking_keeps_only_the_actions_that_the_failure_needs():
     def failing_prefix(candidate):
         return candidate if {action.choice for action in candidate} >= set(needed) else None
 
-    shrunk = random_faults.shrink(plan, failing_prefix)
+    shrunk = random_faults.shrink(plan, failing_prefix, may_continue=lambda: True)
     assert [action.choice for action in shrunk] == needed
     assert shrunk[-1].at_s <= 0.2
 

@@ -20,7 +20,6 @@ from labsupport.lessons.l18_sharded_store.deployment import Deployment, key_in
 from labsupport.lessons.l18_sharded_store.failures import StoreFailed, Symptom
 from labsupport.lessons.l18_sharded_store.groups import GroupMember
 from labsupport.lessons.l18_sharded_store.migration import MigrationCheck
-from labsupport.lessons.l18_sharded_store.shrinking import shrink
 from labsupport.lessons.l18_sharded_store.supplied_raft import SuppliedRaft
 from tests.judging import TESTS, answer_files
 
@@ -151,17 +150,6 @@ def test_a_malformed_response_is_reported(results):
 def test_a_deployment_explains_a_wrong_argument(mistake, explanation):
     with pytest.raises(LearnerError, match=explanation):
         mistake(Deployment(server=KeyValueServer, router=reference.Router))
-
-
-def test_shrinking_stops_when_its_budget_is_used_up():
-    runs = []
-
-    def fails(steps):
-        runs.append(steps)
-        return 0 in steps
-
-    assert shrink(range(64), fails, may_continue=lambda: len(runs) < 1) == list(range(32))
-    assert shrink(range(64), fails, may_continue=lambda: True) == [0]
 
 
 def test_a_random_failure_is_shrunk_and_replay_reproduces_it(monkeypatch):

@@ -166,8 +166,6 @@ class Milestone(Trial):
 
         def failing_prefix(candidate: Plan) -> Plan | None:
             nonlocal budget, shortest
-            if budget <= 0:
-                return None
             failure = run(candidate, with_recovery=shortest.is_in_recovery)
             budget -= self.world.events
             if failure is None or failure.kind != first.kind:
@@ -175,7 +173,7 @@ class Milestone(Trial):
             shortest = failure
             return candidate[: len(failure.actions)]
 
-        random_faults.shrink(plan[: len(first.actions)], failing_prefix)
+        random_faults.shrink(plan[: len(first.actions)], failing_prefix, may_continue=lambda: budget > 0)
         self.world = shortest.world
         heading = f"The check shrank a run with {len(plan)} random actions to one with {len(shortest.actions)}:"
         self._preface = [heading, *(f"  {action}" for action in shortest.actions)]

@@ -1,8 +1,7 @@
 """Generate random plans of requests and faults, run them, and shrink a plan that fails.
 
 Every fault in a plan ends by itself, and every action names its server by role. Any subset of a plan is therefore a
-valid plan, which lets the shrinker remove actions freely (delta debugging, as in `labsupport.sim.shrink`). That module
-removes single events instead, after which a server's failure to make progress would prove nothing.
+valid plan, which lets the shrinker remove actions freely (see `labsupport.sim.delta_debugging`).
 """
 
 from __future__ import annotations
@@ -14,10 +13,14 @@ from collections.abc import Callable, Mapping, Sequence
 from labsupport.lessons.l17_raft_project.contract import AddServer, RemoveServer
 from labsupport.lessons.l17_raft_project.group import Group
 from labsupport.lessons.l17_raft_project.testbed import Interference, Packet
+from labsupport.sim.delta_debugging import Shrinker
 
 CLIENTS = ("c1", "c2", "c3")
 PLAN_DURATION_S = 4.0
 LOSS_PROBABILITY = 0.3
+# Shrinking tries to replace each pause of more than LONG_PAUSE_S between two actions with a short one.
+LONG_PAUSE_S = 0.1
+SHORT_PAUSE_S = 0.02
 
 # Each mapping gives the mean number of actions of each kind in one plan. The kinds are methods of `PlanRunner`.
 NETWORK_FAULTS = {"isolate": 3, "split": 2, "mute": 1, "delay": 2, "duplicate": 1, "lose": 1, "pause": 1}
@@ -154,7 +157,7 @@ class PlanRunner:
         return self._disturb("delays", server, action, lambda: [generator.uniform(0.0, 0.6)])
 
     def duplicate(self, server: str, action: Action, generator: random.Random) -> str:
-        """Deliver a late second copy of one server's messages."""
+        """Deliver late duplicates of one server's messages."""
         return self._disturb("duplicates", server, action, lambda: [0.0, generator.uniform(0.0, 0.6)])
 
     def lose(self, server: str, action: Action, generator: random.Random) -> str:
@@ -221,41 +224,43 @@ class PlanRunner:
         return "all servers crash"
 
 
-def shrink(plan: Plan, failing_prefix: Callable[[Plan], Plan | None]) -> Plan:
-    """Return a plan with fewer actions and shorter pauses that still fails, or else `plan` itself.
+def shrink(plan: Plan, failing_prefix: Callable[[Plan], Plan | None], may_continue: Callable[[], bool]) -> Plan:
+    """Return a plan with fewer actions and shorter pauses that still fails, or else the same plan.
 
-    `failing_prefix` runs a plan, and returns the actions before its failure, or None if it does not fail. To limit the
-    work, it can start to return None at any time.
+    Args:
+        plan: A plan that fails.
+        failing_prefix: Runs a plan, and returns the actions before its failure, or None if it does not fail.
+        may_continue: Returns whether the budget allows another run.
     """
-
-    def attempt(candidate: Plan) -> bool:
-        nonlocal plan
-        prefix = None if candidate == plan else failing_prefix(candidate)
-        if prefix is not None:
-            plan = prefix
-        return prefix is not None
-
-    def shifted(start: int, by_s: float) -> Plan:
-        return [*plan[:start], *(dataclasses.replace(one, at_s=round(one.at_s - by_s, 3)) for one in plan[start:])]
-
+    shrinker = Shrinker(plan, failing_prefix, may_continue)
     # The start of a long run is usually irrelevant, and a short run is cheap to try.
     size = 2
-    while size < len(plan) and not attempt(shifted(0, plan[-size].at_s)[-size:]):
+    while size < len(plan) and not shrinker.attempt(_shifted(plan[-size:], by_s=plan[-size].at_s)):
         size *= 2
-    for kind in sorted({action.kind for action in plan}):
-        attempt([action for action in plan if action.kind != kind])
+    shrinker.remove_groups(lambda action: action.kind)
     while True:
-        before = plan
-        size = len(plan)
+        before = shrinker.steps
+        size = len(before)
         while size > 1:
             size = (size + 1) // 2
-            for start in reversed(range(0, len(plan), size)):
-                attempt([*plan[:start], *plan[start + size :]])
-        start = 0
-        while start < len(plan):
-            pause_s = plan[start].at_s - (plan[start - 1].at_s if start else 0.0)
-            if pause_s > 0.1 and not attempt(shifted(start, pause_s - 0.02)):
-                attempt(shifted(start, pause_s / 2))
-            start += 1
-        if plan == before:
-            return plan
+            shrinker.remove_chunks(size)
+        _shorten_pauses(shrinker)
+        if shrinker.steps == before:
+            return before
+
+
+def _shorten_pauses(shrinker: Shrinker[Action]) -> None:
+    """Try to remove nearly all of each long pause between two actions, or else half of it."""
+    index = 0
+    while index < len(shrinker.steps):
+        earlier = shrinker.steps[:index]
+        later = shrinker.steps[index:]
+        pause_s = later[0].at_s - (earlier[-1].at_s if earlier else 0.0)
+        if pause_s > LONG_PAUSE_S and not shrinker.attempt(earlier + _shifted(later, by_s=pause_s - SHORT_PAUSE_S)):
+            shrinker.attempt(earlier + _shifted(later, by_s=pause_s / 2))
+        index += 1
+
+
+def _shifted(actions: Plan, by_s: float) -> list[Action]:
+    """Return the same actions at earlier times."""
+    return [dataclasses.replace(action, at_s=round(action.at_s - by_s, 3)) for action in actions]

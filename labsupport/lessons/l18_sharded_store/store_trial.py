@@ -14,10 +14,10 @@ from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, NUM_SHARDS
 from labsupport.lessons.l18_sharded_store.deployment import DEADLINE_S, LOADER, ROUTERS, Deployment, key_in
 from labsupport.lessons.l18_sharded_store.failures import StoreFailed, Symptom
 from labsupport.lessons.l18_sharded_store.groups import SNAPSHOT_THRESHOLD
-from labsupport.lessons.l18_sharded_store.shrinking import shrink
 from labsupport.node.contract import Node
 from labsupport.node.trace import Event
 from labsupport.sim import watchdog
+from labsupport.sim.delta_debugging import Shrinker
 
 Step = TypeVar("Step")
 
@@ -167,14 +167,16 @@ class StoreTrial(Trial):
             kind = (original.symptom, original.misconception)
             return failure is not None and (failure.symptom, failure.misconception) == kind
 
-        def fails(candidate: Sequence[Step]) -> bool:
+        def reproduce(candidate: list[Step]) -> list[Step] | None:
             nonlocal events_left
             failure = self._failure_of(run, candidate)
             events_left -= self.world.events + EVENTS_PER_DEPLOYMENT
-            return is_same(failure)
+            return candidate if is_same(failure) else None
 
         self._deadline_s = SHRINK_DEADLINE_S
-        shortest = shrink(script, fails, may_continue=lambda: events_left > 0)
+        shrinker = Shrinker(script, reproduce, may_continue=lambda: events_left > 0)
+        shrinker.minimize(len(script) // 2)
+        shortest = shrinker.steps
         self._deadline_s = DEADLINE_S
         shrunk = self._failure_of(run, shortest)
         if shrunk is not None:
