@@ -153,11 +153,11 @@ class Clients:
         if operation.number is not None and result[-1:] != [operation.number]:
             sentence = f"{answered}, which does not end with {operation.number} and is not that command's result"
             raise Violation(Rule.OWN_RESULT, sentence, [packet.sender])
-        for place, (ours, theirs) in enumerate(zip(result, self.journal, strict=False), 1):
-            if ours != theirs:
+        for position, (current, earlier) in enumerate(zip(result, self.journal, strict=False), 1):
+            if current != earlier:
                 sentence = (
                     f"{answered}, but an earlier response was {_abridged(self.journal)}: "
-                    f"command number {place} was 'append {theirs}' then and is 'append {ours}' now"
+                    f"command number {position} was 'append {earlier}' then and is 'append {current}' now"
                 )
                 raise Violation(Rule.ONE_ORDER, sentence)
         if len(result) < len(operation.known_before):

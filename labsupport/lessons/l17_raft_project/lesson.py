@@ -75,8 +75,8 @@ LESSON = Lesson(
                 "yet. Put reads into the log, or implement all steps of ReadIndex.",
                 "false_refusal": "Your server refused a request whose command was applied anyway. The client takes a "
                 "refusal as proof that nothing happened, and may send the command again. Once an entry is in the log, "
-                "another leader can commit it, even if your own copy is overwritten. Leave its request unanswered "
-                "when you step down or truncate the log.",
+                "another leader can commit it, even if it is overwritten in your log. Leave its request "
+                "unanswered when you step down or truncate the log.",
                 "commits_unverified_entries": "Your follower applied an entry that the leader's request did not "
                 "cover. Entries after the request's last one may be left over from an earlier leader. Advance the "
                 "commit index to at most `prev_log_index` plus the number of entries, not to the end of your log.",

@@ -55,7 +55,7 @@ class PersistenceCheck(Milestone):
         self._request_vote(group, "n3", term)
 
     def _request_vote(self, group: Group, candidate: str, term: int) -> None:
-        """Request n1's vote until it responds, because a server may ignore candidates for a while after it starts."""
+        """Request n1's vote until it responds, because a server may ignore candidates briefly after it starts."""
         for _ in range(int(ELECTION_WINDOW_S / 0.02)):
             self.world.send(candidate, "n1", RequestVote(term, last_log_term=0, last_log_index=0))
             group.wait(0.02)

@@ -161,8 +161,8 @@ class Testbed(World):
                 self.remark(f"no longer {interference.description}")
 
     def redeliver(self, what: str, packets: Iterable[Packet]) -> None:
-        """Deliver earlier messages now and in the given order, as a network that has delayed copies of them would."""
-        self.remark(f"delivers delayed copies of {what}")
+        """Deliver delayed duplicates of earlier messages now, in the given order."""
+        self.remark(f"delivers delayed duplicates of {what}")
         for packet in packets:
             self._at(self.now_us, self._arrive_late, self.hosts[packet.receiver], packet.envelope)
 

@@ -87,7 +87,7 @@ class Coordinator(Node):
 
     def on_inquiry(self, message, sender, ctx):
         if message.txid in self.requests:
-            return  # The votes are still being collected, and the participant will ask again.
+            return  # The votes are still being collected, and the participant will retry its inquiry.
         self.decide(message.txid, False, ctx)
         ctx.send(sender, Decision(message.txid, self.decisions[message.txid]))
 
