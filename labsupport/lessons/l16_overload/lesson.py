@@ -87,10 +87,13 @@ LESSON = Lesson(
                 "among all requests, and take a whole token for every retry, after an error and after a timeout alike.",
                 "budget_without_cap": "Your client saved up retries during a long healthy period, and spent them when "
                 "failures began. The database then receives the most retries when it can least afford them. Limit the "
-                "number of tokens that the bucket can hold.",
+                "bucket to a few tokens, such as 10, however slowly it refills.",
                 "budget_never_refills": "Your client no longer retried isolated failures, long after the frequent "
-                "ones had ended. A budget that stays empty disables retries for good. Add a fraction of a token for "
-                "each new request or each success.",
+                "ones had ended. A budget that stays empty disables retries permanently. Add a fraction of a token "
+                "for each new request or each success.",
+                "budget_refills_too_slowly": "Your client retried only some of the isolated failures, long after the "
+                "frequent ones had ended. A budget that gains less than one token in 25 requests cannot pay for a "
+                "retry in every 25 requests. Add more for each new request or each success, such as 0.1 tokens.",
                 "no_circuit_breaker": "Your client kept sending nearly every request to a database that refused all of "
                 "them. A retry budget limits only the retries, so the database gets no relief. Open a circuit breaker "
                 "after several consecutive failures, and reject requests while it is open.",

@@ -12,6 +12,7 @@ from labsupport.lessons.l16_overload.simulation import LINK, SERVER, FaultPlan, 
 from labsupport.node.trace import Event
 
 MIN_SUCCESS_SHARE = 0.95
+MAX_TABLE_ROWS = 30  # A verdict shows the rates of only this many seconds at the end of a test.
 
 
 def share(flags: Sequence[object]) -> float:
@@ -79,7 +80,9 @@ class LoadTrial(Trial):
         """Fail the answer unless `holds` is truthy. See `Trial.must`. The verdict follows one of the `examples`."""
         if holds:
             return
-        lines = self.report.chart().table().text().splitlines()
+        table = self.report.chart().table()
+        table.rows = table.rows[-MAX_TABLE_ROWS:]
+        lines = table.text().splitlines()
         example = examples[len(examples) // 2] if examples else self.report.requests[-1]
         lines += ["", f"The messages of one request, whose deadline was at {example.deadline_s:.3f} s:"]
         self._reject(proved(misconception), sentence, expected, got, self._story(self._concerns(example)), lines)

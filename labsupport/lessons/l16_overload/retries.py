@@ -8,13 +8,15 @@ from __future__ import annotations
 
 import bisect
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
-from labsupport.checks.run import Misconception, Named, situation
+from labsupport.checks.run import Misconception, Named, Run, situation, situations
+from labsupport.checks.trial import SEEDS, Trial
 from labsupport.lessons.l16_overload.load_trial import LoadTrial, most, share
 from labsupport.lessons.l16_overload.prices import NOT_FOUND
 from labsupport.lessons.l16_overload.report import Query, Request
 from labsupport.lessons.l16_overload.simulation import DEADLINE_S, Fault, FaultPlan, Phase
+from labsupport.node.contract import Node
 
 RATE = 40
 HIGH_RATE = 80
@@ -30,6 +32,10 @@ BUDGET_RESERVE = 20
 BUDGET_RATIO = 0.2
 # A retry can fall into a later period than the request that paid for it, so the check tolerates a few more.
 BUDGET_TOLERANCE = 5
+# A budget that keeps up with the isolated failures gains at least 1.3 tokens per second. Without a cap, it saves up
+# more in this time than the 105 retries that one period allows.
+CALM_S = 85
+LONGEST_CASE = "40% of the first attempts are refused after a long healthy period"
 OPENING_S = 2
 CLOSING_S = 3
 MAX_PROBES_PER_S = 5
@@ -74,6 +80,19 @@ class RetriesCheck(LoadTrial):
     """The test cases of exercise 16.2."""
 
     passed = "the client hid isolated failures, stayed within its retry budget, failed fast in outages and recovered"
+
+    @classmethod
+    def _play_all(cls, kinds: Mapping[str, type[Node]], run: Run, times: int) -> Trial:
+        """Run each case `times` times, except the longest one, whose count of retries hardly depends on the seed."""
+
+        def passed_trials() -> Iterator[Trial]:
+            for title in run.each(situations(cls)):
+                for _ in range(1 if title == LONGEST_CASE else times):
+                    trial = cls(kinds, title, run.random.randrange(SEEDS), run)
+                    trial.play_case()
+                    yield trial
+
+        return cls.sample(passed_trials(), run.seed)
 
     @situation("the database is healthy")
     def healthy(self) -> None:
@@ -137,29 +156,23 @@ class RetriesCheck(LoadTrial):
     @situation("40% of the first attempts are refused, and later only an occasional one")
     def frequent_errors(self) -> None:
         def faults(query: Query) -> Fault | None:
-            is_frequent = query.received_s < 10 and is_frequent_failure(query)
-            is_isolated = query.received_s >= 20 and is_isolated_failure(query)
-            return Fault.REFUSED if is_frequent or is_isolated else None
+            # The isolated failures start at once, so that a slow refill cannot save up tokens for the measured period.
+            is_selected = is_frequent_failure if query.received_s < 10 else is_isolated_failure
+            return Fault.REFUSED if is_selected(query) else None
 
         self.run_load(steady(27), faults=faults)
         was_retried = [len(request.queries) > 1 for request in self.affected(0, 10)]
         self.require_budget(misconception={"no_retry_budget": share(was_retried) >= NEARLY_ALL})
         has_stopped = not any(query.received_s >= 20 for query in self.retries())
-        self.require_rescue(20, misconception={"budget_never_refills": has_stopped})
+        was_not_retried = [len(request.queries) == 1 for request in self.affected(20) if not request.succeeded]
+        diagnoses = {"budget_never_refills": has_stopped, "budget_refills_too_slowly": most(was_not_retried)}
+        self.require_rescue(20, misconception=diagnoses)
 
     @situation("40% of the first attempts are lost")
     def frequent_losses(self) -> None:
         self.run_load(steady(10), faults=lambda query: Fault.LOST if is_frequent_failure(query) else None)
         was_retried = [len(request.queries) > 1 for request in self.affected(0)]
         self.require_budget(misconception={"no_retry_budget": share(was_retried) >= NEARLY_ALL})
-
-    @situation("40% of the first attempts are refused after a long healthy period")
-    def frequent_errors_after_calm(self) -> None:
-        def faults(query: Query) -> Fault | None:
-            return Fault.REFUSED if query.received_s >= 22 and is_frequent_failure(query) else None
-
-        self.run_load(steady(20, rate=50), steady(12), faults=faults)
-        self.require_budget(misconception="budget_without_cap")
 
     @situation("the database refuses all queries, and then recovers")
     def outage_with_errors(self) -> None:
@@ -189,6 +202,15 @@ class RetriesCheck(LoadTrial):
         self.require_closed_breaker(
             recovered_s, 8, if_open="not_found_does_not_close_the_breaker" if was_probed else "breaker_stays_open"
         )
+
+    # This case comes last because it is the longest, so most wrong answers are rejected without waiting for it.
+    @situation(LONGEST_CASE)
+    def frequent_errors_after_calm(self) -> None:
+        def faults(query: Query) -> Fault | None:
+            return Fault.REFUSED if query.received_s >= CALM_S and is_frequent_failure(query) else None
+
+        self.run_load(steady(CALM_S + BUDGET_PERIOD_S), faults=faults)
+        self.require_budget(misconception="budget_without_cap")
 
     # ---------------------------------------------------------------- requirements
 

@@ -357,6 +357,12 @@ def key_in(shard: int) -> str:
     return next(key for key in keys if shard_of(key) == shard)
 
 
+def neighbor_of(key: str) -> str:
+    """Return another key in the shard of `key`."""
+    candidates = (f"{key}{number}" for number in itertools.count())
+    return next(candidate for candidate in candidates if shard_of(candidate) == shard_of(key))
+
+
 def _require_operation(operation: Any) -> None:
     match operation:
         case ["read", str()] | ["append", str(), _]:

@@ -200,6 +200,15 @@ LESSON = Lesson(
                 "transaction. The new owner then exposes or loses a part of that transaction. Either move the locks, "
                 "the pending appends and any transaction record with the shard, or delay the move until the "
                 "transaction has finished.",
+                "needs_departed_group": "Your store never served the keys of an interrupted transaction again after "
+                "its groups had left and were shut down, although it served their other shards. A transaction record "
+                "or a locked shard that stays in such a group is lost with it. Store each record in a shard and look "
+                "it up at that shard's current owner, or let the agents finish the transaction without waiting for a "
+                "client's request.",
+                "locks_only_some_keys": "Your store isolated transactions on two keys, but let another request use a "
+                "key in the middle of a larger transaction. That request saw or changed a state in which only a part "
+                "of the transaction had taken effect. Lock every key, on every shard of the transaction, before any "
+                "append becomes visible.",
             },
             hints=(
                 "Reread the section on cross-shard transactions, and two-phase commit in lesson 15. Decide which "

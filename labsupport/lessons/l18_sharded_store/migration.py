@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import itertools
 import json
 
 from labsupport.checks.run import situation
 from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, shard_of
-from labsupport.lessons.l18_sharded_store.deployment import LOADER
+from labsupport.lessons.l18_sharded_store.deployment import LOADER, neighbor_of
 from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, MISSING_DATA, StoreFailed, Symptom
 from labsupport.lessons.l18_sharded_store.network import Tripwire
 from labsupport.lessons.l18_sharded_store.random_scripts import Mix
@@ -278,9 +277,7 @@ class MigrationCheck(StoreTrial):
         No client reads that other key, because the result of a read may stay in a session of the old owner.
         """
         marker = f"value-{self.random.randrange(10**6)}"
-        candidates = (f"{key}{number}" for number in itertools.count())
-        neighbor = next(candidate for candidate in candidates if shard_of(candidate) == shard_of(key))
-        self.store.execute(["append", neighbor, marker], client=LOADER)
+        self.store.execute(["append", neighbor_of(key), marker], client=LOADER)
         return marker
 
     def is_in_next_snapshot(self, marker: str) -> bool:

@@ -13,7 +13,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
 from labsupport.checks.run import situation
 from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, shard_of
-from labsupport.lessons.l18_sharded_store.deployment import CLIENT_TIMEOUT_S, Call, Deployment
+from labsupport.lessons.l18_sharded_store.deployment import (
+    CLIENT_TIMEOUT_S,
+    DEADLINE_S,
+    LOADER,
+    Call,
+    Deployment,
+    neighbor_of,
+)
 from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, NOT_ATOMIC, Symptom
 from labsupport.lessons.l18_sharded_store.network import Tripwire
 from labsupport.lessons.l18_sharded_store.random_scripts import GROUPS, Mix
@@ -22,21 +29,41 @@ from labsupport.lessons.l18_sharded_store.store_trial import SETTLE_S, StoreTria
 LONG_DELAY_S = 3.0
 WINDOW_S = 0.3  # Other requests get this much time to run while a transaction is interrupted.
 RECOVERY_STEP_S = 0.05  # A recovery that has just begun gets this much time to record its decision.
+# Groups that have left get the time for the slowest recovery of a transaction, and then for handing over their shards.
+DEPARTURE_S = DEADLINE_S + SETTLE_S
 AFTER_A_DELAY = {"outcomes_disagree": NOT_ATOMIC, "orphaned_locks": [Symptom.STUCK]}
+NOT_ISOLATED = (Symptom.ANOMALY, Symptom.STALE)
 
 
 @dataclasses.dataclass(frozen=True)
 class Interruption:
-    """A transaction through r1 that a fault has interrupted. It uses the key `x` of g1 and the key `y` of g2."""
+    """A transaction through r1 that a fault has interrupted. Its first keys are `x` of g1 and `y` of g2."""
 
     store: Deployment
     call: Call
-    x: str
-    y: str
+    keys: Sequence[str]
+
+    @property
+    def x(self) -> str:
+        return self.keys[0]
+
+    @property
+    def y(self) -> str:
+        return self.keys[1]
 
     def meanwhile(self, *requests: Sequence[list]) -> None:
         """Start requests through r2, and give them a moment to complete. They may also wait for the transaction."""
-        calls = [self.store.start(*operations, routers=["r2"]) for operations in requests]
+        self._wait_briefly([self.store.start(*operations, routers=["r2"]) for operations in requests])
+
+    def read_each_key_twice(self) -> None:
+        """Read each key through r2, and then again unless its first read is still waiting for the transaction."""
+        keys = self.keys
+        for _ in range(2):
+            calls = {key: self.store.start(["read", key], routers=["r2"]) for key in keys}
+            self._wait_briefly(calls.values())
+            keys = [key for key, call in calls.items() if call.is_done]
+
+    def _wait_briefly(self, calls: Collection[Call]) -> None:
         self.store.run_until(lambda: all(call.is_done for call in calls), WINDOW_S)
 
     def resume(self) -> None:
@@ -49,6 +76,11 @@ def _delay_protocol(store: Deployment) -> None:
     """Delay all messages of the transaction, whether the router or a group coordinates it."""
     store.hold("r1", "g1", "g2")
     store.hold("g1", "g2")
+
+
+def _delay_protocol_of_three_groups(store: Deployment) -> None:
+    _delay_protocol(store)
+    store.hold("g3", "r1", "g1", "g2")
 
 
 def _delay_router(store: Deployment) -> None:
@@ -185,7 +217,7 @@ class TransactionCheck(StoreTrial):
     @situation("single-key reads run at each step of a commit")
     def single_key_reads(self) -> None:
         for scene in self.interruptions(_delay_protocol):
-            with self.diagnosing_transactions(misconception={"read_ignores_locks": [Symptom.ANOMALY, Symptom.STALE]}):
+            with self.diagnosing_transactions(misconception={"read_ignores_locks": NOT_ISOLATED}):
                 for _ in range(2):
                     scene.meanwhile([["read", scene.x]], [["read", scene.y]])
                 scene.resume()
@@ -201,7 +233,7 @@ class TransactionCheck(StoreTrial):
     @situation("a read-only transaction runs at each step of a commit")
     def read_only_transaction(self) -> None:
         for scene in self.interruptions(_delay_protocol):
-            with self.diagnosing_transactions(misconception={"read_ignores_locks": [Symptom.ANOMALY, Symptom.STALE]}):
+            with self.diagnosing_transactions(misconception={"read_ignores_locks": NOT_ISOLATED}):
                 scene.meanwhile([["read", scene.x], ["read", scene.y]])
                 scene.resume()
 
@@ -230,7 +262,7 @@ class TransactionCheck(StoreTrial):
                 scene.meanwhile([["read", scene.x], ["read", scene.y]])
                 scene.resume()
 
-    @situation("the router crashes for good at each step, and both participants restart from snapshots")
+    @situation("the router crashes permanently at each step, and both participants restart from snapshots")
     def everything_restarts(self) -> None:
         for scene in self.interruptions(_cut_protocol):
             scene.call.is_abandoned = True
@@ -243,7 +275,7 @@ class TransactionCheck(StoreTrial):
                 scene.store.crash("g1", "g2", for_s=0.0)
                 scene.resume()
 
-    @situation("the router crashes for good at each step, and the transaction's shards move to another group")
+    @situation("the router crashes permanently at each step, and the transaction's shards move to another group")
     def migration_before_recovery(self) -> None:
         for scene in self.interruptions(_cut_protocol, groups=GROUPS):
             scene.call.is_abandoned = True
@@ -262,6 +294,46 @@ class TransactionCheck(StoreTrial):
                     scene.store.reconfigure("move", shard_of(key), "g3")
                 scene.store.sleep(1.0)
                 scene.meanwhile([["read", scene.x], ["read", scene.y]])
+                scene.resume()
+
+    @situation("the router crashes at each step, and both participants leave and are shut down")
+    def participants_depart(self) -> None:
+        for scene in self.interruptions(_cut_protocol, groups=GROUPS):
+            store = scene.store
+            scene.call.is_abandoned = True
+            store.crash("r1", for_s=0.0)
+            store.reconfigure("leave", ["g1", "g2"])
+            store.heal()
+            store.sleep(DEPARTURE_S)
+            store.crash("g1", "g2")
+            # If other shards are unavailable too, the mistake may be in the routing or the migration.
+            for group in ("g1", "g2"):
+                store.execute(["read", self.unused_key(group)], router="r2", client=LOADER)
+            diagnoses = {"needs_departed_group": [Symptom.STUCK], "migration_drops_transaction": INCONSISTENT}
+            with self.diagnosing_transactions(misconception=diagnoses):
+                store.verify()
+
+    @situation("other requests run at each step of a transaction on three groups")
+    def three_groups(self) -> None:
+        def keys() -> list[str]:
+            return [self.key_on(group) for group in GROUPS]
+
+        diagnoses = {"locks_only_some_keys": NOT_ISOLATED, "conflict_never_resolves": [Symptom.STUCK]}
+        for scene in self.interruptions(_delay_protocol_of_three_groups, groups=GROUPS, choose_keys=keys):
+            with self.diagnosing_transactions(misconception=diagnoses):
+                scene.read_each_key_twice()
+                scene.meanwhile([self.append(key) for key in reversed(scene.keys)])
+                scene.resume()
+
+    @situation("single-key reads run at each step of a transaction with several keys in each group")
+    def several_keys_per_group(self) -> None:
+        def keys() -> list[str]:
+            x, y, z = (self.key_on(group) for group in ("g1", "g2", "g2"))
+            return [x, y, z, neighbor_of(x), neighbor_of(y)]
+
+        for scene in self.interruptions(_delay_protocol, choose_keys=keys):
+            with self.diagnosing_transactions(misconception={"locks_only_some_keys": NOT_ISOLATED}):
+                scene.read_each_key_twice()
                 scene.resume()
 
     @situation("the controller and an uninvolved group are down")
@@ -293,34 +365,36 @@ class TransactionCheck(StoreTrial):
     def interruptions(
         self,
         fault: Callable[[Deployment], None],
-        operations: Callable[[str, str], list[list]] | None = None,
+        operations: Callable[..., list[list]] | None = None,
         routers: Sequence[str] = ("r1",),
         groups: Sequence[str] = ("g1", "g2"),
         timeout_s: float = CLIENT_TIMEOUT_S,
+        choose_keys: Callable[[], list[str]] | None = None,
     ) -> Iterator[Interruption]:
         """Run a transaction repeatedly, and start `fault` one message later each time. Yield after each fault.
 
         Args:
             fault: Starts a network fault.
-            operations: Returns the transaction for the keys x and y. By default, it appends to both.
+            operations: Returns the transaction for the keys, which are its arguments. By default, it appends to each.
             routers: The routers that the client tries in turn.
             groups: The groups of the configuration.
             timeout_s: How long the client waits for each attempt.
+            choose_keys: Returns the transaction's keys. By default, it has one key of g1 and one of g2.
         """
         # A fault before the first message would only postpone the whole transaction.
         for point in self.points(first=2):
             store = self.deploy(*groups)
-            x = self.key_on("g1")
-            y = self.key_on("g2")
-            tripwire = Tripwire(["r1", "g1", "g2"], remaining=point, action=functools.partial(fault, store))
+            keys = choose_keys() if choose_keys else [self.key_on("g1"), self.key_on("g2")]
+            sites = {"r1", *(self.owners[shard_of(key)] for key in keys)}
+            tripwire = Tripwire(sites, remaining=point, action=functools.partial(fault, store))
             store.world.tripwire = tripwire
-            transaction = operations(x, y) if operations else [self.append(x), self.append(y)]
+            transaction = operations(*keys) if operations else [self.append(key) for key in keys]
             call = store.start(*transaction, routers=routers)
             call.timeout_s = timeout_s
             if not _runs_into(tripwire, call, store):
                 store.verify()
                 return
-            yield Interruption(store, call, x, y)
+            yield Interruption(store, call, keys)
 
     def diagnosing_transactions(
         self, misconception: Mapping[str, Collection[Symptom]]
