@@ -17,6 +17,7 @@ NEW_PATH_OF = {
     "checks.wire": "checks.wiretap",
     "faults": "node.faults",
     "history": "node.history",
+    "lessons.l07_key_value.counter": "lessons.l07_key_value.checks.counter",
     "messages": "node.messages",
     "nemesis": "node.nemesis",
     "search": "sim.explore",

@@ -12,7 +12,7 @@ from labsupport.checks.run import run_check
 from labsupport.errors import SetupError
 from labsupport.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
-from labsupport.lessons.l03_thrift import thrift_calls
+from labsupport.lessons.l03_thrift.checks import thrift_calls
 from labsupport.node.verdict import Outcome
 from labsupport.services import pins
 from labsupport.view.cards import VerdictCard

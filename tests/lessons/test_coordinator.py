@@ -8,7 +8,7 @@ import runpy
 
 import pytest
 
-from labsupport.lessons.l13_task_frameworks.coordinator import Coordinating
+from labsupport.lessons.l13_task_frameworks.checks.coordinator import Coordinating
 from labsupport.node.faults import Partition
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]

@@ -18,7 +18,8 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.in_process import InProcessAnswer
 from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
-from labsupport.lessons.l17_raft_project import contract, random_faults, scores
+from labsupport.lessons.l17_raft_project import contract, scores
+from labsupport.lessons.l17_raft_project.checks import random_faults
 from tests.judging import TESTS, answer_files
 from tests.lessons.raft_reference import SOURCE, Reference
 

@@ -14,12 +14,12 @@ from labsupport.checks.run import run_check, situations
 from labsupport.lessons import catalogue
 from labsupport.lessons.l17_raft_project.contract import ClientRequest, KeyValueStore
 from labsupport.lessons.l18_sharded_store.anomalies import require_strict_serializability
+from labsupport.lessons.l18_sharded_store.checks.controller import fewest_moves
+from labsupport.lessons.l18_sharded_store.checks.migration import MigrationCheck
 from labsupport.lessons.l18_sharded_store.contract import NUM_SHARDS, StoreResponse, shard_of
-from labsupport.lessons.l18_sharded_store.controller import fewest_moves
 from labsupport.lessons.l18_sharded_store.deployment import Deployment, key_in
 from labsupport.lessons.l18_sharded_store.failures import StoreFailed, Symptom
 from labsupport.lessons.l18_sharded_store.groups import GroupMember
-from labsupport.lessons.l18_sharded_store.migration import MigrationCheck
 from labsupport.lessons.l18_sharded_store.supplied_raft import SuppliedRaft
 from tests.judging import TESTS, answer_files
 

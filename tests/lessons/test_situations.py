@@ -11,12 +11,12 @@ import pytest
 from labsupport import Error, Node, message
 from labsupport.checks.run import situations
 from labsupport.lessons import catalogue
-from labsupport.lessons.l00_start_here.echo import Echoes
-from labsupport.lessons.l00_start_here.ping import Pinging
-from labsupport.lessons.l01_why_distributed.broadcast import Broadcasts
-from labsupport.lessons.l01_why_distributed.failure_detector import Detection
-from labsupport.lessons.l01_why_distributed.unique_ids import COLLISION_FREE_SEED, MANY_REQUEST_TIMES, Ids
-from labsupport.lessons.l07_key_value.register import RegisterCheck
+from labsupport.lessons.l00_start_here.checks.echo import Echoes
+from labsupport.lessons.l00_start_here.checks.ping import Pinging
+from labsupport.lessons.l01_why_distributed.checks.broadcast import Broadcasts
+from labsupport.lessons.l01_why_distributed.checks.failure_detector import Detection
+from labsupport.lessons.l01_why_distributed.checks.unique_ids import COLLISION_FREE_SEED, MANY_REQUEST_TIMES, Ids
+from labsupport.lessons.l07_key_value.checks.register import RegisterCheck
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 RUNS = {

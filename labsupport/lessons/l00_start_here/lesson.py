@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="Echo server",
             points=2,
             takes=("Echoer",),
-            checked_by="labsupport.lessons.l00_start_here.echo:Echoes",
+            checked_by="labsupport.lessons.l00_start_here.checks.echo:Echoes",
             misconceptions={
                 "answers_the_wrong_sender": "Your node sent a response to a client that did not send the request. "
                 "There is more than one client, so a fixed or remembered name is not always the right destination. "
@@ -49,7 +49,7 @@ LESSON = Lesson(
             title="Retries and deduplication",
             points=3,
             takes=("Pinger",),
-            checked_by="labsupport.lessons.l00_start_here.ping:Pinging",
+            checked_by="labsupport.lessons.l00_start_here.checks.ping:Pinging",
             misconceptions={
                 "never_resends": "Your pinger sent a ping once and never retried it. If the ping or its pong is lost, "
                 "the pinger waits forever. Set a timer when you send a ping, and resend the ping when the timer "

@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="Failure detector",
             points=3,
             takes=("Detector",),
-            checked_by="labsupport.lessons.l01_why_distributed.failure_detector:Detection",
+            checked_by="labsupport.lessons.l01_why_distributed.checks.failure_detector:Detection",
             misconceptions={
                 "timer_set_once": "Your node did not keep sending heartbeats while it was running, so its peers will "
                 "suspect it. A timer fires only once. Set the timer again each time `on_timer` is called.",
@@ -82,7 +82,7 @@ LESSON = Lesson(
             title="Unique IDs without coordination",
             points=2,
             takes=("Generator",),
-            checked_by="labsupport.lessons.l01_why_distributed.unique_ids:Ids",
+            checked_by="labsupport.lessons.l01_why_distributed.checks.unique_ids:Ids",
             misconceptions={
                 "no_node_id": "Two different nodes returned the same ID. All nodes run the same code from the same "
                 "initial state, so they produce the same sequence of values. Include the node's name, `ctx.me`, in "
@@ -128,7 +128,7 @@ LESSON = Lesson(
             title="Reliable broadcast",
             points=5,
             takes=("Broadcaster",),
-            checked_by="labsupport.lessons.l01_why_distributed.broadcast:Broadcasts",
+            checked_by="labsupport.lessons.l01_why_distributed.checks.broadcast:Broadcasts",
             misconceptions={
                 "sends_once": "Your node did not resend a value after the message that carried it was lost. The "
                 "neighbor has no other way to learn about that value. Keep track of unacknowledged values, and resend "

@@ -31,7 +31,7 @@ LESSON = Lesson(
             title="A Greeter with all four kinds of RPC",
             points=4,
             takes=("Greeter",),
-            checked_by="labsupport.lessons.l02_grpc.greeter:Greetings",
+            checked_by="labsupport.lessons.l02_grpc.checks.greeter:Greetings",
             misconceptions={
                 "empty_name_answered_ok": "Your method returned OK for a request with an empty name. Protobuf fills "
                 "in an empty string for a field that was not set, so it never rejects such a request for you. Check "
@@ -81,7 +81,7 @@ LESSON = Lesson(
             title="An interceptor for authentication, logging and metrics",
             points=4,
             takes=("Guard",),
-            checked_by="labsupport.lessons.l02_grpc.interceptor:Gate",
+            checked_by="labsupport.lessons.l02_grpc.checks.interceptor:Gate",
             misconceptions={
                 "only_unary_covered": "Your interceptor handles unary calls but skips or breaks the three streaming "
                 "kinds. Their handlers store the function in unary_stream, stream_unary or stream_stream instead of "
@@ -156,7 +156,7 @@ LESSON = Lesson(
             title="Exactly-once deposits",
             points=5,
             takes=("Bank", "Teller"),
-            checked_by="labsupport.lessons.l02_grpc.exactly_once:BankStage",
+            checked_by="labsupport.lessons.l02_grpc.checks.exactly_once:BankStage",
             misconceptions={
                 "new_request_id_per_retry": "Your Teller used a new number when it retried a deposit. The bank "
                 "detects duplicates by their number, so it treats each attempt as a separate deposit. Increment the "
@@ -232,7 +232,7 @@ LESSON = Lesson(
             title="Deadline propagation and backoff",
             points=5,
             takes=("Shop",),
-            checked_by="labsupport.lessons.l02_grpc.deadline_budget:ShopStage",
+            checked_by="labsupport.lessons.l02_grpc.checks.deadline_budget:ShopStage",
             misconceptions={
                 "no_deadline": "Your Shop called the depot without a deadline. Python does not propagate the "
                 "customer's deadline for you, so an unresponsive depot would block one of your threads forever. Give "

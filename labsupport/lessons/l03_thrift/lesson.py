@@ -20,7 +20,7 @@ LESSON = Lesson(
             title="A calculator with declared exceptions",
             points=3,
             takes=("Calculator",),
-            checked_by="labsupport.lessons.l03_thrift.calculator:CalculatorStage",
+            checked_by="labsupport.lessons.l03_thrift.checks.calculator:CalculatorStage",
             misconceptions={
                 "undeclared_exception": "Your handler raised an exception that the IDL does not declare. Thrift "
                 "replaces it with a generic internal error, so the client cannot tell a bad request from a broken "
@@ -70,7 +70,7 @@ LESSON = Lesson(
             title="Evolve a schema",
             points=4,
             takes=("new_version",),
-            checked_by="labsupport.lessons.l03_thrift.evolution:EvolutionStage",
+            checked_by="labsupport.lessons.l03_thrift.checks.evolution:EvolutionStage",
             misconceptions={
                 "reused_field_number": "Your schema gives the coupon's field ID to another field. Old programs still "
                 "use that ID for the coupon, so the two versions mistake one field for the other. Leave ID 3 unused, "
@@ -118,7 +118,7 @@ LESSON = Lesson(
             title="A Thrift server and a reconnecting client",
             points=4,
             takes=("serve", "Caller"),
-            checked_by="labsupport.lessons.l03_thrift.serving:ServerStage",
+            checked_by="labsupport.lessons.l03_thrift.checks.serving:ServerStage",
             misconceptions={
                 "framed_server_with_buffered_client": "Your code did not use the requested transport, so a buffered "
                 "client was talking to a framed server. The server expects a length before each message and misreads "

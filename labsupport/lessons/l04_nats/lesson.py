@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="A subscriber that starts and stops cleanly",
             points=3,
             takes=("subscriber",),
-            checked_by="labsupport.lessons.l04_nats.subscriber:Listening",
+            checked_by="labsupport.lessons.l04_nats.checks.subscriber:Listening",
             misconceptions={
                 "no_wildcard": "Your subscription received none of the messages below the prefix. A subject without "
                 "a wildcard matches only itself, not the subjects beneath it. Append a dot and the > wildcard to the "
@@ -66,7 +66,7 @@ LESSON = Lesson(
             title="Request-reply with a pool of workers",
             points=4,
             takes=("serve", "ask"),
-            checked_by="labsupport.lessons.l04_nats.workers:Jobs",
+            checked_by="labsupport.lessons.l04_nats.checks.workers:Jobs",
             misconceptions={
                 "no_common_group": "Both of your workers received the same requests. The server delivers a message "
                 "to every ordinary subscription and to every distinct queue group, so the job runs twice. Subscribe "
@@ -117,7 +117,7 @@ LESSON = Lesson(
             title="An idempotent durable consumer",
             points=5,
             takes=("billing",),
-            checked_by="labsupport.lessons.l04_nats.durable_consumer:Billing",
+            checked_by="labsupport.lessons.l04_nats.checks.durable_consumer:Billing",
             misconceptions={
                 "ack_before_work": "Your consumer acknowledged an order before it had updated the account. The "
                 "server does not redeliver an acknowledged message, so a crash between the two steps leaves the "

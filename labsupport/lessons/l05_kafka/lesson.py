@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="A reliable keyed producer",
             points=4,
             takes=("send_events",),
-            checked_by="labsupport.lessons.l05_kafka.keyed_producer:Sending",
+            checked_by="labsupport.lessons.l05_kafka.checks.keyed_producer:Sending",
             misconceptions={
                 "never_flushes": (
                     "Your function returned while messages were still waiting to be sent or acknowledged. "
@@ -62,7 +62,7 @@ LESSON = Lesson(
             title="An at-least-once consumer",
             points=4,
             takes=("consume",),
-            checked_by="labsupport.lessons.l05_kafka.consumer:Applying",
+            checked_by="labsupport.lessons.l05_kafka.checks.consumer:Applying",
             misconceptions={
                 "only_new_jobs": (
                     "Your consumer skipped the jobs that were already in the topic. A group without a committed "
@@ -116,7 +116,7 @@ LESSON = Lesson(
             title="A replicated log",
             points=5,
             takes=("Log",),
-            checked_by="labsupport.lessons.l05_kafka.replicated_log:ReplicatedLog",
+            checked_by="labsupport.lessons.l05_kafka.checks.replicated_log:ReplicatedLog",
             misconceptions={
                 "poll_skips": (
                     "Your node left a message out of its poll responses although no fault had occurred. A consumer "

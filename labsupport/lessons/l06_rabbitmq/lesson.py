@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="Routing with a topic exchange",
             points=3,
             takes=("subscribe",),
-            checked_by="labsupport.lessons.l06_rabbitmq.router:Departments",
+            checked_by="labsupport.lessons.l06_rabbitmq.checks.router:Departments",
             misconceptions={
                 "everything_for_everybody": (
                     "Your code declared `events` as a fanout exchange. A fanout exchange ignores routing keys, so "
@@ -63,7 +63,7 @@ LESSON = Lesson(
             title="A reliable publisher",
             points=4,
             takes=("publish_orders",),
-            checked_by="labsupport.lessons.l06_rabbitmq.publisher:Orders",
+            checked_by="labsupport.lessons.l06_rabbitmq.checks.publisher:Orders",
             misconceptions={
                 "no_confirms": (
                     "Your code published on a channel without publisher confirms. On such a channel, `basic_publish` "

@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="Consistent hashing",
             points=3,
             takes=("Ring",),
-            checked_by="labsupport.lessons.l07_key_value.ring:RingCheck",
+            checked_by="labsupport.lessons.l07_key_value.checks.ring:RingCheck",
             misconceptions={
                 "the_ring_ends": "Your ring returned too few owners for some keys. This happens when the search stops "
                 "at the last token, so it finds too few nodes for keys near the end of the hash range. Wrap around "
@@ -49,7 +49,7 @@ LESSON = Lesson(
             title="A linearizable register",
             points=5,
             takes=("Register",),
-            checked_by="labsupport.lessons.l07_key_value.register:RegisterCheck",
+            checked_by="labsupport.lessons.l07_key_value.checks.register:RegisterCheck",
             misconceptions={
                 "waits_for_all": "Your store stopped responding when one of the three nodes was down. An operation "
                 "that waits for every replica is blocked by a single failure. Continue as soon as a majority has "
@@ -97,7 +97,7 @@ LESSON = Lesson(
             title="Vector clocks and siblings",
             points=3,
             takes=("write", "merge"),
-            checked_by="labsupport.lessons.l07_key_value.siblings",
+            checked_by="labsupport.lessons.l07_key_value.checks.siblings",
             misconceptions={
                 "forgets_what_it_saw": "Your `write` left out the counters of the version that the writer had read. "
                 "The new version then looks concurrent with the old one and never replaces it. Start the new clock "
@@ -148,7 +148,7 @@ LESSON = Lesson(
             title="PN-Counter",
             points=3,
             takes=("Counter",),
-            checked_by="labsupport.lessons.l07_key_value.counter:CounterCheck",
+            checked_by="labsupport.lessons.l07_key_value.checks.counter:CounterCheck",
             misconceptions={
                 "merges_by_sum": "Your counter's value was too high. If a node adds each received total to its "
                 "count, it counts the same updates again with every message. Merge by keeping the maximum of each "

@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="A lock with an ownership check",
             points=4,
             takes=("update",),
-            checked_by="labsupport.lessons.l08_stores.lock:LockCheck",
+            checked_by="labsupport.lessons.l08_stores.checks.lock:LockCheck",
             misconceptions={
                 "never_expires": (
                     "Your code created the lock without a time to live. If the holder crashes, the lock is never "
@@ -70,7 +70,7 @@ LESSON = Lesson(
             title="Mirroring etcd with a watch",
             points=3,
             takes=("mirror",),
-            checked_by="labsupport.lessons.l08_stores.mirror:MirrorCheck",
+            checked_by="labsupport.lessons.l08_stores.checks.mirror:MirrorCheck",
             misconceptions={
                 "reads_once": (
                     "Your mirror read the keys once and did not pick up a later write in time. A read is only a "
@@ -117,7 +117,7 @@ LESSON = Lesson(
             title="Booking a seat with a lightweight transaction",
             points=3,
             takes=("book",),
-            checked_by="labsupport.lessons.l08_stores.seat:BookingCheck",
+            checked_by="labsupport.lessons.l08_stores.checks.seat:BookingCheck",
             misconceptions={
                 "last_writer_wins": (
                     "Your code replaced another person's booking. An unconditional `INSERT` overwrites the existing "
@@ -151,7 +151,7 @@ LESSON = Lesson(
             title="An idempotent money transfer",
             points=4,
             takes=("move",),
-            checked_by="labsupport.lessons.l08_stores.payment:TransferCheck",
+            checked_by="labsupport.lessons.l08_stores.checks.payment:TransferCheck",
             misconceptions={
                 "overdraws": (
                     "Your code accepted a transfer that the source's balance did not cover. Reading the balance "

@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="The bully algorithm",
             points=4,
             takes=("Bully",),
-            checked_by="labsupport.lessons.l09_leader_election.bully:ElectionCheck",
+            checked_by="labsupport.lessons.l09_leader_election.checks.bully:ElectionCheck",
             misconceptions={
                 "highest_that_there_is": "Your nodes chose the highest ID in the cluster although they had never "
                 "received a message from that node. A node that is listed in ctx.peers may be down or unreachable. "
@@ -52,7 +52,7 @@ LESSON = Lesson(
             title="Leader election with an etcd lease",
             points=4,
             takes=("lead",),
-            checked_by="labsupport.lessons.l09_leader_election.lease_leader:LeaseLeaderCheck",
+            checked_by="labsupport.lessons.l09_leader_election.checks.lease_leader:LeaseLeaderCheck",
             misconceptions={
                 "no_sign_of_life": "Your leader never renewed its lease, so the lease expired while the leader was "
                 "healthy. etcd deletes the leader key when it receives no keep-alive for a full TTL. Call keep_alive "
@@ -92,7 +92,7 @@ LESSON = Lesson(
             title="Leader election with ZooKeeper",
             points=4,
             takes=("stand_in_line",),
-            checked_by="labsupport.lessons.l09_leader_election.line:ElectionQueueCheck",
+            checked_by="labsupport.lessons.l09_leader_election.checks.line:ElectionQueueCheck",
             misconceptions={
                 "compares_whole_names": "Your code ordered the znodes by their full names. A name begins with the "
                 "candidate's own prefix, so alphabetical order differs from the order of arrival. Sort by the "

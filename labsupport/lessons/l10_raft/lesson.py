@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="Leader election",
             points=4,
             takes=("Elections",),
-            checked_by="labsupport.lessons.l10_raft.elections:ElectionCheck",
+            checked_by="labsupport.lessons.l10_raft.checks.elections:ElectionCheck",
             misconceptions={
                 "votes_twice": "Your node voted for two candidates in the same term. Both can then collect a "
                 "majority, and the term has two leaders. Grant a vote only if `voted_for` is None or already names "
@@ -73,7 +73,7 @@ LESSON = Lesson(
             title="Log replication and commit",
             points=5,
             takes=("Replication",),
-            checked_by="labsupport.lessons.l10_raft.replication:ReplicationCheck",
+            checked_by="labsupport.lessons.l10_raft.checks.replication:ReplicationCheck",
             misconceptions={
                 "longer_is_newer": "Your node voted for a candidate whose log is longer but ends in an earlier term. "
                 "A partitioned leader can append many entries that never commit, while it misses the committed "
@@ -131,7 +131,7 @@ LESSON = Lesson(
             title="Persistence",
             points=2,
             takes=("Persistence",),
-            checked_by="labsupport.lessons.l10_raft.persistence:PersistenceCheck",
+            checked_by="labsupport.lessons.l10_raft.checks.persistence:PersistenceCheck",
             misconceptions={
                 "forgets_its_term": "Your node restarted with a lower term than it had before the crash. It then "
                 "accepts requests from a deposed leader, which can overwrite committed entries. Save the term every "
@@ -164,7 +164,7 @@ LESSON = Lesson(
             title="Snapshots",
             points=4,
             takes=("Snapshots",),
-            checked_by="labsupport.lessons.l10_raft.snapshots:SnapshotCheck",
+            checked_by="labsupport.lessons.l10_raft.checks.snapshots:SnapshotCheck",
             misconceptions={
                 "never_cuts": "Your node left the applied entries in the log on its disk. The log then grows without "
                 "bound, and the snapshot saves no space. Remove the entries that the snapshot covers, and save the "
@@ -211,7 +211,7 @@ LESSON = Lesson(
             title="Linearizable reads and writes",
             points=3,
             takes=("Clients",),
-            checked_by="labsupport.lessons.l10_raft.clients:ClientCheck",
+            checked_by="labsupport.lessons.l10_raft.checks.clients:ClientCheck",
             misconceptions={
                 "answers_too_early": "Your leader acknowledged a write before it was committed. If the leader crashes "
                 "now, the write is lost although the client was told that it succeeded. Reply only when "

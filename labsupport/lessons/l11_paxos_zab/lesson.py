@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="Single-decree Paxos",
             points=5,
             takes=("Paxos",),
-            checked_by="labsupport.lessons.l11_paxos_zab.paxos:PaxosCheck",
+            checked_by="labsupport.lessons.l11_paxos_zab.checks.paxos:PaxosCheck",
             misconceptions={
                 "waits_for_all": "Your proposer did not finish while one of three nodes was down. If a phase waits "
                 "for every acceptor, a single crash stops the protocol. Continue as soon as a majority has responded, "
@@ -87,7 +87,7 @@ LESSON = Lesson(
             title="Leader recovery in ZAB",
             points=4,
             takes=("Zab",),
-            checked_by="labsupport.lessons.l11_paxos_zab.recovery:RecoveryCheck",
+            checked_by="labsupport.lessons.l11_paxos_zab.checks.recovery:RecoveryCheck",
             misconceptions={
                 "waits_for_all": "Your leader did not accept writes while one of three nodes was down. If recovery "
                 "waits for every follower, a single crash makes the service unavailable. Complete each step as soon "

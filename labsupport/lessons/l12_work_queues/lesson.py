@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="A crash-safe worker",
             points=4,
             takes=("worker",),
-            checked_by="labsupport.lessons.l12_work_queues.crash_safe_worker:Sums",
+            checked_by="labsupport.lessons.l12_work_queues.checks.crash_safe_worker:Sums",
             misconceptions={
                 "auto_ack": "Your worker lost several jobs that it had received but not yet processed. With automatic "
                 "acknowledgement, the broker deletes each message as soon as it is sent, so a crash loses everything "
@@ -86,7 +86,7 @@ LESSON = Lesson(
             title="Retries with backoff and a dead-letter queue",
             points=4,
             takes=("retrying_worker",),
-            checked_by="labsupport.lessons.l12_work_queues.retry:Retries",
+            checked_by="labsupport.lessons.l12_work_queues.checks.retry:Retries",
             misconceptions={
                 "auto_ack": "Your worker consumed with automatic acknowledgement. The broker deletes each message as "
                 "soon as it is sent, so a crash before you publish the copy loses the job. Use manual "
@@ -147,7 +147,7 @@ LESSON = Lesson(
             title="Reliable label printing with Gearman",
             points=3,
             takes=("label_worker", "send_labels"),
-            checked_by="labsupport.lessons.l12_work_queues.labels:Labels",
+            checked_by="labsupport.lessons.l12_work_queues.checks.labels:Labels",
             misconceptions={
                 "takes_accepted_for_done": "Your client returned as soon as the server had accepted the job. An "
                 "accepted job may still fail or be lost, and only a waiting client learns the outcome. Submit a "

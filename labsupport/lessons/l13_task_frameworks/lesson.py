@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="An idempotent Celery task",
             points=4,
             takes=("application",),
-            checked_by="labsupport.lessons.l13_task_frameworks.booking:Invoices",
+            checked_by="labsupport.lessons.l13_task_frameworks.checks.booking:Invoices",
             misconceptions={
                 "acks_early": "Your task was acknowledged before it ran, which is Celery's default. The broker had "
                 "therefore deleted the message when the worker crashed, and the invoice was lost. Set acks_late=True "
@@ -60,7 +60,7 @@ LESSON = Lesson(
             title="A MapReduce coordinator",
             points=4,
             takes=("Coordinator",),
-            checked_by="labsupport.lessons.l13_task_frameworks.coordinator:Coordinating",
+            checked_by="labsupport.lessons.l13_task_frameworks.checks.coordinator:Coordinating",
             misconceptions={
                 "gives_it_to_all": "Your coordinator gave a task to a second worker less than two seconds after its "
                 "previous assignment. That duplicates work that is probably still in progress. Record the time of "
@@ -103,7 +103,7 @@ LESSON = Lesson(
             title="An inverted index with Spark",
             points=3,
             takes=("index",),
-            checked_by="labsupport.lessons.l13_task_frameworks.index:Indexes",
+            checked_by="labsupport.lessons.l13_task_frameworks.checks.index:Indexes",
             misconceptions={
                 "changes_a_copy": "Your function ran a Spark job but returned an empty index. This usually means that "
                 "the tasks updated their own copies of a variable, so the driver never saw the changes. Build the "

@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="The transactional outbox",
             points=5,
             takes=("pay", "relay", "lead"),
-            checked_by="labsupport.lessons.l14_order_system.outbox:Outbox",
+            checked_by="labsupport.lessons.l14_order_system.checks.outbox:Outbox",
             misconceptions={
                 "publishes_after_the_commit": "Your pay function saved the order and then published the event itself. "
                 "This is a dual write, and a crash between the two steps leaves a paid order that is never packed. "

@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="Two-phase commit with recovery",
             points=6,
             takes=("Coordinator", "Participant"),
-            checked_by="labsupport.lessons.l15_transactions.commit:CommitCheck",
+            checked_by="labsupport.lessons.l15_transactions.checks.commit:CommitCheck",
             misconceptions={
                 "commits_without_all_votes": (
                     "Your coordinator committed although one participant had not voted yes. That participant may be "
@@ -95,7 +95,7 @@ LESSON = Lesson(
             title="Recovering in-doubt transactions in PostgreSQL",
             points=4,
             takes=("recover",),
-            checked_by="labsupport.lessons.l15_transactions.recovery:RecoveryCheck",
+            checked_by="labsupport.lessons.l15_transactions.checks.recovery:RecoveryCheck",
             misconceptions={
                 "inside_transaction_block": (
                     "Your code sent COMMIT PREPARED or ROLLBACK PREPARED inside a transaction block, which PostgreSQL "
@@ -163,7 +163,7 @@ LESSON = Lesson(
             title="An order saga with idempotent compensation",
             points=6,
             takes=("Orchestrator", "Payments"),
-            checked_by="labsupport.lessons.l15_transactions.saga:SagaCheck",
+            checked_by="labsupport.lessons.l15_transactions.checks.saga:SagaCheck",
             misconceptions={
                 "charges_twice": (
                     "A repeated ChargeAccount changed the balance again. The orchestrator has to resend a request "

@@ -11,7 +11,7 @@ LESSON = Lesson(
             title="A server that keeps its goodput",
             points=4,
             takes=("PriceServer",),
-            checked_by="labsupport.lessons.l16_overload.shedding:SheddingCheck",
+            checked_by="labsupport.lessons.l16_overload.checks.shedding:SheddingCheck",
             misconceptions={
                 "queue_in_the_database": "Your server sent queries faster than the database could execute them. They "
                 "waited in the database's queue, where nothing can cancel them, until their deadlines had passed. "
@@ -59,7 +59,7 @@ LESSON = Lesson(
             title="A client with a retry budget and a circuit breaker",
             points=5,
             takes=("PriceClient",),
-            checked_by="labsupport.lessons.l16_overload.retries:RetriesCheck",
+            checked_by="labsupport.lessons.l16_overload.checks.retries:RetriesCheck",
             misconceptions={
                 "never_retries": "Your client did not retry any query that the database had refused. Users then see "
                 "every isolated failure, although one more attempt would have succeeded. Retry after UNAVAILABLE "
@@ -129,7 +129,7 @@ LESSON = Lesson(
             title="Trace context that survives the broker",
             points=3,
             takes=("outbox_record", "publish", "process"),
-            checked_by="labsupport.lessons.l16_overload.propagation:PropagationCheck",
+            checked_by="labsupport.lessons.l16_overload.checks.propagation:PropagationCheck",
             misconceptions={
                 "no_context_in_headers": "Your relay published a message without a traceparent header. Consumers and "
                 "instrumentation libraries look for the trace context there, so the trace ends at the broker. Inject "

@@ -12,7 +12,7 @@ LESSON = Lesson(
             title="Leader election",
             points=5,
             takes=("RaftNode",),
-            checked_by="labsupport.lessons.l17_raft_project.election:ElectionCheck",
+            checked_by="labsupport.lessons.l17_raft_project.checks.election:ElectionCheck",
             misconceptions={
                 "identical_timeouts": "All your servers started every election at the same moment. Each then votes "
                 "for itself, so no candidate wins, term after term. Choose a new random timeout with `ctx.random` "
@@ -57,7 +57,7 @@ LESSON = Lesson(
             title="Log replication",
             points=8,
             takes=("RaftNode",),
-            checked_by="labsupport.lessons.l17_raft_project.replication:ReplicationCheck",
+            checked_by="labsupport.lessons.l17_raft_project.checks.replication:ReplicationCheck",
             misconceptions={
                 "false_acknowledgement": "Your follower reported a match index for entries that it has not received "
                 "from this leader. The leader counts those entries toward a majority. Accept a request only if the "
@@ -105,7 +105,7 @@ LESSON = Lesson(
             title="Persistence",
             points=5,
             takes=("RaftNode",),
-            checked_by="labsupport.lessons.l17_raft_project.persistence:PersistenceCheck",
+            checked_by="labsupport.lessons.l17_raft_project.checks.persistence:PersistenceCheck",
             misconceptions={
                 "term_not_durable": "Your server used a lower term after a restart than before it. It then follows "
                 "deposed leaders and can vote again in old terms. Save the term whenever it changes, also when a "
@@ -138,7 +138,7 @@ LESSON = Lesson(
             title="Client sessions",
             points=4,
             takes=("RaftNode",),
-            checked_by="labsupport.lessons.l17_raft_project.sessions:SessionCheck",
+            checked_by="labsupport.lessons.l17_raft_project.checks.sessions:SessionCheck",
             misconceptions={
                 "applies_retry": "Your group applied a retried request a second time. A client cannot tell a lost "
                 "request from a lost response, so it has to retry. Record each client's latest sequence number and "
@@ -170,7 +170,7 @@ LESSON = Lesson(
             title="Snapshots",
             points=6,
             takes=("RaftNode",),
-            checked_by="labsupport.lessons.l17_raft_project.snapshots:SnapshotCheck",
+            checked_by="labsupport.lessons.l17_raft_project.checks.snapshots:SnapshotCheck",
             misconceptions={
                 "log_not_compacted": "Your server kept old entries on its disk. The disk then grows without limit, "
                 "and so does the time for a restart. On followers as well as on the leader, take a snapshot when "
@@ -202,7 +202,7 @@ LESSON = Lesson(
             title="Membership changes",
             points=7,
             takes=("RaftNode",),
-            checked_by="labsupport.lessons.l17_raft_project.membership:MembershipCheck",
+            checked_by="labsupport.lessons.l17_raft_project.checks.membership:MembershipCheck",
             misconceptions={
                 "outsider_campaigns": "A server that had never been added to the group started an election. Its "
                 "rising term disturbs the group. Let the election timer expire without effect until the server "

@@ -6,11 +6,11 @@ import dataclasses
 import statistics
 
 from labsupport.checks.trial import names_of
-from labsupport.lessons.l17_raft_project.group import PROGRESS_TIMEOUT_S, Group
-from labsupport.lessons.l17_raft_project.milestone import REORDERING_LINK
-from labsupport.lessons.l17_raft_project.testbed import StandIn, Testbed
-from labsupport.lessons.l17_raft_project.variants import variants_of
-from labsupport.lessons.l17_raft_project.violations import Rule, Violation
+from labsupport.lessons.l17_raft_project.checks.group import PROGRESS_TIMEOUT_S, Group
+from labsupport.lessons.l17_raft_project.checks.milestone import REORDERING_LINK
+from labsupport.lessons.l17_raft_project.checks.testbed import StandIn, Testbed
+from labsupport.lessons.l17_raft_project.checks.variants import variants_of
+from labsupport.lessons.l17_raft_project.checks.violations import Rule, Violation
 from labsupport.node.contract import Node
 from labsupport.node.faults import Faults
 from labsupport.sim import watchdog

@@ -14,7 +14,7 @@ LESSON = Lesson(
             title="The shard controller",
             points=4,
             takes=("Controller",),
-            checked_by="labsupport.lessons.l18_sharded_store.controller:ControllerCheck",
+            checked_by="labsupport.lessons.l18_sharded_store.checks.controller:ControllerCheck",
             misconceptions={
                 "shard_without_owner": "Your controller left a shard without an owner, or with a group that has left. "
                 "No group will serve that shard's keys. When you rebalance, first collect every shard whose owner is "
@@ -57,7 +57,7 @@ LESSON = Lesson(
             title="Routing with stale configurations",
             points=6,
             takes=ALL_ROLES,
-            checked_by="labsupport.lessons.l18_sharded_store.routing:RoutingCheck",
+            checked_by="labsupport.lessons.l18_sharded_store.checks.routing:RoutingCheck",
             misconceptions={
                 "depends_on_other_group": "Your store did not serve a key while a group that does not own it was "
                 "down. One failed group then makes the whole store unavailable. Store each shard only in the group "
@@ -100,7 +100,7 @@ LESSON = Lesson(
             title="Live migration",
             points=8,
             takes=ALL_ROLES,
-            checked_by="labsupport.lessons.l18_sharded_store.migration:MigrationCheck",
+            checked_by="labsupport.lessons.l18_sharded_store.checks.migration:MigrationCheck",
             misconceptions={
                 "data_left_behind": "Your store lost acknowledged values when their shard changed its owner, without "
                 "any fault. A configuration only says who should own a shard. The old owner must transfer the shard's "
@@ -156,7 +156,7 @@ LESSON = Lesson(
             title="Cross-shard transactions",
             points=10,
             takes=ALL_ROLES,
-            checked_by="labsupport.lessons.l18_sharded_store.transactions:TransactionCheck",
+            checked_by="labsupport.lessons.l18_sharded_store.checks.transactions:TransactionCheck",
             misconceptions={
                 "applies_transaction_twice": "Your store applied an append of a transaction twice. Clients, routers "
                 "and recovery can all run the same transaction again, even concurrently. Record the client's sequence "

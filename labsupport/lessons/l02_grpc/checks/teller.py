@@ -1,0 +1,222 @@
+"""Check the Teller of exercise 02.3 against a bank that loses responses, hangs, is down or raises an exception."""
+
+from __future__ import annotations
+
+import math
+from typing import Any
+
+from grpc import StatusCode
+
+from labsupport.checks.rpc import RpcStage, obey
+from labsupport.checks.run import situation
+from labsupport.checks.stage import starts_lane
+from labsupport.lessons.l02_grpc.checks.grpc_calls import (
+    NO_DEADLINE_S,
+    Fault,
+    inject_fault,
+    serving,
+    start_and_timeout,
+    stub_of,
+)
+from labsupport.lessons.l02_grpc.idl import idl
+
+SHORT_TIMEOUT_S = 0.3  # Attempts that will get no response use this timeout, to keep the check fast.
+
+# Each entry states whether the bank applies the deposit, which fault it injects, and the text for the evidence.
+FAULTS: dict[str, tuple[bool, Fault, str]] = {
+    "answer": (True, 0.0, "applied, OK"),
+    "lost": (True, StatusCode.UNAVAILABLE, "applied, response lost (UNAVAILABLE)"),
+    "silent": (True, math.inf, "applied, no response"),
+    "breaks": (True, StatusCode.UNKNOWN, "applied, then the server failed (UNKNOWN)"),
+    "down": (False, StatusCode.UNAVAILABLE, "not applied (UNAVAILABLE)"),
+    "refuse": (False, StatusCode.INVALID_ARGUMENT, "rejected (INVALID_ARGUMENT)"),
+}
+
+
+def use_teller(given: Any, tell: Any, check: Any, port: int, client: str) -> None:
+    """Create one Teller in the child process and make the deposits that the check requests."""
+    teller = given.Teller(stub_of("Bank", port), client)
+
+    def deposit(account: str, amount: int, attempts: int, timeout_s: float) -> Any:
+        return teller.deposit(account, amount, attempts=attempts, timeout_s=timeout_s)
+
+    obey(tell, check, deposit)
+
+
+class TellerStage(RpcStage):
+    """The test cases for the client in exercise 02.3. The check's own bank deduplicates requests correctly."""
+
+    def begin(self) -> None:
+        self.client = f"till-{self.run.random.randrange(100, 999)}"
+        self.last_number = 0  # This is the highest request number received so far.
+        self.balance = 0
+        self.replies: dict[int, int] = {}  # This maps each applied request's number to the balance in its response.
+        port = self._open.enter_context(serving("Bank", Deposit=self.handle_deposit))
+        self.start(use_teller, path=[idl().directory], port=port, client=self.client)
+
+    def handle_deposit(self, request: Any, context: Any) -> Any:
+        """Handle a Deposit call, and inject the next scripted fault."""
+        if not context.is_active():  # This request is stale, and the next deposit may have started.
+            return idl().DepositReply()
+        _, call_timeout_s = start_and_timeout(context)
+        is_applied, fault, description = FAULTS["refuse" if request.amount <= 0 else next(self.faults, "answer")]
+        number = request.number
+        order = [request.client, request.account, request.amount]
+        if is_applied and number not in self.replies:
+            self.balance += request.amount
+            self.replies[number] = self.balance
+        self.passes(f"calls Deposit, number {number}, {order}: {description}", "Deposit", number, order, call_timeout_s)
+        # `TimeoutInterceptor` may have extended the real timeout, so the bank enforces the requested one.
+        if fault == math.inf and call_timeout_s < NO_DEADLINE_S:
+            inject_fault(call_timeout_s, context)
+            fault = StatusCode.DEADLINE_EXCEEDED
+        # A call without a deadline already fails the check, so there is no need to delay it.
+        inject_fault(fault if call_timeout_s < NO_DEADLINE_S else 0.0, context)
+        return idl().DepositReply(balance=self.replies[number])
+
+    def deposit(self, *faults: str, sign: int = 1, attempts: int = 8, timeout_s: float = 5.0) -> tuple[Any, int]:
+        """Have the learner's Teller make a deposit, check its requests, and return its result and its attempt count.
+
+        Args:
+            faults: The key in `FAULTS` for each of the first attempts. Later attempts succeed.
+            sign: The sign of the amount. The bank rejects a negative amount.
+            attempts: The number of attempts that the Teller may make.
+            timeout_s: The timeout that the Teller must use for each attempt.
+        """
+        self.story()
+        self.faults = iter(faults)
+        last_applied = max(self.replies, default=0)
+        expected = [self.client, "acc-1", sign * self.run.random.randrange(10, 90)]
+        outcome = self.ask("deposit", *expected[1:], attempts, timeout_s)
+        calls = self.calls_of("Deposit")
+        numbers = [number for number, _, _ in calls]
+        timeouts_s = [call_timeout_s for _, _, call_timeout_s in calls] or [timeout_s]
+        self.must(
+            max(timeouts_s) < NO_DEADLINE_S,
+            misconception="waits_for_ever",
+            sentence="your Teller called Deposit without a deadline",
+            expected=f"{timeout_s} s",
+            got="none",
+        )
+        uses_timeout = all(abs(call_timeout_s - timeout_s) < 0.01 for call_timeout_s in timeouts_s)
+        self.must(
+            uses_timeout,
+            misconception="",
+            sentence="an attempt did not use timeout_s",
+            expected=timeout_s,
+            got=timeouts_s,
+        )
+        wrong_orders = [order for _, order, _ in calls if order != expected]
+        self.must(
+            not wrong_orders,
+            misconception="",
+            sentence="your Teller sent the wrong client ID, account or amount",
+            expected=expected,
+            got=wrong_orders,
+        )
+        misconception = "timeout_taken_as_did_not_happen" if "silent" in faults else "new_request_id_per_retry"
+        self.must(
+            len(set(numbers)) < 2,
+            misconception=misconception,
+            sentence="your Teller retried one deposit with different numbers, so the bank saw several deposits",
+            expected="the same number in each attempt",
+            got=numbers,
+        )
+        next_number = self.last_number + 1
+        first = min(numbers, default=next_number)
+        self.last_number = max(numbers, default=self.last_number)
+        self.must(
+            first > last_applied,
+            misconception="one_number_for_two_deposits",
+            sentence="a new deposit reused an earlier number, so the bank treated it as a duplicate",
+            expected=f"a number higher than {last_applied}",
+            got=numbers,
+        )
+        self.must(
+            first <= next_number,
+            misconception="",
+            sentence="your Teller skipped a request number",
+            expected=next_number,
+            got=first,
+        )
+        self.must(
+            len(calls) <= attempts,
+            misconception="",
+            sentence="your Teller made too many attempts",
+            expected=f"at most {attempts} attempts",
+            got=len(calls),
+        )
+        return outcome, len(calls)
+
+    def must_be_done(self, *faults: str, **options: Any) -> None:
+        """Make a deposit that eventually gets a response, and require the Teller to report it as done."""
+        outcome, attempts = self.deposit(*faults, **options)
+        misconceptions = {
+            "timeout_taken_as_did_not_happen": "silent" in faults and outcome == ["refused", None],
+            "gives_up_at_once": "lost" in faults and attempts == 1,
+        }
+        expected = ["done", self.balance]
+        self.must(
+            outcome == expected,
+            misconception=misconceptions,
+            sentence=(
+                f"your Teller did not report the deposit as done with the right balance (attempts made: {attempts})"
+            ),
+            expected=expected,
+            got=outcome,
+        )
+
+    @starts_lane()
+    @situation("deposits that succeed immediately or after retries")
+    def success_with_and_without_retries(self) -> None:
+        self.must_be_done()
+        self.must_be_done("lost")
+        self.must_be_done("down", "lost", attempts=3, timeout_s=60.0)
+        self.must_be_done("silent", attempts=20, timeout_s=SHORT_TIMEOUT_S)
+
+    @situation("a deposit that the bank rejects")
+    def rejected_deposit(self) -> None:
+        outcome, attempts = self.deposit(sign=-1)
+        self.must(
+            attempts <= 1,
+            misconception="retries_a_refusal",
+            sentence="your Teller retried after INVALID_ARGUMENT",
+            expected="1 attempt",
+            got=attempts,
+        )
+        self.must(
+            outcome == ["refused", None],
+            misconception="",
+            sentence="your Teller did not report a rejected deposit as refused",
+            expected=["refused", None],
+            got=outcome,
+        )
+        self.must_be_done()
+
+    @situation("a deposit whose attempts all fail without a response")
+    def all_attempts_unanswered(self) -> None:
+        for faults in (("down", "silent"), ("silent", "down")):
+            outcome, _ = self.deposit(*faults, attempts=2, timeout_s=SHORT_TIMEOUT_S)
+            misconceptions = {"timeout_taken_as_did_not_happen": outcome == ["refused", None]}
+            self.must(
+                outcome == ["unknown", None],
+                misconception=misconceptions,
+                sentence="no attempt received a response, but your Teller did not report the outcome as unknown",
+                expected=["unknown", None],
+                got=outcome,
+            )
+
+    @situation("a bank that fails after it has applied the deposit")
+    def failure_after_applying(self) -> None:
+        outcome, _ = self.deposit("breaks")
+        is_acceptable = outcome in (["done", self.balance], ["unknown", None])
+        sentence = (
+            "the bank applied the deposit and then failed with UNKNOWN, and your Teller reported the wrong outcome"
+        )
+        self.must(
+            is_acceptable,
+            misconception="every_error_taken_for_a_refusal",
+            sentence=sentence,
+            expected="unknown, or done after a retry",
+            got=outcome,
+        )

@@ -1,0 +1,167 @@
+"""Check exercise 03.1 by calling the learner's Calculator with valid and invalid calculations."""
+
+from __future__ import annotations
+
+import math
+import sys
+import threading
+from types import FrameType
+from typing import Any
+
+from labsupport.checks.rpc import RpcStage, beside, report
+from labsupport.checks.run import situation
+from labsupport.checks.stage import PATIENCE_S
+from labsupport.lessons.l03_thrift.checks.thrift_calls import ThriftServer, client_of, definition
+
+OPERATION_NAMES = {1: "ADD", 2: "SUBTRACT", 3: "MULTIPLY", 4: "DIVIDE"}
+# With this left operand, the server runs other calls between the lines of the learner's method.
+INTERLEAVING_OPERAND = 20_000_000
+LOCK_TIMEOUT_S = 0.05  # A call takes microseconds, so one that takes this long is waiting for a lock.
+
+
+def serve_calculator(given: Any, tell: Any, check: Any) -> None:
+    """Serve the learner's Calculator in the child process, and report what each call returns or raises."""
+    api = definition("calculator")
+    calculator = given.Calculator(api)
+
+    def interleave_calls(frame: FrameType, event: str, argument: object) -> Any:
+        """Run a complete call in another thread before each traced line, to expose shared state."""
+        if event == "line":
+            other = threading.Thread(target=calculator.calculate, args=(api.Operation.ADD, 1, 2), daemon=True)
+            other.start()
+            other.join(LOCK_TIMEOUT_S)
+        return interleave_calls
+
+    class Handler:
+        def calculate(self, operation: int, left: int, right: int) -> Any:
+            sys.settrace(interleave_calls if left == INTERLEAVING_OPERAND else None)
+            try:
+                value = calculator.calculate(operation, left, right)
+            except Exception as error:
+                sys.settrace(None)
+                report(tell, check, error)
+                check.function("ends")(type(error).__name__, type(getattr(error, "operation", None)).__name__)
+                raise
+            sys.settrace(None)
+            check.function("ends")("returns", type(value).__name__)
+            return value
+
+    with ThriftServer(api.Calculator.Processor(Handler())) as server:
+        tell("ready", port=server.port)
+        threading.Event().wait()
+
+
+class CalculatorStage(RpcStage):
+    """The test cases of exercise 03.1, which all use one connection."""
+
+    passed = (
+        "your handler returned correct results and raised CannotCalculate for division by zero and unknown operations"
+    )
+    gives = ("ends",)  # The server reports what the handler returned or raised, which explains a client's error.
+
+    def begin(self) -> None:
+        # Loading the IDL first keeps a failed installation from being blamed on the answer.
+        api = definition("calculator")
+        self.start(serve_calculator)
+        port = self.worker.expect("ready", what="the server for your Calculator to start")["port"]
+        self.client = self._open.enter_context(client_of(api.Calculator, port, PATIENCE_S))
+
+    def call(self, operation: int, left: int, right: int) -> Any:
+        """Make a call and return the value or the exception that the client receives."""
+        self.story()
+        self.wire.note(f"client -> calculate({OPERATION_NAMES.get(operation, operation)}, {left}, {right})")
+        future = beside(self.client.calculate, operation, left, right)
+        self.until(future.done, "your calculate method to return")
+        got = future.exception() or future.result()
+        if isinstance(got, Exception) and got.args == (None,):
+            got.args = (str(got),)  # The repr of Thrift's own exceptions omits the received message.
+        self.wire.note(f"client <- {got!r}")
+        return got
+
+    def must_calculate(
+        self, operation: int, left: int, right: int, if_error: str = "", if_wrong_value: str = ""
+    ) -> None:
+        """Require the correct result. `if_error` and `if_wrong_value` are the misconceptions to report otherwise."""
+        expected = {1: left + right, 2: left - right, 3: left * right, 4: left / (right or 1)}[operation]
+        got = self.call(operation, left, right)
+        description = f"{OPERATION_NAMES[operation]} of {left} and {right}"
+        self.must(
+            isinstance(got, float),
+            misconception=if_error,
+            sentence=f"{description} is a valid calculation, but the client received an error",
+            expected=expected,
+            got=repr(got),
+        )
+        misconceptions = {"integer_division": operation == 4 and got in (math.floor(expected), math.ceil(expected))}
+        self.must(
+            math.isclose(got, expected),
+            misconception=if_wrong_value or misconceptions,
+            sentence=f"{description} returned the wrong result",
+            expected=expected,
+            got=got,
+        )
+
+    @situation("the four arithmetic operations")
+    def arithmetic_operations(self) -> None:
+        right = self.run.random.choice([3, 7, 11, 13])
+        left = right * self.run.random.randrange(3, 60) + 1  # This makes the division leave a remainder.
+        for operation in OPERATION_NAMES:
+            self.must_calculate(operation, left, right)
+            self.must_calculate(operation, -left, right)
+        self.must_calculate(2, 2**53 + 1, 2**53)  # A double can represent the difference, but not the first operand.
+
+    @situation("zero as an operand or a result")
+    def zero_operand_or_result(self) -> None:
+        operand = self.run.random.randrange(2, 99)
+        for operation, left, right in (
+            (1, operand, 0),
+            (1, 0, operand),
+            (2, operand, operand),
+            (3, operand, 0),
+            (4, 0, operand),
+        ):
+            self.must_calculate(operation, left, right, if_error="zero_taken_for_nothing")
+
+    @situation("concurrent calls")
+    def concurrent_calls(self) -> None:
+        shared = "state_shared_between_calls"
+        for operation in OPERATION_NAMES:
+            self.must_calculate(operation, INTERLEAVING_OPERAND, 3, if_error=shared, if_wrong_value=shared)
+
+    @situation("a division by zero during concurrent calls")
+    def division_by_zero(self) -> None:
+        self.must_reject(4, INTERLEAVING_OPERAND, 0, description="a division by zero")
+
+    @situation("operations that are not in the enum")
+    def unknown_operations(self) -> None:
+        for operation in (self.run.random.randrange(5, 99), 0, -1):
+            self.must_reject(operation, 6, 3, description=f"the unknown operation {operation}")
+        self.must_calculate(1, 6, 3)
+
+    def must_reject(self, operation: int, left: int, right: int, description: str) -> None:
+        """Require the client to receive CannotCalculate with the right operation and a reason."""
+        from thrift.Thrift import TApplicationException
+
+        got = self.call(operation, left, right)
+        outcomes = self.calls_of("ends")
+        results = [] if right == 0 else [left + right, left - right, left * right, left / right]
+        is_declared_error = isinstance(got, definition("calculator").CannotCalculate)
+        misconceptions = {
+            "returns_the_exception": ("returns", "CannotCalculate") in outcomes,
+            "text_in_the_first_field": ("CannotCalculate", "str") in outcomes,
+            "returns_null_for_errors": isinstance(got, TApplicationException) and got.type == got.MISSING_RESULT,
+            "undeclared_exception": isinstance(got, TApplicationException),
+            "unknown_operation_calculated": got in results,
+            "returns_a_number_for_errors": isinstance(got, float),
+            # The interleaved calls use ADD (1), so that operation in the exception came from another call.
+            "state_shared_between_calls": left == INTERLEAVING_OPERAND and is_declared_error and got.operation == 1,
+            "exception_without_its_fields": is_declared_error and None in (got.operation, got.reason),
+        }
+        is_complete = is_declared_error and got.operation == operation and got.reason
+        self.must(
+            is_complete,
+            misconception=misconceptions,
+            sentence=f"the client did not receive a complete CannotCalculate for {description}",
+            expected=f"CannotCalculate(operation={operation}, reason='…')",
+            got=repr(got),
+        )

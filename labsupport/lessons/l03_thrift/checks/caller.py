@@ -1,0 +1,214 @@
+"""Check the Caller of exercise 03.3 against servers that are slow, close the connection or have not started yet."""
+
+from __future__ import annotations
+
+import logging
+from concurrent.futures import Future
+from types import SimpleNamespace
+from typing import Any
+
+from labsupport.checks.rpc import RpcStage, obey
+from labsupport.checks.run import situation
+from labsupport.checks.stage import starts_lane
+from labsupport.lessons.l03_thrift.checks.thrift_calls import (
+    DEFAULT_PAIR,
+    PAIRS,
+    Pair,
+    ThriftServer,
+    definition,
+    must_use_pair,
+)
+
+SHORT_TIMEOUT_S = 1.5  # This timeout is meant to expire, but it must still allow normal calls on a busy machine.
+LONG_TIMEOUT_S = 30.0
+SLOW_REPLY_S = 0.1  # A slow reply takes this long, which is well within the timeout.
+CLOSING_SKU = "close-connection"  # A request for this SKU makes the server close the connection without replying.
+
+
+def use_callers(given: Any, tell: Any, check: Any) -> None:
+    """Create and use the learner's Caller objects in the child process, as the check requests."""
+    api = definition("calculator")
+    callers: list[Any] = []
+    logging.getLogger("thrift").setLevel("CRITICAL")  # The library would otherwise log every injected fault.
+
+    def caller(port: int, protocol: str, transport: str, timeout_s: float) -> int:
+        """Create a Caller and return its index."""
+        callers.append(given.Caller(api.Shop, port, protocol, transport, timeout_s))
+        return len(callers) - 1
+
+    def call(number: int, method: str, text: str) -> Any:
+        """Call `find` or the oneway method `note` through the Caller with this index."""
+        got = callers[number].call(method, text)
+        return [got.sku, got.quantity] if isinstance(got, api.Item) else repr(got)
+
+    def close(number: int) -> None:
+        callers[number].close()
+
+    obey(tell, check, caller, call, close)
+
+
+class CallerStage(RpcStage):
+    """The test cases for the client in exercise 03.3."""
+
+    def begin(self) -> None:
+        self.api = definition("calculator")
+        self.start(use_callers)
+
+    def new_server(self, pair: Pair = DEFAULT_PAIR, number: int = 1) -> ThriftServer:
+        """Return a server that reports `number` as every item's quantity, so that its replies can be identified."""
+        from thrift.transport.TTransport import TTransportException
+
+        def find(sku: str) -> Any:
+            self.passes(f"find({sku!r}) on server {number}", "find", sku)
+            if sku == CLOSING_SKU:
+                raise TTransportException(message="the server closes the connection")
+            return self.api.Item(sku=sku, quantity=number)
+
+        def note(text: str) -> None:
+            self.passes(f"note({text!r}) on server {number}", "note", text)
+
+        return ThriftServer(self.api.Shop.Processor(SimpleNamespace(find=find, note=note)), pair)
+
+    def new_caller(self, server: ThriftServer, pair: Pair = DEFAULT_PAIR, timeout_s: float = LONG_TIMEOUT_S) -> int:
+        """Create one of the learner's Caller objects for `server`, and return its index in the child process."""
+        return self.ask("caller", server.port, *pair, timeout_s)
+
+    def must_find(self, caller: int, sentence: str, misconception: str = "", number: int = 1) -> None:
+        """Require the Caller's next call to return the item that it requested."""
+        sku = f"sku-{self.run.random.randrange(10**4):04}"
+        self.must_return_item(
+            self.attempt("call", caller, "find", sku), [sku, number], sentence=sentence, misconception=misconception
+        )
+
+    def must_return_item(self, call: Future, item: list[Any], sentence: str, misconception: str) -> None:
+        """Require a finished call to have returned `item`, and not the late reply to an earlier call."""
+        got = call.exception() or call.result()
+        misconception = "late_reply_taken_for_the_next" if got == ["late", 1] else misconception
+        self.must(got == item, misconception=misconception, sentence=sentence, expected=item, got=got)
+
+    def call_without_retry(self, caller: int, sku: str) -> None:
+        """Make a call and require that it sends one request. Stop waiting as soon as a second request arrives."""
+        future = self.peer.ask("call", caller, "find", sku)
+        self.until(lambda: future.done() or len(self.calls_of("find")) > 1, "a call to return")
+        self.must_not_have_retried("the server closed the connection")
+
+    def must_not_have_retried(self, cause: str) -> None:
+        requests = len(self.calls_of("find"))
+        self.must(
+            requests == 1,
+            misconception="calls_again_without_a_reply",
+            sentence=f"{cause}, and your Caller sent the request again",
+            expected="1 request",
+            got=f"{requests} requests",
+        )
+
+    @situation("sequential calls with each protocol and transport, starting with a slow reply")
+    def sequential_calls(self) -> None:
+        for pair in PAIRS:
+            self.story()
+            held = self.wire.stop_at(self.calling("find"))
+            with self.new_server(pair) as server:
+                caller = self.new_caller(server, pair)
+                first = self.peer.ask("call", caller, "find", "book")
+                self.until(lambda: server.detected_pairs, "your Caller to send a request")
+                must_use_pair(self, server.detected_pairs[-1], pair, "your Caller")
+                self.within(SLOW_REPLY_S, first.done)
+                self.let_go(held)
+                self.until(first.done, "the first call to return")
+                got = first.exception() or first.result()
+                sentence = (
+                    f"your Caller did not return a reply that took {SLOW_REPLY_S} s, although timeout_s was "
+                    f"{LONG_TIMEOUT_S:g}"
+                )
+                misconceptions = {"seconds_for_milliseconds": "timeout" in str(first.exception())}
+                self.must(
+                    got == ["book", 1], misconception=misconceptions, sentence=sentence, expected="the reply", got=got
+                )
+                for _ in range(3):
+                    self.must_find(caller, sentence="a call on a healthy connection did not return the requested item")
+                self.ask("call", caller, "note", "sold")
+                self.must(
+                    self.happens(lambda: self.calls_of("note")),
+                    misconception="",
+                    sentence='call("note", "sold") did not call the note method on the server',
+                    expected="note('sold')",
+                    got="no such call",
+                )
+                self.ask("close", caller)
+                self.must(
+                    len(server.connections) == 1,
+                    misconception="connection_per_call",
+                    sentence=(
+                        f"your Caller opened {len(server.connections)} connections for a series of successful calls"
+                    ),
+                    expected="1 connection",
+                )
+
+    @situation("two Callers for different servers")
+    def callers_for_two_servers(self) -> None:
+        with self.new_server() as one, self.new_server(number=2) as other:
+            for number, caller in enumerate([self.new_caller(one), self.new_caller(other)], 1):
+                sentence = f"the Caller for server {number} did not get its reply from that server"
+                self.must_find(caller, sentence=sentence, misconception="connection_of_the_class", number=number)
+
+    @starts_lane()
+    @situation("a reply that arrives after the timeout")
+    def reply_after_timeout(self) -> None:
+        # JSON is excluded because Thrift's JSON reader loses its position in the stream after a timeout.
+        pair = self.run.random.choice([pair for pair in PAIRS if pair[0] != "JSON"])
+        held = self.wire.stop_at(self.calling("find"))
+        with self.new_server(pair) as server:
+            caller = self.new_caller(server, pair, SHORT_TIMEOUT_S)
+            future = self.peer.ask("call", caller, "find", "late")
+            sentence = (
+                f"the server did not reply, and your Caller was still waiting after its {SHORT_TIMEOUT_S} s timeout"
+            )
+            self.must(
+                self.happens(future.done),
+                misconception="waits_for_ever",
+                sentence=sentence,
+                expected="an exception",
+                got="still waiting",
+            )
+            self.until(lambda: held.reached, "the request to reach the server")  # It may still be in flight.
+            self.must_not_have_retried("the call timed out")
+            self.must(
+                future.exception(),
+                misconception="returns_nothing_for_a_timeout",
+                sentence="the call timed out, but your Caller returned instead of raising an exception",
+                expected="an exception",
+                got="none",
+            )
+            next_call = self.peer.ask("call", caller, "find", "next")
+            # A Caller that reuses the connection leaves its request unread behind the held call.
+            self.until(lambda: next_call.done() or server.has_unread_data, "the next call")
+            self.let_go(held)
+            self.until(next_call.done, "the next call to return")
+            sentence = "a call after the timeout did not return the item that it requested"
+            misconception = "keeps_a_broken_connection"
+            self.must_return_item(next_call, ["next", 1], sentence=sentence, misconception=misconception)
+            for _ in range(3):
+                self.must_find(caller, sentence=sentence, misconception=misconception)
+
+    @situation("a server that closes the connection after or instead of a reply")
+    def server_closes_connection(self) -> None:
+        for last_sku in ("book", CLOSING_SKU):
+            self.story()
+            with self.new_server() as server:
+                server.close_after_reply = last_sku != CLOSING_SKU
+                caller = self.new_caller(server)
+                self.call_without_retry(caller, last_sku)
+                if last_sku != CLOSING_SKU:
+                    self.attempt("call", caller, "find", "after-close")  # This call is allowed to fail.
+                sentence = "the server closed the connection, and your Caller did not reconnect"
+                self.must_find(caller, sentence=sentence, misconception="keeps_a_broken_connection")
+
+    @situation("a server that starts after the first call")
+    def server_starts_late(self) -> None:
+        server = self.new_server()
+        caller = self.new_caller(server)
+        self.attempt("call", caller, "find", "book")
+        with server:
+            self.wire.note("check: starts the server")
+            sentence = "the server was down during the first call, and your Caller still failed after it had started"
+            self.must_find(caller, sentence=sentence, misconception="first_failure_sticks")

@@ -1,0 +1,129 @@
+"""Check the server of exercise 03.3 with normal, stalled and idle clients. `caller` checks the client."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import socket
+import threading
+from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import Any
+
+from labsupport.checks.rpc import LEARNER, RpcStage, beside
+from labsupport.checks.run import situation
+from labsupport.checks.stage import PATIENCE_S
+from labsupport.lessons.l03_thrift.checks.caller import CallerStage
+from labsupport.lessons.l03_thrift.checks.thrift_calls import (
+    DEFAULT_PAIR,
+    HOST,
+    PAIRS,
+    Pair,
+    client_of,
+    definition,
+    must_use_pair,
+)
+
+IDLE_CLIENTS = 40
+
+
+def serve_shop(given: Any, tell: Any, pair: Pair) -> None:
+    """Run the learner's server in the child process, and report its port and whether `serve` returns."""
+    from thrift.transport import TSocket
+
+    class Listener(TSocket.TServerSocket):
+        def listen(self) -> None:
+            if not self.handle:  # An answer may call listen() before Thrift's server calls it again.
+                super().listen()
+            tell("listens", port=self.handle.getsockname()[1])
+
+    logging.disable(logging.CRITICAL)  # The check judges failures by what the clients observe.
+    threading.stack_size(2**20)  # The grader limits memory, and a pool may have a hundred threads.
+    api = definition("calculator")
+    processor = api.Shop.Processor(SimpleNamespace(find=lambda sku: api.Item(sku=sku)))
+    given.serve(processor, Listener(HOST, 0), *pair)
+    tell("returned")
+    tell("listens", port=0)  # This ends the check's wait if the server never listened.
+    threading.Event().wait()
+
+
+class ServerStage(RpcStage):
+    """The test cases for the server in exercise 03.3."""
+
+    passed = (
+        "your server and Caller handled every protocol and transport, idle clients, late replies and closed connections"
+    )
+    further = (CallerStage,)
+
+    def begin(self) -> None:
+        # Loading the IDL first keeps a failed installation from being blamed on the answer.
+        self.api = definition("calculator")
+
+    @contextlib.contextmanager
+    def server(self, pair: Pair) -> Iterator[int]:
+        """Start the learner's server in its own process and yield its port."""
+        with self.launch(LEARNER, serve_shop, pair=pair) as self.worker:
+            port = self.worker.expect("listens", what="your server to listen")["port"]
+            self.passes(f"serves {pair}")
+            yield port
+
+    def run_clients(self, port: int, *pairs: Pair, calls: int = 1) -> list[Pair]:
+        """Run one client for each protocol and transport in `pairs`, and return the pairs whose calls all succeeded."""
+
+        def find(pair: Pair) -> bool:
+            with client_of(self.api.Shop, port, PATIENCE_S, pair) as client:
+                return all(client.find(sku).sku == sku for sku in ("book", "pen")[:calls])
+
+        futures = {pair: beside(find, pair) for pair in pairs}
+        self.happens(lambda: all(future.done() for future in futures.values()))
+        served = [
+            pair for pair, future in futures.items() if future.done() and not future.exception() and future.result()
+        ]
+        self.wire.note(f"check: {len(served)} of {len(pairs)} clients succeeded (calls per client: {calls})")
+        return served
+
+    @situation("a server for each combination of protocol and transport")
+    def each_protocol_and_transport(self) -> None:
+        for pair in PAIRS:
+            self.story()
+            with self.server(pair) as port:
+                served = self.run_clients(port, pair)
+                returned = self.worker.returned
+                self.must(
+                    not returned,
+                    misconception="",
+                    sentence="your serve function returned instead of serving forever",
+                    expected="it keeps running",
+                    got="it returned",
+                )
+                if not served:
+                    must_use_pair(self, next(iter(self.run_clients(port, *PAIRS)), None), pair, "your server")
+                self.must(
+                    self.run_clients(port, pair, calls=2),
+                    misconception="",
+                    sentence="a client made two calls on one connection and did not receive both replies",
+                    expected="a reply to each call",
+                )
+
+    @situation("one stalled client and 40 idle clients")
+    def stalled_and_idle_clients(self) -> None:
+        with self.server(DEFAULT_PAIR) as port, contextlib.ExitStack() as stack:
+            stalled = stack.enter_context(socket.create_connection((HOST, port)))
+            stalled.sendall(b"\0\0")
+            self.wire.note("check: a client sends the first two bytes of a request and then stalls")
+            self.must(
+                self.run_clients(port, DEFAULT_PAIR),
+                misconception="one_slow_client_blocks",
+                sentence="one client stalled in the middle of a request, and your server stopped serving other clients",
+                expected="the next client is served",
+            )
+            for _ in range(IDLE_CLIENTS):
+                stack.enter_context(socket.create_connection((HOST, port)))
+            self.wire.note(f"check: {IDLE_CLIENTS} more clients connect and send nothing")
+            sentence = f"your server did not serve a new client while {IDLE_CLIENTS} idle clients were connected"
+            self.must(
+                self.run_clients(port, DEFAULT_PAIR),
+                misconception="silent_clients_fill_the_pool",
+                sentence=sentence,
+                expected="the next client is served",
+            )

@@ -1,0 +1,261 @@
+"""The check of exercise 10.1, leader election: first one node as voter and candidate, then whole clusters."""
+
+from __future__ import annotations
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l10_raft.checks.replication import D
+from labsupport.lessons.l10_raft.checks.scripted import RaftTrial, ScriptedMessage, on_vote_request, supporters
+from labsupport.lessons.l10_raft.messages import AppendEntries, AppendEntriesResponse, RequestVote, RequestVoteResponse
+from labsupport.node.faults import Crash, Partition
+
+
+class ElectionCheck(RaftTrial):
+    """Test the voting rules with scripted peers, and require whole clusters to elect one leader per term."""
+
+    passed = "no term had two leaders, and a connected majority always elected a leader"
+
+    @situation("three healthy nodes elect a leader", formerly="three nodes that are well")
+    def no_faults(self) -> None:
+        self.run_elections(3, 4.0)
+
+    @situation("two candidates request a vote in the same term", formerly="a node is asked for its vote by two")
+    def two_candidates_in_one_term(self) -> None:
+        # Both requests arrive before n1's own election timeout can expire.
+        self.run_script([(0.1, "n2", RequestVote(5, 0, 0)), (0.2, "n3", RequestVote(5, 0, 0))])
+        self.reject_if(
+            not self.votes("n2"),
+            sentence="n1 did not vote for n2, although n2 was the first candidate in term 5 and its log was up to date",
+        )
+        self.reject_if(self.votes("n3"), misconception="votes_twice", sentence="n1 voted for both n2 and n3 in term 5")
+
+    @situation("a candidate receives a rival's RequestVote", formerly="a candidate is asked for its vote")
+    def candidate_receives_rival_request(self) -> None:
+        self.run_script([], peers=on_vote_request(lambda name, request: RequestVote(request.term, 0, 0)), for_s=1.0)
+        self.reject_if(
+            self.votes("n2"),
+            misconception="votes_twice",
+            sentence="n1 voted for n2 in a term in which n1 was itself a candidate",
+        )
+
+    @situation("a node that has voted receives a RequestVote for the next term", formerly="a new term begins")
+    def vote_request_for_next_term(self) -> None:
+        self.run_script([(0.1, "n2", RequestVote(5, 0, 0)), (0.2, "n3", RequestVote(6, 0, 0))])
+        self.reject_if(
+            not self.votes("n3"),
+            misconception="one_vote_for_ever",
+            sentence="after voting in term 5, n1 did not vote for n3, the only candidate in term 6",
+        )
+
+    @situation("a RequestVote arrives with a stale term", formerly="a candidate of the past asks")
+    def vote_request_with_stale_term(self) -> None:
+        self.run_script([(0.1, "n2", AppendEntries(5, 0, 0, [], 0)), (0.2, "n3", RequestVote(4, 0, 0))])
+        self.reject_if(
+            self.votes("n3"),
+            misconception="votes_in_the_past",
+            sentence="n1 was in term 5, but it granted a vote for term 4",
+        )
+        terms = [event.fields["term"] for event in self.sent("request_vote_response", "n3")]
+        self.reject_if(
+            4 in terms,
+            sentence="n1's response carried the candidate's stale term instead of n1's current term",
+            expected="term=5",
+            got="term=4",
+        )
+
+    @situation("a node crashes after voting", formerly="a node crashes when it has voted")
+    def crash_after_voting(self) -> None:
+        script = [(0.1, "n2", RequestVote(5, 0, 0)), (0.2, "n3", RequestVote(5, 0, 0))]
+        sentence = "n1 voted for n2 in term 5, crashed, and then voted for n3 in the same term"
+        for _ in self.whenever_it_dies(lambda: self.run_script(script)):
+            self.reject_if(
+                self.votes("n2") and self.votes("n3"), misconception="tells_before_it_saves", sentence=sentence
+            )
+        self.run_script(script, Crash("n1", 0.15, 0.01))
+        self.reject_if(self.votes("n2") and self.votes("n3"), misconception="tells_before_it_saves", sentence=sentence)
+        self.run_script([(0.9, "n3", RequestVote(1, 0, 0))], Crash("n1", 0.85, 0.01))
+        self.reject_if(
+            self.votes("n3", 1),
+            misconception="tells_before_it_saves",
+            sentence="n1 was a candidate in term 1, crashed, and then voted for n3 in the same term",
+        )
+
+    @situation("a candidate's log is not up to date", formerly="a candidate's log is old")
+    def candidate_with_outdated_log(self) -> None:
+        self.run_script([(0.1, "n2", AppendEntries(2, 0, 0, [D], 0)), (0.2, "n3", RequestVote(3, 1, 1))])
+        self.reject_if(
+            self.votes("n3"),
+            misconception="any_log_will_do",
+            sentence="n1 voted for n3, although n3's last entry is from term 1 and n1's last entry is from term 2",
+        )
+
+    @situation("a candidate has two votes in a cluster of four or five", formerly="one vote of four, and of five")
+    def two_votes_are_no_majority(self) -> None:
+        for nodes in (4, 5):
+            self.run_script([], peers=supporters("n2"), nodes=nodes, for_s=2.0)
+            self.reject_if(
+                self.sent("append_entries"),
+                misconception="two_are_enough",
+                sentence=f"n1 became leader of {nodes} nodes with only two votes, its own and n2's",
+            )
+
+    @situation("all other nodes deny their vote", formerly="all others refuse")
+    def all_votes_denied(self) -> None:
+        deny = on_vote_request(lambda name, request: RequestVoteResponse(request.term, False))
+        self.run_script([], peers=deny, for_s=2.0)
+        self.reject_if(
+            self.sent("append_entries"),
+            misconception="counts_refusals",
+            sentence="n1 became leader, although n2 and n3 both responded with vote_granted=False",
+        )
+
+    @situation("a candidate has three votes in a cluster of five", formerly="two nodes of five are dead")
+    def bare_majority(self) -> None:
+        self.run_script([], peers=supporters("n2", "n3", "n4"), nodes=5, for_s=2.0)
+        misconception = "" if self.sent("append_entries") else "waits_for_all"
+        self.run_script([], peers=supporters("n2", "n3"), nodes=5, for_s=2.0)
+        self.reject_if(
+            not self.sent("append_entries"),
+            misconception=misconception,
+            sentence="n1 did not become leader, although it had three of five votes: its own, n2's and n3's",
+        )
+
+    @situation("the network duplicates a vote", formerly="the same vote comes again")
+    def duplicated_vote(self) -> None:
+        self.run_script([], peers=supporters("n2"), nodes=5, for_s=2.0, duplicate=1.0)
+        self.reject_if(
+            self.sent("append_entries"),
+            misconception="counts_a_vote_twice",
+            sentence="n1 became leader of five nodes, although n2 was the only other node that voted for it",
+        )
+
+    @situation("an election times out without a winner", formerly="each campaign has its term")
+    def election_times_out(self) -> None:
+        self.run_script([], for_s=3.0)
+        terms = [event.fields["term"] for event in self.sent("request_vote", "n2")]
+        self.reject_if(
+            len(terms) < 2,
+            misconception="asks_once",
+            sentence="n1 received no votes for 3 s, but it did not start a second election",
+        )
+        self.reject_if(
+            len(set(terms)) < len(terms),
+            misconception="same_term_again",
+            sentence=f"n1 started another election without incrementing its term: its requests had the terms {terms}",
+        )
+
+    @situation("a candidate has received a vote for an earlier term", formerly="a vote comes late")
+    def vote_from_earlier_term(self) -> None:
+        granted = {("n2", 1), ("n3", 2)}
+
+        def one_vote_per_term(name: str, request: RequestVote) -> RequestVoteResponse:
+            return RequestVoteResponse(request.term, (name, request.term) in granted)
+
+        def delayed_vote(name: str, request: RequestVote) -> RequestVoteResponse | None:
+            return RequestVoteResponse(1, True) if (name, request.term) == ("n2", 2) else None
+
+        self.run_script([], peers=on_vote_request(one_vote_per_term), nodes=5, for_s=1.7)
+        self.reject_if(
+            self.sent("append_entries"),
+            misconception="counts_old_votes",
+            sentence="n1 became leader of five nodes by adding n2's vote from term 1 to n3's vote from term 2",
+        )
+        self.run_script([], peers=on_vote_request(delayed_vote), for_s=2.0)
+        self.reject_if(
+            self.sent("append_entries"),
+            misconception="counts_old_votes",
+            sentence="n1 became leader in term 2 with a delayed vote that n2 had granted for term 1",
+        )
+
+    @situation(
+        "a candidate receives a response with a higher term", formerly="a candidate is refused from a later term"
+    )
+    def candidate_sees_higher_term(self) -> None:
+        deny = on_vote_request(lambda name, request: RequestVoteResponse(max(request.term, 50), False))
+        self.run_script([], peers=deny, for_s=2.0)
+        terms = [event.fields["term"] for event in self.sent("request_vote", "n2")]
+        self.reject_if(
+            len(terms) > 1 and terms[1] <= 50,
+            misconception="ignores_later_terms",
+            sentence="n1 received a response with term 50, but its next election did not use a term above 50",
+        )
+
+    @situation("a leader receives a message with a higher term", formerly="a leader hears of a later term")
+    def leader_sees_higher_term(self) -> None:
+        only_n3_votes = on_vote_request(lambda name, request: RequestVoteResponse(request.term, name == "n3"))
+        # The higher term counts even if it comes from a candidate whose log is out of date.
+        for message in (AppendEntriesResponse(50, False, None, 0), RequestVote(50, 0, 0)):
+            script = [(0.1, "n2", AppendEntries(2, 0, 0, [D], 0)), (2.0, "n3", message)]
+            self.run_script(script, peers=only_n3_votes, for_s=3.0)
+            self.reject_if(
+                not self.sent("append_entries"),
+                sentence="n1 did not become leader, although it had two of three votes: its own and n3's",
+            )
+            terms = [event.fields["term"] for event in self.sent("append_entries", after_s=2.01)]
+            self.reject_if(
+                terms and min(terms) <= 50,
+                misconception="ignores_later_terms",
+                sentence="the leader n1 received a message with term 50 and did not step down",
+            )
+
+    @situation("granting a vote resets the election timer", formerly="somebody gets a vote, and needs a while")
+    def vote_resets_election_timer(self) -> None:
+        self.run_script([(0.3 * index, "n2", RequestVote(5 + index, 0, 0)) for index in range(1, 11)])
+        self.reject_if(
+            self.sent("request_vote"),
+            sentence=(
+                "n1 started an election, although n2 requested its vote every 0.3 s and "
+                "each granted vote must reset the election timer"
+            ),
+        )
+
+    @situation("an unelectable candidate keeps requesting votes", formerly="somebody asks again and again in vain")
+    def unelectable_candidate(self) -> None:
+        script: list[ScriptedMessage] = [(0.1, "n2", RequestVote(5, 0, 0))]
+        script += [(0.3 + 0.1 * index, "n3", RequestVote(5 - index % 2, 0, 0)) for index in range(30)]
+        sentence = "n1 started no election for 3 s, although it received only vote requests that it had to deny"
+        self.run_script(script)
+        self.reject_if(not self.sent("request_vote"), misconception="any_message_calms_it", sentence=sentence)
+        # This time n3's terms are new, but its log is out of date.
+        script = [(0.1, "n2", AppendEntries(2, 0, 0, [D], 0))]
+        script += [(0.3 * index, "n3", RequestVote(2 + index, 0, 0)) for index in range(1, 11)]
+        self.run_script(script)
+        self.reject_if(not self.sent("request_vote"), misconception="any_message_calms_it", sentence=sentence)
+
+    @situation("random crashes, partitions and message loss", formerly="leaders die, and the network is cut")
+    def random_faults(self) -> None:
+        for nodes in (3, 5):
+            self.run_elections(nodes, 9.0, until_s=6.0, loss=0.05, crashes_per_s=1.0, partitions_per_s=0.5, aim=0.8)
+        # A vote that n1 requested before its crash arrives after the restart and must not raise an exception.
+        self.run_script([(0.9, "n2", RequestVoteResponse(1, True))], Crash("n1", 0.85, 0.01))
+
+    @situation("one of five nodes is down and another is partitioned", formerly="two of five are dead, or cut off")
+    def two_of_five_unreachable(self) -> None:
+        self.run_elections(5, 5.0, Crash("n1", 0.0, None), Partition([["n2"]], 0.0, None))
+
+    @situation("a second candidate requests a vote after the winner's first heartbeat")
+    def vote_after_heartbeat(self) -> None:
+        script = [
+            (0.1, "n2", RequestVote(5, 0, 0)),
+            (0.15, "n2", AppendEntries(5, 0, 0, [], 0)),
+            (0.2, "n3", RequestVote(5, 0, 0)),
+        ]
+        self.run_script(script)
+        self.reject_if(
+            self.votes("n2") and self.votes("n3"),
+            misconception="votes_twice",
+            sentence="n1 voted for n2 in term 5, received n2's heartbeat, and then voted for n3 in the same term",
+        )
+
+    def diagnose_two_leaders(self, term: int, one: str, other: str) -> str:
+        """Return "votes_twice" if a node granted its vote in `term` to both leaders without a crash in between."""
+        granted: dict[str, set[str]] = {}
+        for event in self.world.trace.of_kind("send", "crash"):
+            if event.kind == "crash":
+                granted.pop(event.node, None)
+            elif event.label == "request_vote_response" and event.fields["vote_granted"]:
+                candidates = granted.setdefault(event.node, set())
+                if event.fields["term"] == term:
+                    candidates.add(event.peer)
+                if candidates >= {one, other}:
+                    return "votes_twice"
+        return ""

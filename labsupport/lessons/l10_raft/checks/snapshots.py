@@ -1,0 +1,209 @@
+"""The check of exercise 10.4: a node with a compacted log behaves like a node with the whole log."""
+
+from __future__ import annotations
+
+import functools
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l10_raft.checks.scripted import RaftTrial, ScriptedMessage
+from labsupport.lessons.l10_raft.log import Entry
+from labsupport.lessons.l10_raft.messages import AppendEntries, InstallSnapshot, Peek
+from labsupport.node.faults import Crash, Partition
+
+# Applied in order, these 30 entries leave x = 30. A node that applies the last two a second time ends with x = 99.
+ENTRIES = [Entry(1, ["cas", "x", number - 1 or None, number]) for number in range(1, 29)]
+ENTRIES += [Entry(1, ["cas", "x", 30, 99]), Entry(1, ["cas", "x", 28, 30])]
+CRASH = Crash("n1", at_s=0.35, restart_after_s=0.01)
+COMMIT_ALL = AppendEntries(3, 30, 1, [], 30)
+# The leader commits 25 entries and then all 30. The client reads x after each heartbeat.
+AFTER_RESTART: list[ScriptedMessage] = [
+    (0.4, "n2", AppendEntries(3, 30, 1, [], 25)),
+    (0.45, "ann", Peek("x")),
+    (0.5, "n2", COMMIT_ALL),
+    (0.6, "ann", Peek("x")),
+]
+
+
+def thirty_entries(leader_commit: int = 30) -> list[ScriptedMessage]:
+    """Return a script in which n2, the leader of term 3, sends 30 entries from term 1 and then `leader_commit`."""
+    return [(0.1, "n2", AppendEntries(3, 0, 0, ENTRIES, 0)), (0.2, "n2", AppendEntries(3, 30, 1, [], leader_commit))]
+
+
+class SnapshotCheck(RaftTrial):
+    """Test how a node takes snapshots, restarts from them, and installs those that a leader sends."""
+
+    passed = "the logs stayed short, and no node lost an entry or a snapshot that it had acknowledged"
+
+    @situation("a node applies 30 entries", formerly="thirty entries are carried out")
+    def log_is_compacted(self) -> None:
+        self.run_script([*thirty_entries(), (0.3, "ann", Peek("x"))])
+        self.expect_value(30, sentence="n1's state is wrong after 30 committed entries, the last of which sets x to 30")
+        length = len(self.log_on_disk())
+        self.reject_if(
+            length > 20,
+            misconception="never_cuts",
+            sentence=f"n1 has applied all 30 entries, but {length} of them are still in the log on its disk",
+            expected="at most 20 entries",
+            got=f"{length} entries",
+        )
+
+    @situation(
+        "the consistency check refers to the snapshot's last entry",
+        formerly="the leader asks what stands before the next entry",
+    )
+    def consistency_check_at_snapshot_boundary(self) -> None:
+        self.run_script([*thirty_entries(), (0.3, "n2", AppendEntries(3, 30, 1, [ENTRIES[0]], 30))])
+        self.reject_if(
+            self.match_index("n2") != 31,
+            misconception="forgets_the_last_term",
+            sentence=(
+                "n1 did not accept entry 31, although its snapshot ends with the preceding entry: index 30, term 1"
+            ),
+        )
+
+    @situation(
+        "a node takes a snapshot while some entries are uncommitted", formerly="some entries are not committed yet"
+    )
+    def snapshot_with_uncommitted_entries(self) -> None:
+        self.run_script([*thirty_entries(25), (0.3, "n2", COMMIT_ALL), (0.4, "ann", Peek("x"))])
+        self.reject_if(
+            self.match_index("n2") != 30,
+            misconception="cuts_too_much",
+            sentence="n1 had acknowledged 30 entries, but after its snapshot at index 25 it no longer had entry 30",
+        )
+        self.expect_value(
+            30, sentence="n1 took a snapshot at index 25, and its state is wrong after entries 26 to 30 committed"
+        )
+
+    @situation("a node restarts from its snapshot", formerly="a node starts again")
+    def restart_from_snapshot(self) -> None:
+        self.run_script([*thirty_entries(), *AFTER_RESTART], CRASH)
+        self.expect_value(
+            30,
+            sentence="n1 had applied 30 entries before it crashed, but it did not restore the resulting state",
+            misconception="" if self.reply() else "forgets_the_state",
+        )
+        self.reject_if(
+            self.match_index("n2", after_s=0.5) != 30,
+            misconception="forgets_the_last_term",
+            sentence=(
+                "after its restart, n1 rejected a heartbeat that matches its snapshot's last entry: index 30, term 1"
+            ),
+        )
+
+    @situation(
+        "a node restarts with uncommitted entries after its snapshot",
+        formerly="a node starts again, and not all is committed",
+    )
+    def restart_with_uncommitted_entries(self) -> None:
+        self.run_script([*thirty_entries(25), *AFTER_RESTART], CRASH)
+        values = [event.fields["value"] for event in self.sent("read_ok", "ann")]
+        self.reject_if(
+            values != [25, 30],
+            sentence=(
+                "n1 restarted with 25 of its 30 entries committed, and its state did not follow the "
+                "leader's commit index, which was 25 and then 30"
+            ),
+            expected="reads of x return [25, 30]",
+            got=f"reads of x return {values}",
+        )
+
+    @situation("a lagging follower receives InstallSnapshot", formerly="a snapshot comes")
+    def lagging_follower_installs_snapshot(self) -> None:
+        script = [
+            (0.1, "n2", AppendEntries(1, 0, 0, ENTRIES[:5], 0)),
+            (0.2, "n3", InstallSnapshot(2, 40, 2, {"x": 40})),
+            (0.3, "ann", Peek("x")),
+            (0.4, "n3", AppendEntries(2, 40, 2, [], 40)),
+            (0.5, "ann", Peek("x")),
+        ]
+        self.run_script(script)
+        self.expect_value(40, sentence="n1's state differs from the snapshot that it received from the leader")
+        self.reject_if(
+            self.match_index("n3") != 40,
+            misconception="forgets_the_last_term",
+            sentence="n1 rejected a heartbeat that matches the last entry of the installed snapshot: index 40, term 2",
+        )
+        self.run_script(script, Crash("n1", at_s=0.25, restart_after_s=0.01))
+        self.reject_if(
+            self.match_index("n3") != 40 or self.reply() != 40,
+            misconception="snapshot_in_memory",
+            sentence="n1 acknowledged the leader's snapshot, but it no longer had that snapshot after a crash",
+        )
+        self.expect_log(
+            [], sentence="the installed snapshot replaces n1's five entries, but the log on n1's disk is not empty"
+        )
+
+    @situation("a delayed InstallSnapshot is older than the node's state", formerly="a snapshot comes late")
+    def delayed_old_snapshot(self) -> None:
+        old_snapshot = InstallSnapshot(3, 10, 1, {"x": 10})
+        self.run_script([*thirty_entries(25), (0.3, "n2", old_snapshot), (0.4, "ann", Peek("x"))])
+        self.expect_value(
+            25,
+            sentence="n1 had applied 25 entries, but a delayed snapshot that ends at index 10 changed its state",
+            misconception="goes_back",
+        )
+
+    @situation(
+        "InstallSnapshot covers only a prefix of the follower's log",
+        formerly="a snapshot comes that is older than the log's end",
+    )
+    def snapshot_covers_log_prefix(self) -> None:
+        entries = (0.1, "n2", AppendEntries(1, 0, 0, ENTRIES, 0))
+        script: list[ScriptedMessage] = [entries, (0.2, "n2", InstallSnapshot(1, 20, 1, {"x": 20}))]
+        self.run_script([*script, (0.3, "n2", AppendEntries(1, 30, 1, [], 30)), (0.4, "ann", Peek("x"))])
+        self.reject_if(
+            self.match_index("n2") != 30,
+            misconception="drops_what_it_has",
+            sentence="n1 had acknowledged 30 entries, but it lost entry 30 when it installed a snapshot up to index 20",
+        )
+        script = [entries, (0.2, "n3", InstallSnapshot(2, 20, 2, {"x": 20}))]
+        self.run_script([*script, (0.3, "ann", Peek("x"))], for_s=1.2)
+        self.expect_value(
+            20, sentence="n1 did not install a snapshot up to index 20, although it had applied no entries yet"
+        )
+        requests = self.sent("request_vote", "n3")
+        sentence = (
+            "n1 kept the entries after index 20, although its entry 20 is from term 1 and conflicts with the "
+            "snapshot's last_included_term=2"
+        )
+        kept_entries = requests and requests[-1].fields["last_log_index"] > 20
+        self.reject_if(kept_entries, misconception="keeps_what_does_not_follow", sentence=sentence)
+
+    @situation(
+        "a node crashes while saving its own snapshot or the leader's",
+        formerly="a node crashes while it saves a snapshot, its own or the leader's",
+    )
+    def crash_while_saving_snapshot(self) -> None:
+        later = [(0.5, "n2", COMMIT_ALL), (0.55, "n2", COMMIT_ALL), (0.6, "ann", Peek("x"))]
+        for script in (thirty_entries(25), [*thirty_entries(0), (0.3, "n2", InstallSnapshot(3, 20, 1, {"x": 20}))]):
+            for _ in self.whenever_it_dies(functools.partial(self.run_script, [*script, *later])):
+                responses = self.sent("append_entries_response", "n2")
+                acknowledged = any(event.fields["match_index"] == 30 for event in responses)
+                recovered = self.match_index("n2", after_s=0.5) == 30 and self.reply() == 30
+                self.reject_if(
+                    acknowledged and not recovered,
+                    misconception="saves_one_by_one",
+                    sentence="n1 crashed between two saves and restarted with a log that does not match its snapshot",
+                )
+
+    @situation(
+        "a follower catches up after a long partition while nodes crash",
+        formerly="a node is away for long, and nodes crash",
+    )
+    def random_faults(self) -> None:
+        for _ in range(2):
+            self.run_clients(Partition([["n2"]], 0.5, 2.5), crashes_per_s=1.0, crash_at_save=0.01, aim=0.5, rate=40.0)
+
+    @situation("a node crashes immediately before or after saving a snapshot that extends its log")
+    def crash_around_saving_installed_snapshot(self) -> None:
+        script = [(0.1, "n3", InstallSnapshot(2, 40, 2, {"x": 40})), (0.3, "n3", AppendEntries(2, 40, 2, [], 40))]
+        for _ in self.whenever_it_dies(functools.partial(self.run_script, script)):
+            responses = self.sent("append_entries_response", "n3")
+            acknowledged = any(event.fields["match_index"] == 40 for event in responses if event.at_s < 0.3)
+            lost = acknowledged and self.match_index("n3", after_s=0.3) != 40
+            self.reject_if(
+                lost,
+                misconception="snapshot_in_memory",
+                sentence="n1 acknowledged the leader's snapshot, crashed before the snapshot was saved, and lost it",
+            )

@@ -1,0 +1,492 @@
+"""The check of exercise 11.1, Paxos: clients propose values at several nodes, and all must learn the same value.
+
+Each case is a short run in which one specific mistake leads to two chosen values or to none. A case controls only
+crashes and the delivery of messages. The algorithm is from L. Lamport, *Paxos Made Simple*, ACM SIGACT News 32, 2001.
+That paper leaves open whether accepting a proposal also raises the promise; M. Brooker, *The Bug in Paxos Made Simple*,
+2021, shows what happens if it does not.
+"""
+
+from __future__ import annotations
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l11_paxos_zab.checks.directed import (
+    DUPLICATING_LINK,
+    JITTERY_LINK,
+    LOSSY_LINK,
+    SLOW_LINK,
+    DirectedTrial,
+)
+
+REPLY_TIMEOUT_S = 5.0  # The exercise states this limit.
+VALUES = ("red", "blue", "green", "white", "black", "grey", "pink", "gold", "brown", "lilac", "olive", "beige")
+
+
+class PaxosCheck(DirectedTrial):
+    """Let clients (ann, bob and so on) propose values (red, blue and so on), and require that only one is chosen.
+
+    The order of the cases matters: the first case that a mistake fails must be the one that diagnoses it.
+    """
+
+    protocol_types = ("propose", "prepare", "promise", "accept", "accepted")
+    passed = "all clients learned the same value, despite crashes and lost, delayed or duplicated messages"
+
+    @situation("three clients propose one after another", formerly="one client proposes, and then others")
+    def consecutive_proposals(self) -> None:
+        self.start_cluster()
+        self.propose("n1")
+        self.propose("n3")
+        self.propose("n1")
+        self.must_agree(misconception="ignores_what_was_accepted")
+
+    @situation("every message takes 20 ms", formerly="messages take 20 ms")
+    def slow_network(self) -> None:
+        self.start_cluster(link=SLOW_LINK)
+        self.propose("n1", misconception="asks_again_too_soon")
+
+    @situation("two clients propose at the same node", formerly="two clients ask one node")
+    def two_clients_at_one_node(self) -> None:
+        self.start_cluster()
+        self.start_proposal("n1")
+        self.start_proposal("n1")
+        self.must_get_reply("ann", misconception="answers_one_client")
+        self.must_get_reply("bob", misconception="answers_one_client")
+        self.must_agree()
+
+    @situation("one of three nodes is down", formerly="one node is dead")
+    def one_node_down(self) -> None:
+        self.start_cluster()
+        self.world.crash("n2")
+        self.propose("n1", misconception="waits_for_all")
+
+    @situation("a partitioned node receives a proposal", formerly="n1 is cut off, and is asked")
+    def partitioned_proposer(self) -> None:
+        self.start_cluster()
+        self.propose_during_partition()
+        self.must_agree(misconception="ignores_what_was_accepted")
+
+    @situation(
+        "a partitioned node receives a proposal, and every message is duplicated",
+        formerly="n1 is cut off, and is asked, and each message comes twice",
+    )
+    def partitioned_proposer_with_duplicates(self) -> None:
+        self.start_cluster(link=DUPLICATING_LINK)
+        self.propose_during_partition()
+        self.must_agree(misconception="counts_messages")
+
+    @situation(
+        "a value is chosen, and the next proposer is a node that has not seen it",
+        formerly="a value is chosen, and its proposer dies before the third node has heard of it",
+    )
+    def next_proposer_missed_chosen_value(self) -> None:
+        self.start_cluster()
+        self.isolate("n3")
+        self.propose("n1")
+        self.isolate("n1")
+        self.propose("n3")
+        self.must_agree(misconception="ignores_what_was_accepted")
+
+    @situation(
+        "a proposer crashes before another node accepts its value",
+        formerly="a proposer dies before anybody else has accepted its value",
+    )
+    def proposer_crashes_before_majority(self) -> None:
+        self.start_cluster()
+        self.hold_only("accept:n1:n2", "accept:n1:n3")
+        self.start_proposal("n1", wait_s=0.05)
+        self.hold_only("accept:*:*")
+        self.start_proposal("n1", wait_s=0.01)
+        self.world.crash("n1")
+        self.hold_only("accept:n1:*")
+        self.propose("n3")
+        self.must_agree(misconception="tells_too_soon")
+
+    @situation("a proposer can reach only two of five acceptors", formerly="two of five nodes are cut off together")
+    def proposer_reaches_minority(self) -> None:
+        self.start_cluster(nodes=5)
+        self.isolate("n3", "n4", "n5")
+        self.start_proposal("n1", wait_s=0.5)
+        self.isolate("n1", "n2")
+        self.propose("n5")
+        self.must_agree(misconception="two_are_a_majority")
+
+    @situation(
+        "a minority of the acceptors responds repeatedly",
+        formerly="a proposer without a majority asks again and again, or a vote comes twice",
+    )
+    def minority_responds_repeatedly(self) -> None:
+        self.start_cluster()
+        self.hold_only("accept:n1:n2", "accept:n1:n3")
+        self.start_proposal("n1", wait_s=4)
+        self.world.crash("n1")
+        self.propose("n3")
+        self.must_agree(misconception="counts_messages")
+        self.start_cluster(nodes=5, link=DUPLICATING_LINK)
+        self.hold_only("accept:n1:n3", "accept:n1:n4", "accept:n1:n5")
+        self.start_proposal("n1", wait_s=0.02)
+        self.isolate("n1", "n2")
+        self.propose("n5")
+        self.must_agree(misconception="counts_messages")
+
+    @situation(
+        "the acceptors of the chosen value crash and restart",
+        formerly="those who have chosen a value die, and start again",
+    )
+    def acceptors_restart(self) -> None:
+        self.start_cluster()
+        self.isolate("n3")
+        self.hold_only("accept:n1:n2")
+        self.start_proposal("n1")
+        self.run_until_held("accept", sender="n1")
+        self.world.reboot_at_next_save("n2", side="before")
+        self.hold_only("chosen:*:n2")
+        self.must_get_reply("ann")
+        self.world.reboot("n1", "n2")
+        self.isolate("n1")
+        self.propose("n3")
+        self.must_agree(misconception="forgets_at_restart")
+
+    @situation("the promises report two different accepted values", formerly="a proposer hears of two values")
+    def promises_report_two_values(self) -> None:
+        """Let two nodes accept an older value and the other three choose a newer one. A proposer then sees both."""
+        self.start_cluster(nodes=5)
+        self.hold_only("accept:n1:n3", "accept:n1:n4", "accept:n1:n5")
+        self.start_proposal("n1", wait_s=0.02)
+        self.isolate("n1", "n2")
+        self.propose("n5")
+        self.release_all()
+        self.wait_for_replies("ann", timeout_s=0.01)
+        self.isolate("n4", "n5")
+        self.propose("n2")
+        self.must_agree(misconception="not_the_highest_ballot")
+
+    @situation(
+        "a delayed Accept reaches an acceptor that has promised a higher ballot",
+        formerly="a value comes late to a node that has promised a higher ballot",
+    )
+    def delayed_accept(self) -> None:
+        self.start_with_delayed_accepts()
+        self.isolate("n1")
+        self.hold_only("accept:*:*")
+        self.start_proposal("n3")
+        self.run_until_held("accept", sender="n3")
+        self.isolate("n3")
+        self.hold_only("accept:n3:*")
+        self.wait_for_replies("ann", timeout_s=0.05)
+        self.isolate("n1")
+        self.release_all()
+        self.must_get_reply("bob")
+        self.must_agree(misconception="accepts_lower_ballots")
+
+    @situation(
+        "a delayed Accept reaches an acceptor that restarted after promising a higher ballot",
+        formerly="the same, and a node has died since it promised",
+    )
+    def delayed_accept_after_restart(self) -> None:
+        self.start_with_delayed_accepts()
+        self.isolate("n1")
+        self.hold_only("accept:*:*")
+        self.world.reboot_at_next_save("n2", side="before")
+        self.start_proposal("n3")
+        self.run_until_held("accept", sender="n3")
+        self.world.reboot("n2")
+        self.isolate("n3")
+        self.hold_only("accept:n3:*")
+        self.wait_for_replies("ann", timeout_s=0.05)
+        self.isolate("n1")
+        self.release_all()
+        self.must_get_reply("bob")
+        self.must_agree(misconception="forgets_its_promise")
+
+    @situation(
+        "an acceptor accepts a ballot without its Prepare and then receives an older Accept",
+        formerly="a node accepts what it has never been asked to promise, and then something older",
+    )
+    def accept_without_prepare(self) -> None:
+        self.start_with_unprepared_accept()
+        self.deliver_older_accept()
+        self.must_agree(misconception="accepting_is_no_promise")
+        self.start_with_unprepared_accept()
+        self.world.reboot("n2")
+        self.deliver_older_accept()
+        self.must_agree(misconception="forgets_its_promise")
+
+    @situation(
+        "a Promise for an earlier ballot arrives after its sender has accepted a value",
+        formerly="a promise comes late, when its node has accepted something",
+    )
+    def delayed_promise_for_earlier_ballot(self) -> None:
+        """Hold n2's Promise to n3 while n1's value is chosen, and deliver it after n3 has moved to higher ballots."""
+        self.start_cluster()
+        self.isolate("n1")
+        self.hold_only("promise:n2:n3")
+        self.start_proposal("n3")
+        self.run_until_held("promise", sender="n2")
+        self.isolate("n3")
+        self.propose("n1")
+        self.wait_for_replies("ann", timeout_s=2)
+        self.isolate("n1")
+        self.hold_only("prepare:n3:n2")
+        self.wait_for_replies("ann", timeout_s=1)
+        self.release_all()
+        self.must_get_reply("ann")
+        self.must_agree(misconception="counts_old_promises")
+
+    @situation(
+        "a Promise arrives during phase 2 and reports another value",
+        formerly="a promise comes late, and tells of another value",
+    )
+    def promise_during_phase_two(self) -> None:
+        self.start_cluster()
+        self.hold_only("accept:n1:n2", "accept:n1:n3")
+        self.start_proposal("n1", wait_s=0.01)
+        self.hold_only("accept:*:*", "promise:n1:n3")
+        self.start_proposal("n3")
+        self.run_until_held("accept", sender="n3")
+        self.hold_only("accept:*:*")
+        self.wait_for_replies("bob", timeout_s=0.01)
+        self.hold_only("accept:n1:*")
+        self.must_get_reply("bob")
+        self.propose("n2")
+        self.must_agree(misconception="proposes_twice")
+
+    @situation("five proposers start at the same time", formerly="five nodes are asked at once")
+    def dueling_proposers(self) -> None:
+        self.start_cluster(nodes=5, link=JITTERY_LINK)
+        self.start_proposal("n1")
+        self.start_proposal("n2")
+        self.start_proposal("n3")
+        self.start_proposal("n4")
+        self.start_proposal("n5")
+        self.must_get_reply("ann", misconception="duels_for_ever")
+        self.must_get_reply("bob", misconception="duels_for_ever")
+        self.must_get_reply("cleo", misconception="duels_for_ever")
+
+    @situation(
+        "a majority accepts a value, but under different ballots",
+        formerly="a value has votes under two ballots, and a majority under none",
+    )
+    def majority_split_across_ballots(self) -> None:
+        """Let n1 and n2 accept red, then n5 accept blue, and then n1 and n3 accept red under a higher ballot.
+
+        No single ballot has a majority, so red is not chosen. A proposer that asks n2 and n5 sees blue as newer.
+        """
+        self.start_cluster(nodes=5)
+        self.hold_only("accept:n1:n3", "accept:n1:n4", "accept:n1:n5")
+        self.start_proposal("n1", wait_s=0.02)
+        self.isolate("n1", "n2")
+        self.hold_only("accept:n1:*", "accept:n5:n3", "accept:n5:n4")
+        self.start_proposal("n5", wait_s=0.02)
+        self.isolate("n4", "n5")
+        self.hold_only("accept:n1:n2", "accept:n5:n3", "accept:n5:n4", "accepted:*:n2")
+        self.wait_for_replies("ann", timeout_s=3)
+        self.world.crash("n1")
+        self.isolate("n3")
+        self.hold_only("accept:n1:n2", "accepted:*:n2")
+        self.propose("n4")
+        self.must_agree(misconception="counts_messages")
+
+    @situation(
+        "an Accepted message arrives after the proposer has moved to another ballot and value",
+        formerly="a vote comes late, when its proposer has another ballot and another value",
+    )
+    def delayed_accepted_for_earlier_ballot(self) -> None:
+        """Hold n2's Accepted for red while blue is chosen, and deliver it when n1 is proposing blue."""
+        self.start_cluster()
+        self.isolate("n3")
+        self.hold_only("accept:n1:n1", "accepted:n2:n1")
+        self.start_proposal("n1")
+        self.run_until_held("accepted", sender="n2")
+        self.isolate("n2")
+        self.hold_only("red:*:*", "accepted:n2:*", "accept:n1:n3", "chosen:*:n1")
+        self.start_proposal("n3", wait_s=1)
+        self.wait_for_replies("ann", timeout_s=0.9)
+        self.isolate("n3")
+        self.hold_only("accept:n1:n2", "prepare:n1:n2", "chosen:*:n1")
+        self.wait_for_replies("ann", timeout_s=0.01)
+        self.world.heal()
+        self.release_all()
+        self.must_get_reply("ann")
+        self.must_agree(misconception="counts_messages")
+
+    @situation(
+        "a proposer restarts and receives duplicates of old promises",
+        formerly="a proposer whose value is chosen starts again, and old promises come again",
+    )
+    def old_promises_after_proposer_restart(self) -> None:
+        """Redeliver the promises from before n1's restart, which look valid to n1 if it reuses its ballot."""
+        self.start_cluster(link=DUPLICATING_LINK)
+        self.hold_only("duplicate:*:n1", "prepare:n1:n1", "accept:n1:n1")
+        self.start_proposal("n1")
+        self.must_get_reply("ann")
+        self.world.reboot("n1")
+        self.start_proposal("n1", wait_s=0.002)
+        self.hold_only("prepare:n1:n1", "accept:n1:n1")
+        self.must_get_reply("bob")
+        self.run_for(0.01)
+        self.isolate("n1")
+        self.propose("n3")
+        self.must_agree(misconception="ballot_used_again")
+
+    @situation(
+        "a proposer restarts in the middle of phase 2",
+        formerly="a proposer dies before it has a majority, and starts again",
+    )
+    def proposer_restarts_in_phase_two(self) -> None:
+        """Let n2 and n3 accept red from n1, and n3, n4 and n5 accept blue from n1 after its restart.
+
+        If n1 reuses its ballot, the next proposer cannot tell which value is newer. That proposer is n2, which is
+        restarted first in case it has counted the Accepted messages itself.
+        """
+        self.start_cluster(nodes=5)
+        self.hold_only("prepare:n1:n1", "accept:n1:*")
+        self.start_proposal("n1")
+        self.run_until_held("accept", sender="n1")
+        self.isolate("n4", "n5")
+        self.hold_only("prepare:n1:n1", "accept:n1:n1")
+        self.run_for(0.005)
+        self.world.reboot("n1")
+        self.world.heal()
+        self.hold_only("prepare:n1:*", "accept:n1:n1")
+        self.start_proposal("n1", wait_s=0.01)
+        self.hold_only("prepare:n1:n2", "prepare:n1:n3", "accept:n1:n1", "accept:n1:n2")
+        self.wait_for_replies("bob", timeout_s=0.05)
+        self.world.crash("n1")
+        self.world.reboot("n2")
+        self.propose("n2")
+        self.must_agree(misconception="ballot_used_again")
+
+    @situation("two proposers compete for the same acceptor", formerly="n1 and n3 ask n2 at once")
+    def two_proposers_share_one_acceptor(self) -> None:
+        self.start_cluster()
+        self.hold_only("*:n1:n3", "*:n3:n1")
+        self.start_proposal("n1")
+        self.start_proposal("n3", wait_s=1)
+        self.must_agree()
+
+    @situation("a proposer's ballot is far below the promised ballot", formerly="n2's ballots are far behind")
+    def ballot_far_behind(self) -> None:
+        self.start_cluster()
+        self.isolate("n1")
+        self.start_proposal("n1", wait_s=20)
+        self.world.heal()
+        self.wait_for_replies("ann", timeout_s=20)
+        self.propose("n2")
+
+    @situation("random crashes, partitions and message faults", formerly="whatever goes wrong")
+    def random_faults(self) -> None:
+        for _ in range(4):
+            nodes = self.random.choice([3, 5])
+            self.start_cluster(
+                nodes, LOSSY_LINK, crashes_per_s=3.0, partitions_per_s=2.0, crash_at_save=0.03, until_s=3.0
+            )
+            for index in range(1, 9):
+                self.start_proposal(self.random.choice(self.nodes))
+                self.go_on(0.4 * index)
+            self.propose(self.random.choice(self.nodes))
+            self.must_agree()
+
+    @situation("the chosen value is an empty string")
+    def empty_string_chosen(self) -> None:
+        """Catch answers that mistake an accepted empty string for no accepted value."""
+        self.start_cluster()
+        self.isolate("n3")
+        self.must_get_reply(self.send_request("n1", "propose", value=""))
+        self.isolate("n1")
+        self.propose("n3")
+        self.must_agree(misconception="ignores_what_was_accepted")
+
+    # Sequences that several cases share
+
+    def start_with_delayed_accepts(self) -> None:
+        """Start a cluster in which n1 has promises from n1 and n2, and its Accept messages are held in transit."""
+        self.start_cluster()
+        self.isolate("n3")
+        self.hold_only("accept:*:*")
+        self.start_proposal("n1")
+        self.run_until_held("accept", sender="n1")
+        self.hold_only("accept:n1:*")
+
+    def start_with_unprepared_accept(self) -> None:
+        """Delay n1's Accept messages, and let n2 accept n3's newer proposal without having received its Prepare."""
+        self.start_with_delayed_accepts()
+        self.world.heal()
+        self.hold_only("accept:n1:*", "prepare:n3:n2", "accept:n3:n1")
+        self.start_proposal("n3", wait_s=0.1)
+
+    def deliver_older_accept(self) -> None:
+        """Isolate n3, and let n1's delayed Accept reach n2."""
+        self.isolate("n3")
+        self.hold_only("prepare:n3:n2", "accept:n3:n1")
+        self.wait_for_replies("ann", timeout_s=5)
+
+    def propose_during_partition(self) -> None:
+        """Propose at the isolated n1 and then at n3. After the partition heals, n1's client must get a reply too."""
+        self.isolate("n1")
+        self.start_proposal("n1", wait_s=20)
+        self.propose("n3")
+        self.must_agree(misconception="counts_messages")
+        self.world.heal()
+        self.wait_for_replies("ann", timeout_s=20)
+        self.must_get_reply("ann", misconception="asks_only_once")
+
+    # Single steps
+
+    def start_proposal(self, node: str, *, wait_s: float = 0.0) -> str:
+        """Let the next client propose a new value, wait up to `wait_s` for a reply, and return the client's name."""
+        client = self.send_request(node, "propose", value=VALUES[len(self.sent_values)])
+        self.wait_for_replies(client, timeout_s=wait_s)
+        return client
+
+    def propose(self, node: str, *, misconception: str = "") -> None:
+        """Let the next client propose a new value, and require a reply in time."""
+        self.must_get_reply(self.start_proposal(node), misconception=misconception)
+
+    def must_get_reply(self, client: str, *, misconception: str = "") -> None:
+        """Reject the answer unless the client receives a reply in time."""
+        if not self.wait_for_replies(client, timeout_s=REPLY_TIMEOUT_S):
+            self.must(
+                False,
+                misconception=misconception,
+                sentence=(
+                    f"the client {client} proposed {self.sent_values[client]!r} and received no reply within "
+                    f"{REPLY_TIMEOUT_S:g} s, although a majority of the nodes was running"
+                ),
+                show=self.events_while_waiting(client),
+            )
+
+    def must_agree(self, *, misconception: str = "") -> None:
+        """Reject the answer unless all replies carry the same value and a client proposed that value."""
+        client_by_value: dict[str, str] = {}
+        for client, value in self.world.replies.items():
+            client_by_value.setdefault(str(value), client)
+        never_proposed = client_by_value.keys() - set(self.sent_values.values())
+        self.must(
+            not never_proposed,
+            misconception="",
+            sentence=f"a node reported {', '.join(never_proposed)} as chosen, but no client proposed that value",
+            show=self.is_evidence,
+        )
+        if len(client_by_value) > 1:
+            (first_value, first_client), (second_value, second_client), *_ = client_by_value.items()
+            self.must(
+                False,
+                misconception=self.diagnose_shared_ballot() or misconception,
+                sentence=(
+                    f"two different values were reported as chosen: {first_value!r} to {first_client} and "
+                    f"{second_value!r} to {second_client}"
+                ),
+                expected="the same value for all clients",
+                show=self.events_leading_to(first_client, second_client),
+            )
+
+    def diagnose_shared_ballot(self) -> str:
+        """Return "two_nodes_one_ballot" if two nodes sent different values under one ballot, and "" otherwise."""
+        first_use: dict[str, tuple[str, str]] = {}
+        for event in self.world.trace.of_kind("send"):
+            if event.label == "accept":
+                ballot = str(event.fields.get("ballot"))
+                value = str(event.fields.get("value"))
+                first_node, first_value = first_use.setdefault(ballot, (event.node, value))
+                if first_value != value and first_node != event.node:
+                    return "two_nodes_one_ballot"
+        return ""

@@ -1,0 +1,477 @@
+"""The check of exercise 11.2, ZAB's recovery: a write that was acknowledged or read keeps its index under every leader.
+
+The check stands in for leader election, and may send `Lead` to any node. The algorithm and its proof are in
+F. Junqueira, B. Reed and M. Serafini, *Zab: High-performance broadcast for primary-backup systems*, DSN 2011.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labsupport.checks.run import situation
+from labsupport.checks.trial import names_of
+from labsupport.lessons.l11_paxos_zab.checks.directed import ELECTION_CLIENT, REUSABLE_CLIENT, DirectedTrial
+from labsupport.node.trace import Event
+
+RECOVERY_TIMEOUT_S = 1.0  # The exercise states this limit.
+EVIDENCE_TYPES = ("lead", "new_leader", "write", "read")
+
+
+class RecoveryCheck(DirectedTrial):
+    """Change leaders during partitions and crashes, and require that no acknowledged or observed write is lost.
+
+    The order of the cases matters: the first case that a mistake fails must be the one that diagnoses it.
+    """
+
+    passed = "every write that was acknowledged or read kept its position in the log through all leader changes"
+
+    @situation("the first leader takes over and accepts writes", formerly="a node is told to lead")
+    def first_leader(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a", "b")
+        self.must_have_all_writes("n1", "n2", "n3")
+
+    @situation("one of three nodes is down", formerly="one node is dead")
+    def one_node_down(self) -> None:
+        self.start_cluster()
+        self.world.crash("n3")
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a", misconception="waits_for_all")
+
+    @situation(
+        "a follower rejoins after missing two writes", formerly="a node was cut off during a change, and is back"
+    )
+    def follower_rejoins(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.isolate("n3")
+        self.must_acknowledge("n1", "a", "b")
+        self.world.heal()
+        self.make_leader("n1")
+        self.must_have_all_writes("n1")
+        self.must_have_all_writes("n3", misconception="leaves_followers_behind")
+
+    @situation("the new leader has missed a committed write", formerly="the new leader has missed a change")
+    def new_leader_missed_write(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n3")
+        self.must_acknowledge("n1", "b")
+        self.world.crash("n1")
+        self.world.heal()
+        self.make_leader("n3")
+        self.must_have_all_writes("n3", "n2", misconception="own_log_wins")
+        self.must_acknowledge("n3", "c")
+        self.must_have_all_writes("n3", "n2")
+
+    @situation(
+        "the new leader has missed several epochs", formerly="a node comes back that has heard of no epoch for long"
+    )
+    def new_leader_missed_epochs(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.isolate("n1")
+        self.make_leader("n2")
+        self.make_leader("n3")
+        self.make_leader("n2")
+        self.world.heal()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a", misconception="counts_from_its_own_epoch")
+
+    @situation(
+        "the old leader rejoins with an uncommitted entry", formerly="the old leader has a change that nobody else has"
+    )
+    def old_leader_rejoins_with_uncommitted_entry(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n1")
+        self.try_writes(("n1", "x"))
+        self.make_leader("n2")
+        self.must_acknowledge("n2", "b", "c")
+        self.must_have_all_writes("n2")
+        self.world.heal()
+        self.make_leader("n2")
+        self.must_have_all_writes("n2", misconception="puts_logs_together")
+        self.must_have_all_writes("n1", misconception="keeps_its_own_changes")
+
+    @situation(
+        "a partitioned leader receives Lead again, and then another node does",
+        formerly="a leader that is cut off is told to lead on, and then another one",
+    )
+    def partitioned_leader_elected_again(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n1")
+        self.make_leader("n1")
+        self.make_leader("n2")
+        self.world.heal()
+        self.run_for(1)
+        self.try_writes(("n1", "x"), ("n2", "b"))
+        self.make_leader("n2")
+        self.must_have_all_writes("n2", "n3", misconception="keeps_the_old_epoch")
+        self.must_have_all_writes("n1")
+
+    @situation(
+        "the new leader has never heard from the old leader, which is still running",
+        formerly="the old leader does not know that there is a new one, which has not heard of it either",
+    )
+    def new_leader_unaware_of_old_leader(self) -> None:
+        self.start_cluster()
+        self.isolate("n2")
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n1")
+        self.make_leader("n2")
+        self.world.heal()
+        self.try_writes(("n1", "x"), ("n2", "b"))
+        self.make_leader("n2")
+        self.must_have_all_writes("n2", "n3", misconception="keeps_the_old_epoch")
+        self.must_have_all_writes("n1", misconception="keeps_its_own_changes")
+
+    @situation(
+        "a node accepts a new epoch but never receives that epoch's log",
+        formerly="a new leader has asked, and dies before it has brought anything",
+    )
+    def epoch_accepted_without_log(self) -> None:
+        """Let n3, which has missed the write b, accept a new epoch and restart before it receives a log."""
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n3")
+        self.must_acknowledge("n1", "b")
+        self.isolate("n1")
+        self.hold_only("b:n2:n3")
+        self.make_leader("n3")
+        self.world.crash("n2")
+        self.world.reboot("n3")
+        self.world.heal()
+        self.release_all()
+        self.make_leader("n3")
+        self.must_have_all_writes("n3", "n1", misconception="takes_an_old_log_for_new")
+
+    @situation(
+        "the leader crashes before its Commit reaches the followers",
+        formerly="a leader dies before the others hear that a change counts",
+    )
+    def leader_crashes_before_commit_arrives(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.hold_only("commit:n1:*")
+        self.must_acknowledge("n1", "a")
+        self.world.crash("n1")
+        self.make_leader("n2")
+        self.must_have_all_writes("n2", "n3", misconception="tells_only_what_counts")
+
+    @situation(
+        "the quorum includes an old leader with a long uncommitted log",
+        formerly="the old leader has many changes of its own, and is the only one that can be asked",
+    )
+    def long_uncommitted_log_in_quorum(self) -> None:
+        self.start_with_diverged_logs()
+        self.world.crash("n2")
+        self.world.heal()
+        self.make_leader("n3")
+        self.must_have_all_writes("n3", "n1", misconception="longest_log_wins")
+
+    @situation(
+        "the quorum includes an old leader with a long uncommitted log, and both nodes have restarted",
+        formerly="the same, and both nodes have died and started again",
+    )
+    def long_uncommitted_log_after_restart(self) -> None:
+        self.start_with_diverged_logs()
+        self.world.crash("n2")
+        self.world.reboot("n1", "n3")
+        self.world.heal()
+        self.make_leader("n3")
+        self.must_have_all_writes("n3", "n1", misconception="forgets_at_restart")
+
+    @situation(
+        "a follower crashes during synchronization",
+        formerly="the old leader has taken over a new log, and dies and starts again",
+    )
+    def follower_crashes_during_sync(self) -> None:
+        self.start_with_diverged_logs()
+        self.world.heal()
+        self.hold_only("b:n2:n1")
+        self.make_leader("n2")
+        self.world.reboot_at_next_save("n1", side="after")
+        self.release_all()
+        self.run_for(1)
+        self.world.crash("n2")
+        self.world.reboot("n1", "n3")
+        self.make_leader("n3")
+        self.must_have_all_writes("n3", "n1", misconception="forgets_at_restart")
+
+    @situation(
+        "two former leaders have different uncommitted entries",
+        formerly="two old leaders have changes that nobody else has",
+    )
+    def two_different_uncommitted_logs(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.isolate("n1")
+        self.try_writes(("n1", "x"))
+        self.make_leader("n2")
+        self.isolate("n1", "n2", "n3")
+        self.try_writes(("n2", "y"))
+        self.isolate("n2")
+        self.make_leader("n1")
+        self.must_have_all_writes("n1", "n3")
+        self.isolate("n1")
+        self.make_leader("n2")
+        self.must_have_all_writes("n2", "n3", misconception="last_change_decides")
+
+    @situation(
+        "the old leader proposes a write during the new leader's recovery",
+        formerly="the old leader writes while the new one asks",
+    )
+    def old_leader_writes_during_recovery(self) -> None:
+        self.start_with_delayed_sync()
+        self.make_leader("n2")
+        self.isolate("n2")
+        self.try_writes(("n1", "x"))
+        self.world.heal()
+        self.release_all()
+        self.run_for(1)
+        self.must_have_all_writes("n2", "n3", misconception="still_follows_the_old_leader")
+
+    @situation(
+        "the old leader proposes a write after a follower has restarted during recovery",
+        formerly="the same, and a node dies when it is asked",
+    )
+    def old_leader_writes_after_follower_restart(self) -> None:
+        self.start_with_delayed_sync()
+        self.world.reboot_at_next_save("n3", side="before")
+        self.make_leader("n2")
+        self.isolate("n2")
+        self.world.reboot("n3")
+        self.try_writes(("n1", "x"))
+        self.world.heal()
+        self.release_all()
+        self.run_for(1)
+        self.make_leader("n2")
+        self.must_have_all_writes("n2", misconception="forgets_its_promise")
+
+    @situation("an old leader's messages arrive in a later epoch", formerly="what an old leader has sent comes late")
+    def delayed_messages_from_old_leader(self) -> None:
+        self.start_with_delayed_old_leader()
+        self.release_all()
+        self.run_for(1)
+        self.world.crash("n2")
+        self.make_leader("n3")
+        self.must_have_all_writes("n3", "n1", misconception="follows_an_older_leader")
+
+    @situation(
+        "an old leader's messages arrive at a follower that has restarted in a later epoch",
+        formerly="the same, and its receiver has died since",
+    )
+    def delayed_messages_after_follower_restart(self) -> None:
+        self.start_with_delayed_old_leader()
+        self.world.reboot("n3")
+        self.release_all()
+        self.run_for(1)
+        self.world.crash("n2")
+        self.make_leader("n3")
+        self.must_have_all_writes("n3", "n1", misconception="forgets_its_promise")
+
+    @situation(
+        "a new leader crashes before any follower has its log",
+        formerly="a new leader dies before it has brought its log to anybody",
+    )
+    def new_leader_crashes_before_sync(self) -> None:
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n1")
+        self.try_writes(("n1", "x"))
+        self.world.heal()
+        self.hold_only("x:n1:n2", "x:n1:n3")
+        self.make_leader("n1")
+        self.read_log("n1")
+        self.world.crash("n1")
+        self.make_leader("n2")
+        self.must_have_all_writes("n2", "n3", misconception="counts_too_soon")
+
+    @situation(
+        "a node is partitioned during its recovery and resumes after another leader has taken over",
+        formerly="a node is cut off while it takes over, and goes on when it is back",
+    )
+    def interrupted_recovery_resumes(self) -> None:
+        """Isolate n1 after it has collected the accepted epochs but before its NewEpoch reaches the other nodes."""
+        self.start_cluster()
+        self.hold_only("new_epoch:n1:n2", "new_epoch:n1:n3")
+        self.send_request("n1", "lead", client=ELECTION_CLIENT)
+        self.run_until_held("new_epoch", sender="n1")
+        self.isolate("n1")
+        self.release_all()
+        self.run_for(1)
+        self.make_leader("n2")
+        self.world.heal()
+        self.run_for(1)
+        self.try_writes(("n1", "x"), ("n2", "b"))
+        self.make_leader("n2")
+        self.must_have_all_writes("n2", "n3", misconception="keeps_the_old_epoch")
+
+    @situation("random leader changes and partitions", formerly="whatever the election says")
+    def random_leader_changes(self) -> None:
+        for _ in range(2):
+            self.start_cluster()
+            for index in range(3):
+                self.isolate(*self.random.sample(names_of(3), self.random.choice([0, 1])))
+                self.make_leader(self.random.choice(names_of(3)))
+                one, other = self.random.sample(names_of(3), 2)
+                self.try_writes((one, f"{one}{index}"), (other, f"{other}{index}"))
+            self.isolate()
+            self.make_leader(self.random.choice(names_of(3)))
+            self.must_have_all_writes(*names_of(3))
+
+    @situation("a follower crashes right after it receives the new leader's log")
+    def follower_crashes_after_receiving_log(self) -> None:
+        self.start_with_log_in_transit()
+        self.release_all()
+        self.run_for(0.001)
+        self.world.reboot("n2")
+        self.read_and_fail_over()
+
+    @situation("a follower crashes right before it saves the new leader's log")
+    def follower_crashes_before_saving_log(self) -> None:
+        self.start_with_log_in_transit()
+        self.world.reboot_at_next_save("n2", side="before")
+        self.release_all()
+        self.read_and_fail_over()
+
+    # Sequences that several cases share
+
+    def start_with_diverged_logs(self) -> None:
+        """Leave the partitioned old leader n1 with uncommitted entries, while n2 and n3 commit the write b."""
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n1")
+        self.try_writes(("n1", "x"), ("n1", "y"), ("n1", "z"))
+        self.make_leader("n2")
+        self.must_acknowledge("n2", "b")
+
+    def start_with_delayed_sync(self) -> None:
+        """Commit the write a, isolate the leader n1, and hold any message in which n2 sends its log to n3."""
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n1")
+        self.hold_only("a:n2:n3")
+
+    def start_with_delayed_old_leader(self) -> None:
+        """Hold the leader n1's messages to n3, while n2 takes over and commits the write b."""
+        self.start_cluster()
+        self.hold_only("*:n1:n3")
+        self.make_leader("n1")
+        self.isolate("n1")
+        self.make_leader("n2")
+        self.must_acknowledge("n2", "b")
+        self.world.heal()
+
+    def start_with_log_in_transit(self) -> None:
+        """Let n1, which alone has the uncommitted entry x, recover with n2. Hold the log that it sends to n2."""
+        self.start_cluster()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "a")
+        self.isolate("n1")
+        self.try_writes(("n1", "x"))
+        self.world.reboot("n1")
+        self.isolate("n3")
+        self.hold_only("x:n1:n2")
+        self.send_request("n1", "lead", client=ELECTION_CLIENT)
+        self.run_until_any_held()
+
+    def read_and_fail_over(self) -> None:
+        """Read from n1, which may return x, and then crash n1. The entry survives only if n2 has saved it."""
+        self.run_for(1)
+        self.read_log("n1")
+        self.world.crash("n1")
+        self.world.heal()
+        self.make_leader("n3")
+        self.must_have_all_writes("n3", "n2", misconception="forgets_at_restart")
+
+    # Single steps
+
+    def run_until_any_held(self) -> None:
+        """Run until a message of any type is held, for at most the time that a recovery may take."""
+        self.run_until(lambda: self.world.held, RECOVERY_TIMEOUT_S)
+
+    def start_cluster(self, *args: Any, **faults: Any) -> None:
+        super().start_cluster(*args, **faults)
+        self.acknowledged: list[str] = []  # These writes have been acknowledged.
+        self.last_read: list[str] = []  # The last read returned these values.
+
+    def make_leader(self, node: str) -> None:
+        """Send `Lead` to a node, and run for as long as its recovery may take."""
+        self.send_request(node, "lead", client=ELECTION_CLIENT)
+        self.go_on(self.world.now_s + RECOVERY_TIMEOUT_S)
+
+    def must_acknowledge(self, node: str, *values: str, misconception: str = "") -> None:
+        """Send writes to a leader that can reach a quorum, and require it to acknowledge each one."""
+        for value in values:
+            client = self.send_request(node, "write", client=REUSABLE_CLIENT, value=value)
+            replied = self.wait_for_replies(client, timeout_s=RECOVERY_TIMEOUT_S)
+            self.must(
+                replied,
+                misconception=misconception,
+                sentence=(
+                    f"{node} did not acknowledge the write {value!r} within {RECOVERY_TIMEOUT_S:g} s, although it had "
+                    "received Lead and could reach a quorum"
+                ),
+                show=self.is_evidence,
+            )
+            self.acknowledged.append(value)
+
+    def try_writes(self, *writes: tuple[str, str]) -> None:
+        """Send concurrent writes, each a pair of a node and a value, and record those that are acknowledged."""
+        clients = [self.send_request(node, "write", value=value) for node, value in writes]
+        self.wait_for_replies(*clients, timeout_s=0.3)
+        self.acknowledged += [self.sent_values[client] for client in clients if client in self.world.replies]
+
+    def read_log(self, node: str) -> None:
+        """Read a node's log, and store the result in `last_read`."""
+        client = self.send_request(node, "read", client=REUSABLE_CLIENT)
+        replied = self.wait_for_replies(client, timeout_s=RECOVERY_TIMEOUT_S)
+        self.must(
+            replied,
+            misconception="",
+            sentence=f"{node} did not answer a read within {RECOVERY_TIMEOUT_S:g} s",
+            show=self.is_evidence,
+        )
+        self.last_read = [str(value) for value in self.world.replies[client]]
+
+    def must_have_all_writes(self, *nodes: str, misconception: str = "") -> None:
+        """Read from each node, and require a log that has every acknowledged write and extends the previous read."""
+        for node in nodes:
+            previous_read = self.last_read
+            self.read_log(node)
+            missing = [value for value in self.acknowledged if value not in self.last_read]
+            self.must(
+                not missing,
+                misconception=misconception,
+                sentence=f"a read from {node} returned {self.last_read}, which lacks the acknowledged writes {missing}",
+                expected=f"a log that contains {self.acknowledged}",
+                got=self.last_read,
+                show=self.is_evidence,
+            )
+            self.must(
+                self.last_read[: len(previous_read)] == previous_read,
+                misconception=misconception,
+                sentence=(
+                    f"a read from {node} returned {self.last_read}, which contradicts an "
+                    f"earlier read of {previous_read}"
+                ),
+                expected=f"a log that starts with {previous_read}",
+                got=self.last_read,
+                show=self.is_evidence,
+            )
+
+    def is_evidence(self, event: Event) -> bool:
+        """Limit the evidence to client requests and `NewLeader`, because the other messages would fill pages."""
+        return super().is_evidence(event) and (event.kind == "return" or event.label in EVIDENCE_TYPES)

@@ -1,0 +1,511 @@
+"""The check of exercise 15.1: two-phase commit stays atomic and finishes, whichever node crashes.
+
+The check acts as the client. It judges the results of bookings and the states that the participants report. It reads
+the votes and decisions in the trace only to time its faults and to name a mistake, so a design may retry from either
+side, and may use `ctx.send` or `ctx.rpc`.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import itertools
+import math
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l15_transactions.checks.scripted import (
+    CLIENT,
+    CLIENT_LINK,
+    MOMENT_S,
+    NODE_LINK,
+    QUERY_TIMEOUT_S,
+    Request,
+    ScriptedTrial,
+    delaying_world,
+    drop_incoming,
+    has_crashed,
+    messages,
+    responses,
+    scripted_client,
+)
+from labsupport.node.faults import Crash, Link, Partition, Pause, Planned
+from labsupport.node.letters import letter
+from labsupport.node.trace import Event
+
+COORDINATOR = "coordinator"
+PARTICIPANTS = ("airline", "rental", "hotel")
+NODES = (COORDINATOR, *PARTICIPANTS)
+STATES = ("unknown", "prepared", "committed", "aborted")
+DEADLINE_S = 10.0  # The statement allows this long to finish a transaction once there are no more faults.
+LONG_OUTAGE_S = 60.0
+RANDOM_RUNS = 12
+
+
+@dataclasses.dataclass(frozen=True, eq=False)
+class Booking:
+    """One transaction.
+
+    Attributes:
+        items: Maps each of its participants to an item.
+        retry: Whether the client resends its request until it has a result.
+        repeat_at_s: A time at which the client sends the request once more, and then waits for the result.
+    """
+
+    txid: str
+    items: Mapping[str, str]
+    at_s: float = 0.1
+    retry: bool = True
+    repeat_at_s: float | None = None
+
+
+@dataclasses.dataclass
+class Observed:
+    """What the client has learned about one transaction.
+
+    Attributes:
+        result: Whether the coordinator reported a commit, or None if it had not responded by the deadline.
+        final: The state of each participant at the deadline.
+        is_repeat_answered: Whether the request at `Booking.repeat_at_s` has received a response.
+        reports: Each node that has ever reported an outcome, with "committed" or "aborted".
+    """
+
+    result: bool | None = None
+    final: dict[str, str] = dataclasses.field(default_factory=dict)
+    is_repeat_answered: bool = False
+    reports: list[tuple[str, str]] = dataclasses.field(default_factory=list)
+
+    def reporting(self, outcome: str) -> list[str]:
+        """Return the nodes that have reported this outcome."""
+        return [node for node, reported in self.reports if reported == outcome]
+
+    @property
+    def is_committed(self) -> bool:
+        """Whether any node had reported a commit by the deadline."""
+        return bool(self.result) or "committed" in self.final.values()
+
+
+class CommitCheck(ScriptedTrial):
+    """Book trips with the learner's coordinator and three of the learner's participants."""
+
+    passed = "every transaction had one outcome and released its locks, despite crashes, partitions and lost messages"
+
+    # Test cases
+
+    @situation("all items are free")
+    def free_items(self) -> None:
+        bookings = [self.trip("t1"), Booking("t2", {"hotel": "suite"}, retry=False), self.trip("t3", at_s=0.2)]
+        self.simulate(bookings, link=dataclasses.replace(NODE_LINK, delay_ms=45))
+        for booking in bookings:
+            self.require_commit(booking, because="its items were free and nothing failed")
+            self.must(
+                any(event.at_s < DEADLINE_S for event in self.find("send", "book_result", booking, COORDINATOR)),
+                misconception="",
+                sentence=f"the coordinator committed {booking.txid}, but did not reply to the waiting client",
+                show=self.about(booking, until_s=DEADLINE_S),
+            )
+
+    @situation("one participant's item is already booked")
+    def item_taken(self) -> None:
+        trip = self.trip("t2", at_s=1.0)
+        room = {"hotel": trip.items["hotel"]}
+        seat = Booking("t3", {"airline": trip.items["airline"]}, at_s=2 + DEADLINE_S)
+        bookings = [Booking("t1", room), trip, seat, Booking("t4", room, at_s=seat.at_s)]
+        # The hotel's no vote arrives last, after a majority has voted yes.
+        self.simulate(bookings, Pause("hotel", at_s=trip.at_s, for_s=0.05))
+        refused = self.find("send", "vote", seat, "airline", yes=False)
+        self.require_commit(
+            seat,
+            because="the only other transaction that wanted its item had aborted",
+            misconception="keeps_locks" if refused else "",
+        )
+
+    @situation("two transactions compete for an item")
+    def competing_transactions(self) -> None:
+        first = self.trip("t1")
+        second = Booking("t2", {"hotel": first.items["hotel"], "airline": "window seat"}, at_s=first.at_s + 0.002)
+        self.simulate([first, second])
+
+    @situation("every message is duplicated")
+    def duplicates(self) -> None:
+        link = dataclasses.replace(NODE_LINK, duplicate=1.0)
+        trip = self.trip("t1")
+        # The hotel is a little slower, so that the coordinator sees both of the others' votes before it decides.
+        self.simulate([trip], Pause("hotel", at_s=trip.at_s, for_s=0.03), link=link)
+        self.require_commit(
+            trip,
+            because="its items were free and no message was lost",
+            misconception="changes_vote" if self.has_changed_vote(trip) else "",
+        )
+        trip = self.trip("t2", at_s=1.0)
+        bookings = [Booking("t1", {"hotel": trip.items["hotel"]}), trip]
+        self.simulate(bookings, Pause("hotel", at_s=trip.at_s, for_s=0.2), link=link)
+
+    @situation("the client repeats a request that is still waiting")
+    def repeated_request(self) -> None:
+        trip = dataclasses.replace(self.trip("t1"), retry=False, repeat_at_s=0.105)
+        self.simulate([trip])
+        self.require_commit(trip, because="its items were free and nothing failed")
+        self.must(
+            self.observed[trip].is_repeat_answered,
+            misconception="",
+            sentence="the client sent Book twice for t1, and the coordinator did not reply to the latest request",
+            show=self.about(trip, until_s=DEADLINE_S),
+        )
+
+    @situation("a participant is unreachable")
+    def unreachable_participant(self) -> None:
+        trip = self.trip("t1")
+        outage = Partition([["hotel"]], at_s=0.0, for_s=3 * DEADLINE_S)
+        self.simulate([trip], outage, calm_s=3 * DEADLINE_S, probe_at_s=trip.at_s + DEADLINE_S)
+        replies = self.find("deliver", "book_result", trip, CLIENT)
+        self.must(
+            replies and replies[0].at_s <= trip.at_s + DEADLINE_S + 0.1,
+            misconception={"no_vote_timeout": not self.coordinator_outcomes(trip, until_s=trip.at_s + DEADLINE_S)},
+            sentence=f"the hotel was unreachable, and the client had no result for t1 after {DEADLINE_S:g} s",
+            expected="the coordinator aborts t1 and replies",
+            show=self.about(trip),
+        )
+        blocked = self.find("send", "state", trip, state="prepared")
+        self.must(
+            not [event for event in blocked if event.node != "hotel"],
+            misconception="stays_in_doubt",
+            sentence=f"after t1 had aborted, a reachable participant stayed prepared for {DEADLINE_S:g} s",
+            show=self.about(trip),
+        )
+
+    @situation("a vote is slow")
+    def slow_vote(self) -> None:
+        for delay_s in (0.15, 0.3, 0.45, 0.7, 0.95, 1.4, 1.9, 2.8, 4.5, 8.0):
+            trip = self.trip("t1")
+            links = {("hotel", COORDINATOR): dataclasses.replace(NODE_LINK, delay_ms=1000 * delay_s)}
+            # The participants are queried shortly before the vote arrives, when a premature abort would be visible.
+            probe_at_s = trip.at_s + delay_s
+            until_s = probe_at_s + delay_s
+            self.simulate([trip], links=links, until_s=until_s, calm_s=until_s + delay_s, probe_at_s=probe_at_s)
+
+    @situation("an abort overtakes its Prepare")
+    def late_prepare(self) -> None:
+        trip = self.trip("t1")
+        self.makes = delaying_world("prepare", ["hotel"], delays_s=[DEADLINE_S + 2], until_s=DEADLINE_S)
+        self.simulate([trip], calm_s=2 * DEADLINE_S + 2)
+
+    @situation("a participant misses the decision")
+    def missed_decision(self) -> None:
+        trip = self.trip("t2", at_s=1.0)
+        rival = Booking("t1", {"rental": trip.items["rental"]})
+        # The trip commits in the first run and aborts in the second, so a participant that guesses is wrong once.
+        for bookings in ([trip], [rival, trip]):
+            voted_s = self.time_of_vote(bookings, trip)
+            outage = drop_incoming("hotel", NODES, at_s=voted_s, for_s=LONG_OUTAGE_S)
+            calm_s = voted_s + LONG_OUTAGE_S
+            self.simulate(bookings, outage, calm_s=calm_s, probe_at_s=calm_s - 1)
+
+    @situation("a participant crashes after it has voted")
+    def participant_crash(self) -> None:
+        trip = self.trip("t1")
+        voted_s = self.time_of_vote([trip], trip)
+        crash = Crash("hotel", at_s=voted_s, restart_after_s=0.05)
+        self.simulate([trip], crash)
+        # The rival's Prepare arrives directly after the restart, before the hotel can have learned the decision.
+        rival = Booking("t2", {"hotel": trip.items["hotel"]}, at_s=voted_s + 0.041)
+        self.simulate([trip, rival], crash)
+
+    @situation("a node crashes, and the client does not retry")
+    def crash_without_retry(self) -> None:
+        trip = dataclasses.replace(self.trip("t1"), retry=False)
+        self.simulate([trip])
+        sends = [event for event in self.world.trace.of_kind("send") if event.at_s < trip.at_s + 0.2]
+        for node, at_s in itertools.product((COORDINATOR, "hotel"), sorted({event.at_s for event in sends})[:8]):
+            self.simulate([trip], Crash(node, at_s=at_s + MOMENT_S, restart_after_s=0.5), calm_s=1.0)
+
+    @situation("a node crashes while it saves its state")
+    def crash_during_save(self) -> None:
+        trip = self.trip("t1")
+        rival = Booking("t2", {"hotel": trip.items["hotel"]}, at_s=3.0)
+        play = functools.partial(self.simulate, [trip, rival], calm_s=4.0)
+        self.crash_at_each_save(play)
+        # A duplicate that arrives after the restart makes the hotel vote from a record that may be incomplete.
+        self.makes = delaying_world("prepare", ["hotel"], delays_s=[0.0, 0.03], until_s=1.0)
+        self.crash_at_each_save(play)
+
+    @situation("the client retries while a presumed abort is in transit")
+    def retry_after_presumed_abort(self) -> None:
+        trip = dataclasses.replace(self.trip("t1"), retry=False, repeat_at_s=3.0)
+        crash = Crash(COORDINATOR, at_s=trip.at_s + 0.005, restart_after_s=0.05)
+        self.makes = delaying_world("decision", PARTICIPANTS, delays_s=[4.0], until_s=7.0)
+        # At the time of the probe, only the decisions that were sent before the retry have arrived.
+        self.simulate([trip], crash, calm_s=11.0, probe_at_s=6.9)
+
+    @situation("the coordinator crashes while one participant lacks the decision")
+    def crash_during_second_phase(self) -> None:
+        trip = self.trip("t1")
+        voted_s = self.time_of_vote([trip], trip)
+        outage = drop_incoming("hotel", NODES, at_s=voted_s, for_s=DEADLINE_S + 2)
+        play = functools.partial(self.simulate, [trip], outage, calm_s=voted_s + DEADLINE_S + 2)
+        play(Crash(COORDINATOR, at_s=0.5))
+        self.crash_at_each_save(play)
+
+    @situation("random crashes, partitions and message faults")
+    def random_faults(self) -> None:
+        for _ in range(RANDOM_RUNS):
+            bookings = [self.random_booking(f"t{number}") for number in range(1, 7)]
+            straggle_s = self.random.choice([0.3, 1.2, 2.5])
+            link = Link(delay_ms=15, loss=0.1, duplicate=0.15, straggle=0.15, straggle_ms=1000 * straggle_s)
+            self.simulate(
+                bookings,
+                calm_s=4.0 + straggle_s,
+                diagnose=False,
+                seed=self.random.randrange(10**6),
+                link=link,
+                crashes_per_s=1.5,
+                crash_at_save=0.1,
+                partitions_per_s=0.4,
+                until_s=4.0,
+            )
+
+    # Running a scenario
+
+    def trip(self, txid: str, at_s: float = 0.1) -> Booking:
+        """Return a booking of one new item at each participant."""
+        number = f"{txid[1:]}{self.random.randrange(10, 100)}"
+        return Booking(txid, {"hotel": f"room {number}", "airline": f"seat {number}", "rental": f"car {number}"}, at_s)
+
+    def random_booking(self, txid: str) -> Booking:
+        names = self.random.sample(PARTICIPANTS, self.random.randint(2, 3))
+        items = {name: f"item {self.random.randrange(8)}" for name in names}
+        return Booking(txid, items, at_s=self.random.uniform(0.1, 3.0), retry=self.random.random() < 0.7)
+
+    def time_of_vote(self, bookings: Sequence[Booking], booking: Booking) -> float:
+        """Run `bookings` without faults, and return the moment directly after the hotel's vote on `booking`."""
+        self.simulate(bookings)
+        votes = self.find("send", "vote", booking, "hotel")
+        # A coordinator that prepares one participant at a time may abort before it reaches the hotel.
+        self.must(
+            votes or not self.observed[booking].is_committed,
+            misconception="",
+            sentence=f"transaction {booking.txid} committed, but the hotel never sent a Vote message",
+            show=self.about(booking),
+        )
+        return (votes[0].at_s if votes else booking.at_s) + MOMENT_S
+
+    def simulate(
+        self,
+        bookings: Sequence[Booking],
+        *plan: Planned,
+        calm_s: float = 0.0,
+        probe_at_s: float | None = None,
+        diagnose: bool = True,
+        **faults: Any,
+    ) -> None:
+        """Run a scenario, and require everything that must hold in every run.
+
+        Args:
+            bookings: The client's transactions.
+            plan, faults: The faults, as for `Trial.play`.
+            calm_s: The time at which the last fault ends.
+            probe_at_s: A time before the deadline at which the client also queries the participants.
+            diagnose: Whether to name mistakes. With many faults at once, the evidence is ambiguous.
+        """
+        self.diagnose = diagnose
+        deadline_s = max(calm_s, *(booking.at_s for booking in bookings)) + DEADLINE_S + 0.2
+        probe_times = [deadline_s] if probe_at_s is None else [probe_at_s, deadline_s]
+        requests: dict[Request, Booking] = {}
+        for booking in bookings:
+            book = letter("book", {"txid": booking.txid, "items": dict(booking.items)})
+            query = letter("get_state", {"txid": booking.txid})
+            requests[Request(booking.at_s, COORDINATOR, book, retry=booking.retry)] = booking
+            if booking.repeat_at_s is not None:
+                requests[Request(booking.repeat_at_s, COORDINATOR, book, timeout_s=DEADLINE_S)] = booking
+            for at_s, name in itertools.product(probe_times, booking.items):
+                requests[Request(at_s, name, query, retry=True, timeout_s=QUERY_TIMEOUT_S)] = booking
+            # A late retry must get the same result as before.
+            requests[Request(deadline_s + 0.2, COORDINATOR, book)] = booking
+        nodes = {COORDINATOR: self.kinds["Coordinator"], **dict.fromkeys(PARTICIPANTS, self.kinds["Participant"])}
+        clients = {CLIENT: scripted_client(list(requests))}
+        faults = {"seed": self.seed, "client_link": CLIENT_LINK, **faults}
+        self.play(nodes, deadline_s + 0.7, *plan, clients=clients, **faults)
+        self.trace = self.world.trace
+        self.collect(requests, deadline_s)
+        for booking in bookings:
+            self.require_one_outcome(booking)
+            self.require_finished(booking, deadline_s)
+        self.require_exclusive_items(bookings)
+
+    def collect(self, requests: Mapping[Request, Booking], deadline_s: float) -> None:
+        """Validate the responses that the client has received, and store them in `self.observed`."""
+        self.observed = {booking: Observed() for booking in requests.values()}
+        received = responses(self.trace, list(requests))
+        for request, booking in requests.items():
+            observed = self.observed[booking]
+            response = received.get(request, {})
+            if request.dest != COORDINATOR:
+                state = response.get("state")
+                self.must(
+                    state in STATES,
+                    misconception="",
+                    sentence=f"the {request.dest} did not reply to GetState with a valid state of {booking.txid}",
+                    expected=" or ".join(map(repr, STATES)),
+                    got=repr(state) if response else "no reply",
+                    show=self.about(booking),
+                )
+                observed.reports.append((request.dest, str(state)))
+                if request.at_s == deadline_s:
+                    observed.final[request.dest] = str(state)
+            elif response:
+                committed = response.get("committed")
+                self.must(
+                    isinstance(committed, bool),
+                    misconception="",
+                    sentence=f"the coordinator replied to Book with {response['type']} instead of BookResult",
+                    show=self.about(booking),
+                )
+                observed.reports.append((COORDINATOR, "committed" if committed else "aborted"))
+                if request.at_s < deadline_s:
+                    observed.result = committed
+                if request.at_s == booking.repeat_at_s:
+                    observed.is_repeat_answered = True
+
+    # Requirements
+
+    def require_one_outcome(self, booking: Booking) -> None:
+        observed = self.observed[booking]
+        committed = observed.reporting("committed")
+        aborted = observed.reporting("aborted")
+        if committed and aborted:
+            self.must(
+                False,
+                misconception=self.explain_disagreement(booking),
+                sentence=f"the {committed[0]} reported {booking.txid} as committed, and the {aborted[0]} reported it "
+                "as aborted",
+                expected="one outcome, which never changes",
+                show=self.about(booking),
+            )
+        for name, state in observed.final.items():
+            self.must(
+                state != "unknown" or not observed.is_committed,
+                misconception=self.explain_disagreement(booking) if state == "unknown" else "",
+                sentence=f"transaction {booking.txid} was reported as committed, but the {name} has no record of it",
+                show=self.about(booking),
+            )
+
+    def require_finished(self, booking: Booking, deadline_s: float) -> None:
+        observed = self.observed[booking]
+        for name, state in observed.final.items():
+            if state == "prepared":
+                self.must(
+                    False,
+                    misconception=self.explain_doubt(booking, name, deadline_s),
+                    sentence=f"the {name} was still prepared for {booking.txid} after {DEADLINE_S:g} s without faults",
+                    expected="committed or aborted",
+                    got="prepared",
+                    show=self.about(booking, until_s=deadline_s + 0.1),
+                )
+        self.must(
+            observed.result is not None or not booking.retry,
+            misconception="",
+            sentence=f"the retrying client had no result for {booking.txid} after {DEADLINE_S:g} s without faults",
+            show=self.about(booking),
+        )
+
+    def require_exclusive_items(self, bookings: Sequence[Booking]) -> None:
+        committed = [booking for booking in bookings if self.observed[booking].is_committed]
+        for pair in itertools.combinations(committed, 2):
+            first, second = pair
+            for name, item in sorted(first.items.items() & second.items.items()):
+                unapproved = [booking for booking in pair if not self.find("send", "vote", booking, name, yes=True)]
+                if unapproved:
+                    misconception = self.explain_disagreement(unapproved[0])
+                else:
+                    misconception = "forgets_locks" if has_crashed(self.trace, name) else "ignores_locks"
+                self.must(
+                    False,
+                    misconception=misconception if self.diagnose else "",
+                    sentence=f"both {first.txid} and {second.txid} committed, so the {name} booked {item} twice",
+                    expected="at most one of them commits",
+                    show=self.about(first, second),
+                )
+
+    def require_commit(self, booking: Booking, *, because: str, misconception: str = "") -> None:
+        self.must(
+            self.observed[booking].is_committed,
+            misconception=misconception,
+            sentence=f"transaction {booking.txid} aborted although {because}",
+            expected="committed",
+            got="aborted",
+            show=self.about(booking),
+        )
+
+    # Evidence
+
+    def explain_disagreement(self, booking: Booking) -> str:
+        """Return the mistake that explains why the nodes disagree about a transaction, or "" if none is proven."""
+        if not self.diagnose:
+            return ""
+        outcomes = self.coordinator_outcomes(booking)
+        approvals = {event.node for event in self.find("send", "vote", booking, yes=True)}
+        if True in outcomes and self.find("send", "vote", booking) and approvals < set(booking.items):
+            votes = self.find("deliver", "vote", booking, COORDINATOR, yes=True)
+            are_duplicated = len(votes) > len({event.message for event in votes})
+            return "counts_duplicate_votes" if are_duplicated else "commits_without_all_votes"
+        if len(outcomes) == 2:
+            return "forgets_decision" if has_crashed(self.trace, COORDINATOR) else "changes_decision"
+        if self.has_changed_vote(booking):
+            return "changes_vote"
+        # The remaining mistakes are those of a participant that voted yes and then departed from the decision.
+        if outcomes:
+            wrong_states = ("aborted", "unknown") if True in outcomes else ("committed",)
+            for name, state in self.observed[booking].reports:
+                if name in approvals and state in wrong_states:
+                    return "forgets_vote" if has_crashed(self.trace, name) else "decides_alone"
+        return ""
+
+    def explain_doubt(self, booking: Booking, name: str, deadline_s: float) -> str:
+        """Return the mistake that explains why a participant is still prepared, or "" if none is proven."""
+        if not self.diagnose:
+            return ""
+        decisions = [event for event in self.find("deliver", "decision", booking, name) if event.at_s < deadline_s]
+        if not decisions:
+            return "stays_in_doubt"
+        approvals = self.find("send", "vote", booking, name, yes=True)
+        return "prepares_after_abort" if approvals and decisions[-1].index < approvals[0].index else ""
+
+    def coordinator_outcomes(self, booking: Booking, until_s: float = math.inf) -> set[bool]:
+        """Return the outcomes that the coordinator has announced in any message. True stands for a commit."""
+        decisions = self.find("send", "decision", booking, COORDINATOR)
+        results = self.find("send", "book_result", booking, COORDINATOR)
+        return {
+            bool(event.fields.get("commit", event.fields.get("committed")))
+            for event in (*decisions, *results)
+            if event.at_s <= until_s
+        }
+
+    def has_changed_vote(self, booking: Booking) -> bool:
+        """Return whether a participant voted both ways without having crashed or received a decision."""
+        for name in booking.items:
+            decisions = self.find("deliver", "decision", booking, name)
+            informed_at = decisions[0].index if decisions else len(self.trace)
+            votes = [event for event in self.find("send", "vote", booking, name) if event.index < informed_at]
+            if len({bool(event.fields.get("yes")) for event in votes}) == 2 and not has_crashed(self.trace, name):
+                return True
+        return False
+
+    def find(self, kind: str, wire_type: str, booking: Booking, node: str = "", **fields: object) -> list[Event]:
+        """Return the "send" or "deliver" events of one message type that belong to `booking`."""
+        return messages(self.trace, kind, wire_type, node, txid=booking.txid, **fields)
+
+    @staticmethod
+    def about(*bookings: Booking, until_s: float = math.inf) -> Callable[[Event], bool]:
+        """Return a predicate that selects the evidence about these transactions."""
+        txids = [booking.txid for booking in bookings]
+
+        def is_relevant(event: Event) -> bool:
+            if event.at_s > until_s:
+                return False
+            if event.kind == "save":
+                return any(txid in str(event.fields) for txid in txids)
+            is_message = event.kind in ("deliver", "lose") and event.fields.get("type") != "get_state"
+            return is_message and event.fields.get("txid") in txids
+
+        return is_relevant

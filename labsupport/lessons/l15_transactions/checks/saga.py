@@ -1,0 +1,539 @@
+"""The check of exercise 15.3: every order is either completed or fully compensated.
+
+The first test cases send requests directly to the learner's payment service. The others run the learner's orchestrator
+with that service and with the course's inventory and shipping services, and audit all three afterward.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l15_transactions import shop
+from labsupport.lessons.l15_transactions.checks.scripted import (
+    CLIENT,
+    CLIENT_LINK,
+    MOMENT_S,
+    NODE_LINK,
+    QUERY_TIMEOUT_S,
+    Request,
+    ScriptedTrial,
+    drop_incoming,
+    drop_outgoing,
+    has_crashed,
+    messages,
+    responses,
+    scripted_client,
+)
+from labsupport.lessons.l15_transactions.shop import OPENING_BALANCE, ChargeAccount, RefundAccount, SubmitOrder
+from labsupport.node.faults import Crash, Link, Planned
+from labsupport.node.trace import Event
+
+NODES = ("orders", "inventory", "payments", "shipping")
+# This maps the name of each step to the type of its request.
+REQUEST_TYPES = {
+    "reserve": "reserve_stock",
+    "release": "release_stock",
+    "charge": "charge_account",
+    "refund": "refund_account",
+    "ship": "ship_order",
+}
+COMPENSATIONS = {"reserve": "release", "charge": "refund"}
+START_S = 0.1
+DEADLINE_S = 15.0  # The statement allows this long to finish an order once there are no more faults.
+# By the end of an outage of this length, the orchestrator must have given up on a reservation or a charge.
+TIMEOUT_OUTAGE_S = 12.0
+LONG_OUTAGE_S = 40.0
+RANDOM_RUNS = 10
+
+
+class Exchange(NamedTuple):
+    """A request to the payment service, the `ok` and the balance that must result, and the mistake to name if not."""
+
+    request: ChargeAccount | RefundAccount
+    ok: bool
+    balance: int
+    misconception: str = ""
+
+
+class Effects(NamedTuple):
+    """The effects of one order that remain at the end of a run."""
+
+    is_reserved: bool
+    paid: int
+    is_shipped: bool
+
+    def __str__(self) -> str:
+        stock = "stock reserved" if self.is_reserved else "no stock reserved"
+        return f"{stock}, {self.paid} paid, {'shipped' if self.is_shipped else 'not shipped'}"
+
+
+class SagaCheck(ScriptedTrial):
+    """Test the learner's payment service alone, and then the whole saga."""
+
+    passed = "every order was completed or fully compensated, despite crashes, outages and duplicated requests"
+
+    # Test cases for the payment service
+
+    @situation("a charge and a refund are each sent twice")
+    def repeated_requests(self) -> None:
+        amount = self.random.randint(11, 30)
+        charge = ChargeAccount("o1", "ann", amount)
+        self.run_payments(
+            Exchange(charge, True, OPENING_BALANCE - amount),
+            Exchange(charge, True, OPENING_BALANCE - amount, "charges_twice"),
+            Exchange(ChargeAccount("o2", "ann", amount), True, OPENING_BALANCE - 2 * amount),
+            Exchange(RefundAccount("o1"), True, OPENING_BALANCE - amount),
+            Exchange(RefundAccount("o1"), True, OPENING_BALANCE - amount, "refunds_twice"),
+        )
+
+    @situation("a charge is declined")
+    def declined_charge(self) -> None:
+        declined = ChargeAccount("o2", "ann", self.random.randint(41, 60))
+        self.run_payments(
+            Exchange(ChargeAccount("o1", "ann", 60), True, 40),
+            Exchange(declined, False, 40),
+            Exchange(RefundAccount("o1"), True, OPENING_BALANCE),
+            Exchange(declined, False, OPENING_BALANCE, "forgets_decline"),
+            Exchange(RefundAccount("o2"), True, OPENING_BALANCE, "refunds_without_charge"),
+            Exchange(ChargeAccount("o3", "ann", OPENING_BALANCE), True, 0),
+        )
+
+    @situation("a charge arrives after its refund")
+    def late_charge(self) -> None:
+        amount = self.random.randint(11, 60)
+        self.run_payments(
+            Exchange(RefundAccount("o1"), True, OPENING_BALANCE),
+            Exchange(ChargeAccount("o1", "ann", amount), False, OPENING_BALANCE, "charges_after_refund"),
+            Exchange(ChargeAccount("o2", "ann", amount), True, OPENING_BALANCE - amount),
+            Exchange(RefundAccount("o2"), True, OPENING_BALANCE),
+            Exchange(ChargeAccount("o2", "ann", amount), False, OPENING_BALANCE, "charges_after_refund"),
+        )
+
+    @situation("the payment service crashes")
+    def payments_crash(self) -> None:
+        charge = ChargeAccount("o1", "ann", 60)
+        declined = ChargeAccount("o2", "ann", 50)
+        steps: list[tuple[ChargeAccount | RefundAccount, bool, int]] = [
+            (charge, True, 40),
+            (charge, True, 40),
+            (declined, False, 40),
+            (RefundAccount("o1"), True, OPENING_BALANCE),
+            (RefundAccount("o1"), True, OPENING_BALANCE),
+            (declined, False, OPENING_BALANCE),
+            (RefundAccount("o3"), True, OPENING_BALANCE),
+            (ChargeAccount("o3", "ann", 10), False, OPENING_BALANCE),
+        ]
+        exchanges = [Exchange(request, ok, balance) for request, ok, balance in steps]
+        # The run without a crash comes first, so that only a crash can explain a later failure.
+        self.run_payments(*exchanges)
+        exchanges = [exchange._replace(misconception="payments_not_durable") for exchange in exchanges]
+        self.run_payments(*exchanges, plan=[Crash("payments", at_s=index + 0.6) for index in range(len(exchanges))])
+        self.crash_at_each_save(functools.partial(self.run_payments, *exchanges))
+
+    # Test cases for the saga
+
+    @situation("every step succeeds")
+    def all_steps_succeed(self) -> None:
+        orders = [self.order("o1"), self.order("o2")]
+        self.simulate(orders, link=dataclasses.replace(NODE_LINK, delay_ms=45), retry=False)
+        for order in orders:
+            self.require_completed(order, because="every service would have accepted it")
+            self.require_step_order(order)
+            results = messages(self.trace, "send", "order_result", "orders", order_id=order.order_id)
+            self.must(
+                any(event.at_s < DEADLINE_S for event in results),
+                misconception="",
+                sentence=f"the orchestrator completed {order.order_id}, but did not reply to the waiting client",
+                show=self.about(order),
+            )
+
+    @situation("a service declines its step")
+    def declined_steps(self) -> None:
+        sold_out = self.order("o1", item=shop.SOLD_OUT_ITEM)
+        self.simulate([sold_out])
+        self.must(
+            not self.sent("charge", sold_out),
+            misconception={"ignores_declined_step": self.follows_decline("charge", sold_out)},
+            sentence="the customer was charged for o1 although its stock had not been reserved",
+            show=self.about(sold_out),
+        )
+        self.simulate([self.order("o2", amount=OPENING_BALANCE + 1)])
+        self.simulate([self.order("o3", address=shop.UNSERVED_ADDRESS)])
+
+    @situation("every message is duplicated")
+    def duplicates(self) -> None:
+        link = dataclasses.replace(NODE_LINK, duplicate=1.0)
+        order = self.order("o1")
+        self.simulate([order], link=link, diagnose=False)
+        # The steps were in order in the first test case of the saga, so only the duplicates can explain a change.
+        self.require_step_order(order, misconception="accepts_stale_result")
+        self.require_completed(order, because="every service would have accepted it")
+        self.simulate([self.order("o2", address=shop.UNSERVED_ADDRESS)], link=link, diagnose=False)
+
+    @situation("the client repeats a request that is still waiting")
+    def repeated_submission(self) -> None:
+        order = self.order("o1")
+        self.simulate([order], retry=False, repeat_at_s=START_S + 0.005)
+        self.require_completed(order, because="every service would have accepted it")
+
+    @situation("a request is lost")
+    def lost_request(self) -> None:
+        order = self.order("o1")
+        for service, step in (("inventory", "reserve"), ("payments", "charge"), ("shipping", "ship")):
+            self.simulate([order], drop_incoming(service, NODES, at_s=0.0, for_s=0.5), calm_s=0.5, retry=False)
+            self.require_completed(
+                order,
+                because=f"{service} was unreachable for only half a second",
+                misconception="does_not_resend" if len(self.sent(step, order)) == 1 else "",
+            )
+
+    @situation("a step succeeds, but its responses are lost for a long time")
+    def unknown_outcome(self) -> None:
+        order = self.order("o1")
+        for service in ("inventory", "payments"):
+            outage = drop_outgoing(service, at_s=0.0, for_s=TIMEOUT_OUTAGE_S)
+            self.simulate([order], outage, calm_s=TIMEOUT_OUTAGE_S, retry=False)
+            has_waited = all(event.at_s >= TIMEOUT_OUTAGE_S for event in self.sent("ship", order))
+            self.must(
+                not self.effects[order.order_id].is_shipped,
+                misconception={"never_times_out": has_waited},
+                sentence=f"no response from {service} arrived for {TIMEOUT_OUTAGE_S:g} s, but o1 was not canceled",
+                expected="the saga gives up within 10 s, and compensates",
+                show=self.about(order),
+            )
+
+    @situation("the order is shipped, but the responses are lost for a long time")
+    def unknown_outcome_of_pivot(self) -> None:
+        outage = drop_outgoing("shipping", at_s=0.0, for_s=LONG_OUTAGE_S)
+        self.simulate([self.order("o1")], outage, calm_s=LONG_OUTAGE_S)
+        self.simulate([self.order("o2", address=shop.UNSERVED_ADDRESS)], outage, calm_s=LONG_OUTAGE_S, retry=False)
+
+    @situation("a service is unreachable during compensation")
+    def outage_during_compensation(self) -> None:
+        order = self.order("o1", address=shop.UNSERVED_ADDRESS)
+        self.simulate([order])
+        shipments = self.sent("ship", order)
+        self.must(shipments, misconception="", sentence="the saga never sent ShipOrder for o1", show=self.about(order))
+        at_s = shipments[0].at_s + MOMENT_S
+        for service in ("payments", "inventory"):
+            outage = drop_incoming(service, NODES, at_s=at_s, for_s=LONG_OUTAGE_S)
+            self.simulate([order], outage, calm_s=at_s + LONG_OUTAGE_S, retry=False)
+            results = messages(self.trace, "send", "order_result", "orders", order_id=order.order_id)
+            self.must(
+                results[0].at_s >= at_s + LONG_OUTAGE_S,
+                misconception="replies_before_compensating",
+                sentence=f"the client was told that o1 was canceled before {service} had received its compensation",
+                expected="a reply when the order is finished",
+                show=self.about(order),
+            )
+
+    @situation("the orchestrator crashes")
+    def orchestrator_crash(self) -> None:
+        for order in (self.order("o1"), self.order("o2", address=shop.UNSERVED_ADDRESS)):
+            self.simulate([order])
+            sends = [event for event in self.trace.of_kind("send") if event.node == "orders" and event.at_s < 1.0]
+            for at_s in sorted({event.at_s for event in sends})[:8]:
+                self.simulate([order], Crash("orders", at_s=at_s + MOMENT_S), calm_s=1.2, retry=False)
+            self.crash_at_each_save(functools.partial(self.simulate, [order], calm_s=1.0, retry=False))
+
+    @situation("the orchestrator crashes during an outage")
+    def crash_during_outage(self) -> None:
+        order = self.order("o1")
+        # After its restart, the orchestrator must neither continue a canceled order nor cancel a shipped one.
+        for outage in (
+            drop_outgoing("payments", at_s=0.0, for_s=TIMEOUT_OUTAGE_S),
+            drop_incoming("payments", NODES, at_s=0.0, for_s=TIMEOUT_OUTAGE_S),
+            drop_outgoing("shipping", at_s=0.0, for_s=TIMEOUT_OUTAGE_S),
+        ):
+            crash = Crash("orders", at_s=TIMEOUT_OUTAGE_S - 0.1, restart_after_s=0.2)
+            self.simulate([order], outage, crash, calm_s=TIMEOUT_OUTAGE_S + 0.1, retry=False)
+        outage = drop_outgoing("shipping", at_s=0.0, for_s=1.0)
+        later_outage = drop_incoming("inventory", NODES, at_s=1.0, for_s=TIMEOUT_OUTAGE_S)
+        crash = Crash("orders", at_s=0.9, restart_after_s=0.2)
+        self.simulate([order], outage, later_outage, crash, calm_s=1.0 + TIMEOUT_OUTAGE_S, retry=False)
+
+    @situation("random crashes, partitions and message faults")
+    def random_faults(self) -> None:
+        variants: list[dict[str, Any]] = [{}, {}, {"address": shop.UNSERVED_ADDRESS}, {"amount": OPENING_BALANCE + 1}]
+        for _ in range(RANDOM_RUNS):
+            orders = [self.order(f"o{number}", **variant) for number, variant in enumerate(variants, start=1)]
+            straggle_s = self.random.choice([0.4, 1.5, 4.0])
+            loss = self.random.choice([0.1, 0.4])
+            self.simulate(
+                orders,
+                calm_s=6.0 + straggle_s,
+                diagnose=False,
+                seed=self.random.randrange(10**6),
+                link=Link(delay_ms=30, loss=loss, duplicate=0.2, straggle=0.25, straggle_ms=1000 * straggle_s),
+                crashes_per_s=1.0,
+                crash_at_save=0.1,
+                partitions_per_s=0.3,
+                parted_ms=(200.0, 3000.0),
+                until_s=6.0,
+            )
+
+    # Running the payment service alone
+
+    def run_payments(self, *exchanges: Exchange, plan: Sequence[Planned] = ()) -> None:
+        """Send one request per second, query the balance after each, and require the expected results."""
+        requests = []
+        for index, exchange in enumerate(exchanges):
+            requests.append(Request(index + 0.1, "payments", exchange.request, retry=True, timeout_s=0.1))
+            requests.append(
+                Request(index + 0.8, "payments", shop.GetFunds("ann"), retry=True, timeout_s=QUERY_TIMEOUT_S)
+            )
+        clients = {CLIENT: scripted_client(requests)}
+        self.play({"payments": self.kinds["Payments"]}, len(exchanges), *plan, clients=clients, client_link=CLIENT_LINK)
+        received = responses(self.world.trace, requests)
+        for exchange, request, query in zip(exchanges, requests[::2], requests[1::2], strict=True):
+            self.require_exchange(
+                exchange, received.get(request, {}), received.get(query, {}), until_s=query.at_s + 0.1
+            )
+
+    def require_exchange(
+        self, exchange: Exchange, reply: dict[str, Any], funds: dict[str, Any], until_s: float
+    ) -> None:
+        def is_relevant(event: Event) -> bool:
+            is_query = event.fields.get("type") == "get_funds"
+            return event.kind in ("deliver", "save") and event.at_s < until_s and not is_query
+
+        order_id = exchange.request.order_id
+        step = "charge" if isinstance(exchange.request, ChargeAccount) else "refund"
+        expected = shop.StepResult(order_id, step, exchange.ok)
+        self.must(
+            (reply.get("order_id"), reply.get("step")) == (order_id, step),
+            misconception="",
+            sentence=f"the payment service did not reply to {exchange.request} with that order's ID and step",
+            expected=expected,
+            show=is_relevant,
+        )
+        self.must(
+            "amount" in funds,
+            misconception="",
+            sentence="the payment service did not reply to GetFunds with Funds",
+            show=is_relevant,
+        )
+        self.must(
+            funds["amount"] == exchange.balance,
+            misconception=exchange.misconception,
+            sentence=f"after the last {exchange.request}, ann's balance is {funds['amount']}",
+            expected=exchange.balance,
+            got=funds["amount"],
+            show=is_relevant,
+        )
+        self.must(
+            reply.get("ok") == exchange.ok,
+            misconception={exchange.misconception: has_crashed(self.world.trace, "payments")},
+            sentence=f"the payment service replied to the last {exchange.request} with ok={reply.get('ok')}",
+            expected=expected,
+            show=is_relevant,
+        )
+
+    # Running the saga
+
+    def order(self, order_id: str, **changes: Any) -> SubmitOrder:
+        """Return an order that every service accepts, unless `changes` overrides a field. It has its own customer."""
+        order = SubmitOrder(order_id, f"buyer {order_id[1:]}", "bicycle", self.random.randint(11, 45), "Lisbon")
+        return dataclasses.replace(order, **changes)
+
+    def simulate(
+        self,
+        orders: Sequence[SubmitOrder],
+        *plan: Planned,
+        calm_s: float = 0.0,
+        retry: bool = True,
+        repeat_at_s: float | None = None,
+        diagnose: bool = True,
+        **faults: Any,
+    ) -> None:
+        """Run a scenario, and require everything that must hold in every run.
+
+        Args:
+            orders: The orders, which the client submits together.
+            plan, faults: The faults, as for `Trial.play`.
+            calm_s: The time at which the last fault ends.
+            retry: Whether the client resubmits an order until it has a result.
+            repeat_at_s: A time at which the client submits each order once more, and then requires a result.
+            diagnose: Whether to name mistakes. With many faults at once, the evidence is ambiguous.
+        """
+        deadline_s = max(calm_s, START_S) + DEADLINE_S + 0.2
+        submissions = [Request(START_S, "orders", order, retry=retry) for order in orders]
+        queries = [
+            Request(deadline_s, "payments", shop.GetFunds(order.customer), retry=True, timeout_s=QUERY_TIMEOUT_S)
+            for order in orders
+        ]
+        repeats = [
+            dataclasses.replace(request, at_s=deadline_s + 0.2, retry=True, timeout_s=0.3) for request in submissions
+        ]
+        early_repeats = []
+        if repeat_at_s is not None:
+            early_repeats = [Request(repeat_at_s, "orders", order, timeout_s=DEADLINE_S) for order in orders]
+        requests = [*submissions, *early_repeats, *queries, *repeats]
+        kinds = (self.kinds["Orchestrator"], shop.Inventory, self.kinds["Payments"], shop.Shipping)
+        faults = {"seed": self.seed, "client_link": CLIENT_LINK, **faults}
+        clients = {CLIENT: scripted_client(requests)}
+        self.play(dict(zip(NODES, kinds, strict=True)), deadline_s + 0.15, *plan, clients=clients, **faults)
+        self.trace = self.world.trace
+        received = responses(self.trace, requests)
+        self.effects = {}
+        for order, submission, query in zip(orders, submissions, queries, strict=True):
+            self.effects[order.order_id] = self.audit(order, received.get(query, {}))
+            self.require_all_or_nothing(order, diagnose)
+            self.must(
+                submission in received or not retry,
+                misconception="",
+                sentence=f"the client kept retrying {order.order_id}, but had no result after {DEADLINE_S:g} s "
+                "without faults",
+                show=self.about(order),
+            )
+        for request in early_repeats:
+            self.must(
+                request in received,
+                misconception="",
+                sentence=f"the client sent SubmitOrder twice for {request.message.order_id}, and the orchestrator did "
+                "not reply to the latest request",
+                show=self.about(request.message),
+            )
+        # An order that the orchestrator lost before its first step may start afresh, so it is not repeated here.
+        started = [order for order in orders if self.sent("reserve", order)]
+        self.go_on(deadline_s + 1.0)
+        self.trace = self.world.trace
+        for order in started:
+            self.require_true_results(order)
+
+    def audit(self, order: SubmitOrder, funds: dict[str, Any]) -> Effects:
+        balance = funds.get("amount")
+        self.must(
+            isinstance(balance, int),
+            misconception="",
+            sentence="the payment service did not reply to GetFunds with Funds",
+        )
+        states = {name: self.world.hosts[name].disk.get("orders", {}) for name in ("inventory", "shipping")}
+        return Effects(
+            is_reserved=states["inventory"].get(order.order_id) == "reserved",
+            paid=OPENING_BALANCE - funds["amount"],
+            is_shipped=states["shipping"].get(order.order_id) == "shipped",
+        )
+
+    # Requirements
+
+    def require_all_or_nothing(self, order: SubmitOrder, diagnose: bool) -> None:
+        effects = self.effects[order.order_id]
+        completed = Effects(is_reserved=True, paid=order.amount, is_shipped=True)
+        canceled = Effects(is_reserved=False, paid=0, is_shipped=False)
+        if effects in (completed, canceled):
+            return
+        explain = self.explain_unpaid_shipment if effects.is_shipped else self.explain_leftover
+        self.must(
+            False,
+            misconception=explain(order) if diagnose else "",
+            sentence=f"order {order.order_id} was neither completed nor fully compensated: {effects}",
+            expected=f"either {completed}; or {canceled}",
+            got=effects,
+            show=self.about(order),
+        )
+
+    def require_true_results(self, order: SubmitOrder) -> None:
+        is_shipped = self.effects[order.order_id].is_shipped
+        results = messages(self.trace, "send", "order_result", "orders", order_id=order.order_id)
+        self.must(
+            results,
+            misconception="",
+            sentence=f"the orchestrator never replied with an OrderResult for {order.order_id}",
+            show=self.about(order),
+        )
+        self.must(
+            all(result.fields.get("completed") == is_shipped for result in results),
+            misconception="",
+            sentence=f"order {order.order_id} was {'shipped' if is_shipped else 'not shipped'}, but the client was "
+            f"sent completed={not is_shipped}",
+            show=self.about(order),
+        )
+
+    def require_step_order(self, order: SubmitOrder, misconception: str = "") -> None:
+        for previous, step in (("reserve", "charge"), ("charge", "ship")):
+            successes = self.results(order, step=previous, ok=True)
+            requests = self.sent(step, order)
+            self.must(
+                not requests or (successes and successes[0].index < requests[0].index),
+                misconception=misconception,
+                sentence=f"the orchestrator started the {step} step of {order.order_id} before it had received a "
+                f"successful result of the {previous} step",
+                show=self.about(order),
+            )
+
+    def require_completed(self, order: SubmitOrder, *, because: str, misconception: str = "") -> None:
+        self.must(
+            self.effects[order.order_id].is_shipped,
+            misconception=misconception,
+            sentence=f"order {order.order_id} was not completed although {because}",
+            show=self.about(order),
+        )
+
+    # Evidence
+
+    def explain_unpaid_shipment(self, order: SubmitOrder) -> str:
+        """Return the mistake that explains a shipment without payment or stock, or "" if none is proven."""
+        compensations = [event for step in COMPENSATIONS.values() for event in self.sent(step, order)]
+        shipments = self.sent("ship", order)
+        if not shipments:
+            return ""
+        if compensations and shipments[0].index < min(event.index for event in compensations):
+            return "compensates_after_pivot"
+        if has_crashed(self.trace, "orders"):
+            crashes = [event.index for event in self.trace.of_kind("crash") if event.node == "orders"]
+            has_turned_forward = any(event.index < crashes[-1] < shipments[0].index for event in compensations)
+            return "resumes_canceled_order" if has_turned_forward else ""
+        return "ignores_declined_step" if self.follows_decline("ship", order) else ""
+
+    def explain_leftover(self, order: SubmitOrder) -> str:
+        """Return the mistake that explains a reservation or a payment without a shipment, or "" if none is proven."""
+        if has_crashed(self.trace, "orders"):
+            return "forgets_saga"
+        if has_crashed(self.trace, "payments"):
+            return ""
+        step = "charge" if self.effects[order.order_id].paid else "reserve"
+        compensation = COMPENSATIONS[step]
+        if self.sent(compensation, order):
+            arrivals = messages(self.trace, "deliver", REQUEST_TYPES[compensation], order_id=order.order_id)
+            return "" if arrivals else "abandons_compensation"
+        is_canceled = (
+            self.results(order, ok=False)
+            or messages(self.trace, "send", "order_result", order_id=order.order_id, completed=False)
+            or any(self.sent(other, order) for other in COMPENSATIONS.values())
+        )
+        unanswered = [name for name in REQUEST_TYPES if self.sent(name, order) and not self.results(order, step=name)]
+        if not is_canceled:
+            return "does_not_resend" if any(len(self.sent(name, order)) == 1 for name in unanswered) else ""
+        attempts = self.results(order, step=step, ok=True)
+        return "skips_compensation" if attempts else "treats_timeout_as_failure"
+
+    def follows_decline(self, step: str, order: SubmitOrder) -> bool:
+        """Return whether the orchestrator first sent this step after it had received a decline."""
+        declines = self.results(order, ok=False)
+        requests = self.sent(step, order)
+        return bool(declines and requests) and declines[0].index < requests[0].index
+
+    def sent(self, step: str, order: SubmitOrder) -> list[Event]:
+        """Return the orchestrator's requests for one step of an order."""
+        return messages(self.trace, "send", REQUEST_TYPES[step], "orders", order_id=order.order_id)
+
+    def results(self, order: SubmitOrder, **fields: object) -> list[Event]:
+        """Return the `StepResult` messages about an order that have reached the orchestrator."""
+        return messages(self.trace, "deliver", "step_result", "orders", order_id=order.order_id, **fields)
+
+    @staticmethod
+    def about(order: SubmitOrder) -> Callable[[Event], bool]:
+        """Return a predicate that selects the evidence about an order."""
+
+        def is_relevant(event: Event) -> bool:
+            if event.kind == "save":
+                return event.node == "orders"
+            is_message = event.kind in ("deliver", "lose") and event.fields.get("order_id") == order.order_id
+            return is_message or event.kind in ("crash", "restart")
+
+        return is_relevant

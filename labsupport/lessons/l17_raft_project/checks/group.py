@@ -1,0 +1,263 @@
+"""The steps from which test cases are written: wait for a leader, complete a request, move the leadership.
+
+A test case names servers by the roles that they happen to get. If an answer takes an unexpected turn, such as an extra
+election, the case may miss the situation that it aims at. It never rejects a correct answer for that, because it
+demands only safety, and progress from a majority that is connected.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Collection, Iterable, Sequence
+from typing import Any
+
+from labsupport.lessons.l17_raft_project.checks.clients import Attempt, Clients, Operation
+from labsupport.lessons.l17_raft_project.checks.monitor import Monitor
+from labsupport.lessons.l17_raft_project.checks.testbed import Packet, Testbed
+from labsupport.lessons.l17_raft_project.checks.violations import Rule, Violation, listed
+
+PROGRESS_TIMEOUT_S = 10.0  # A connected majority must elect a leader or complete a request within this time.
+# Correct servers can lose many elections in a row by chance, so each election extends the timeout, up to this limit.
+MAX_PROGRESS_TIMEOUT_S = 60.0
+REQUEST_TIMEOUT_S = 1.0
+RETRY_DELAY_S = 0.1
+CATCH_UP_ROUNDS = 4
+ELECTION_WINDOW_S = 1.2  # Every follower without a leader times out within this time.
+COMMIT_ANNOUNCED_S = 0.11  # Within this time, a heartbeat has carried the leader's commit index to the followers.
+CRASH_POINTS = range(4)  # These are the moments before and after each of a server's next two saves.
+POLL_INTERVAL_S = 0.005
+MAX_MESSAGES_PER_S = 4_000
+
+
+class Group:
+    """One Raft group in a `Testbed`, with its clients and the monitor of its messages.
+
+    Args:
+        world: The simulation.
+        servers: All servers that may ever belong to the group.
+        members: The servers of the first configuration.
+        first_number: The number that the first append adds.
+
+    Attributes:
+        members: The servers on which the steps act by default. A test case updates the list when it changes them.
+    """
+
+    def __init__(self, world: Testbed, servers: Iterable[str], members: Iterable[str], first_number: int = 1) -> None:
+        self.world = world
+        self.members = list(members)
+        self.monitor = Monitor(servers, self.members)
+        self.clients = Clients(world, first_number)
+        world.observers += [self.monitor, self.clients]
+        self._window_start_s = 0.0
+        self._messages_before_window = 0
+
+    # Time
+
+    def wait(self, duration_s: float) -> None:
+        """Let simulated time pass.
+
+        Raises:
+            Violation: The servers broke a rule.
+            Violated: A server raised an exception.
+        """
+        world = self.world
+        end_s = world.now_s + duration_s
+        while True:
+            until_s = min(end_s, world.now_s + 0.1)
+            events_before = world.events
+            violated = world.advance(until_s, MAX_MESSAGES_PER_S)
+            if world.found is not None:
+                raise world.found
+            if violated is not None:
+                raise violated
+            self._check_rate(world.events - events_before)
+            if until_s >= end_s:
+                return
+
+    def wait_until(
+        self, condition: Callable[[], object], timeout_s: float, interval_s: float = POLL_INTERVAL_S
+    ) -> bool:
+        """Let time pass until `condition` holds or the timeout expires, and return whether it holds."""
+        deadline_s = self.world.now_s + timeout_s
+        while not condition() and self.world.now_s < deadline_s:
+            self.wait(interval_s)
+        return bool(condition())
+
+    def _is_overdue(self, began_s: float, among: Sequence[str]) -> bool:
+        """Return whether these servers should have made progress by now."""
+        last_election_s = max(began_s, *(self.monitor.campaigned_at_s.get(server, 0.0) for server in among))
+        return self.world.now_s >= min(last_election_s + PROGRESS_TIMEOUT_S, began_s + MAX_PROGRESS_TIMEOUT_S)
+
+    def _check_rate(self, recent_events: int) -> None:
+        world = self.world
+        if max(recent_events, len(world.packets) - self._messages_before_window) >= MAX_MESSAGES_PER_S:
+            sentence = f"your servers produced {MAX_MESSAGES_PER_S:,} messages or timer events within one second"
+            raise Violation(Rule.MESSAGE_RATE, sentence)
+        if world.now_s >= self._window_start_s + 1.0:
+            self._window_start_s = world.now_s
+            self._messages_before_window = len(world.packets)
+
+    # Observations
+
+    def leader(self, among: Collection[str] = ()) -> str | None:
+        """Return the latest leader among these servers, or None if none of them appears to lead."""
+        leadership = self.monitor.leader(among or self.members)
+        return leadership.server if leadership else None
+
+    def others(self, *servers: str) -> list[str]:
+        """Return the members except for `servers`."""
+        return [member for member in self.members if member not in servers]
+
+    def sent(self, wire_type: str, *, by: str = "", to: str = "", since_s: float = 0.0) -> list[Packet]:
+        """Return the messages of one type, oldest first."""
+        return [
+            packet
+            for packet in self.world.packets.values()
+            if packet.type == wire_type and by in ("", packet.sender) and to in ("", packet.receiver)
+            if packet.at_s >= since_s
+        ]
+
+    def has_caught_up(self, follower: str) -> bool:
+        """Return whether a server leads, or has acknowledged all that the latest leader has sent."""
+        leadership = self.monitor.leader(self.monitor.servers)
+        if leadership is None:
+            return False
+        return leadership.server == follower or leadership.match_index.get(follower, 0) >= leadership.end.log_index
+
+    # Elections
+
+    def elect(self, among: Sequence[str] = ()) -> list[str]:
+        """Wait until one of these connected servers leads all the others. Return them, with the leader first."""
+        among = among or self.members
+        began_s = self.world.now_s
+
+        def is_established() -> bool:
+            leadership = self.monitor.leader(among)
+            if leadership is None:
+                return False
+            followers = [server for server in among if server != leadership.server]
+            return all(leadership.responded_at_s.get(follower, -1.0) >= began_s for follower in followers)
+
+        self.wait_until(lambda: is_established() or self._is_overdue(began_s, among), math.inf)
+        if not is_established():
+            sentence = (
+                f"{listed(among)} were connected for {self.world.now_s - began_s:.0f} s, but none became a leader "
+                "whose append_entries all the others answered in its term"
+            )
+            raise Violation(Rule.PROGRESS, sentence, among)
+        leader = self.leader(among)
+        return sorted(among, key=lambda server: server != leader)
+
+    def favor(self, candidate: str) -> None:
+        """Give one server the first chance to be elected, by dropping the other servers' requests for votes."""
+        fault = self.world.drop(
+            f"request_vote unless it is from {candidate}",
+            lambda packet: packet.type == "request_vote" and packet.sender != candidate,
+        )
+        terms_before = len(self.monitor.leaderships)
+        began_s = self.world.now_s
+
+        def has_had_its_chance() -> bool:
+            # A server that is itself a candidate in a term denies its vote without comparing the logs.
+            campaigns = {(packet.sender, packet.fields["term"]) for packet in self.sent("request_vote")}
+            responses = self.sent("request_vote_response", to=candidate, since_s=began_s)
+            is_judged = any((packet.sender, packet.fields["term"]) not in campaigns for packet in responses)
+            return is_judged or len(self.monitor.leaderships) > terms_before
+
+        self.wait_until(has_had_its_chance, 5 * ELECTION_WINDOW_S, interval_s=0.05)
+        self.world.lift(fault)
+
+    def hand_over(self, successor: str, among: Sequence[str] = ()) -> list[str]:
+        """Make `successor` the leader of a bare majority of these connected servers, and return that majority.
+
+        The successor gets an entry that the rest of the majority lacks, so the election restriction lets no other win.
+        """
+        leader, *followers = self.elect(among)
+        self.catch_up(successor, among)
+        bystanders = [follower for follower in followers if follower != successor]
+        majority = [successor, *bystanders[: len(self.members) // 2]]
+        if leader != successor:
+            self.world.partition([leader, successor])
+            self.replicate(leader, successor)
+        self.world.partition(majority)
+        return self.elect(majority)
+
+    # Requests
+
+    def submit(self, server: str, count: int = 1, *, is_read: bool = False) -> list[Attempt]:
+        """Send requests without a session to a server, and do not wait for responses."""
+        return [self.clients.attempt(self.clients.operation("c1", is_read=is_read), server) for _ in range(count)]
+
+    def replicate(self, leader: str, follower: str) -> None:
+        """Send an append to the leader, and give the follower time to acknowledge it. It need not commit."""
+        leadership = self.monitor.leader([leader])
+        self.submit(leader)
+        if leadership is not None:
+            index = leadership.end.log_index
+            self.wait_until(lambda: leadership.match_index.get(follower, 0) > index, REQUEST_TIMEOUT_S)
+
+    def complete(self, send: Callable[[str], Attempt], what: str, among: Sequence[str] = ()) -> Packet:
+        """Call `send` with the leader of these connected servers until an attempt succeeds, and return the response."""
+        among = among or self.members
+        began_s = self.world.now_s
+        while not self._is_overdue(began_s, among):
+            # A server that is alone in its group sends no messages that would reveal it as the leader.
+            server = among[0] if len(among) == 1 else self.leader(among)
+            if server is None:
+                self.wait(POLL_INTERVAL_S)
+                continue
+            attempt = send(server)
+            self._await_response(attempt, among)
+            if attempt.response is not None and attempt.has_result:
+                return attempt.response
+            self.wait(RETRY_DELAY_S)
+        sentence = f"{listed(among)} had {self.world.now_s - began_s:.0f} s without faults, but {what} did not succeed"
+        raise Violation(Rule.PROGRESS, sentence, among)
+
+    def _await_response(self, attempt: Attempt, among: Sequence[str]) -> None:
+        self.wait_until(lambda: attempt.response or self.leader(among) not in (None, attempt.server), REQUEST_TIMEOUT_S)
+
+    def append(self, among: Sequence[str] = (), count: int = 1) -> None:
+        """Complete appends without a session, one after the other. Each attempt appends a new number."""
+        for _ in range(count):
+            self.complete(lambda server: self.submit(server)[0], "an append", among)
+
+    def read(self, among: Sequence[str] = ()) -> list[int]:
+        """Complete a read, and return its result."""
+        return self.complete(lambda server: self.submit(server, is_read=True)[0], "a read", among).fields["result"]
+
+    def retry(self, operation: Operation, among: Sequence[str] = ()) -> None:
+        """Send an operation of a session until a new attempt succeeds."""
+        what = f"request {operation.request.sequence} of {operation.client}"
+        self.complete(lambda server: self.clients.attempt(operation, server), what, among)
+
+    def call(self, message: Any, among: Sequence[str] = ()) -> Packet:
+        """Send any request until it succeeds, and return the response."""
+        return self.complete(lambda server: self.clients.request("c1", server, message), repr(message), among)
+
+    def catch_up(self, follower: str, among: Sequence[str] = ()) -> None:
+        """Complete an append, and wait until a connected follower has acknowledged the leader's whole log."""
+        # A leader that is elected in the meantime may send nothing to acknowledge until it gets a command of its own.
+        for _ in range(CATCH_UP_ROUNDS):
+            self.append(among)
+            if self.wait_until(lambda: self.has_caught_up(follower), PROGRESS_TIMEOUT_S / CATCH_UP_ROUNDS):
+                return
+        sentence = f"{follower} was connected for {PROGRESS_TIMEOUT_S:g} s, but did not catch up with the leader"
+        raise Violation(Rule.PROGRESS, sentence, [follower])
+
+    # Faults
+
+    def reboot(self, servers: Iterable[str]) -> None:
+        """Crash servers at the same moment, and wait until they have restarted."""
+        servers = list(servers)
+        for server in servers:
+            self.world.reboot(server)
+        self.wait_until(lambda: all(self.world.hosts[server].up for server in servers), REQUEST_TIMEOUT_S)
+
+    def append_until_crash(self, leader: str, victim: str, count: int) -> None:
+        """Send up to `count` appends one after the other, and stop as soon as `victim` is down."""
+        host = self.world.hosts[victim]
+        attempts: list[Attempt] = []
+        while host.up and len(attempts) < count:
+            attempts.extend(self.submit(leader))
+            self.wait_until(lambda: attempts[-1].response or not host.up, REQUEST_TIMEOUT_S)

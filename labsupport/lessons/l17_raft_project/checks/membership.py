@@ -1,0 +1,257 @@
+"""The check of milestone 17.6: servers are added and removed one at a time, and majorities always overlap."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import ClassVar
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l17_raft_project.checks.group import COMMIT_ANNOUNCED_S, ELECTION_WINDOW_S, Group
+from labsupport.lessons.l17_raft_project.checks.milestone import Milestone
+from labsupport.lessons.l17_raft_project.checks.random_faults import (
+    CRASHES,
+    MEMBERSHIP_CHANGES,
+    NETWORK_FAULTS,
+    REQUESTS,
+)
+from labsupport.lessons.l17_raft_project.checks.variants import FIRST_GROUP, SMALL_THRESHOLD
+from labsupport.lessons.l17_raft_project.checks.violations import Rule, listed
+from labsupport.lessons.l17_raft_project.contract import AddServer, RemoveServer
+
+
+class MembershipCheck(Milestone):
+    """Test membership changes. Unless a case says otherwise, n1 to n3 form the group, and n4 and n5 wait outside."""
+
+    passed = "servers joined and left one at a time, and every election and commit had a majority of the right members"
+    diagnoses: ClassVar = {
+        Rule.ONE_CHANGE: "overlapping_changes",
+        Rule.CHANGE_AFTER_COMMIT: "changes_before_first_commit",
+    }
+
+    def _change(self, group: Group, request: AddServer | RemoveServer, among: Sequence[str] = ()) -> None:
+        """Complete a membership change, and check the configuration in its response."""
+        members = group.others(request.server)
+        if isinstance(request, AddServer):
+            members.append(request.server)
+        response = group.call(request, among)
+        self.expect(
+            response.type == "membership_changed" and sorted(response.fields["members"]) == sorted(members),
+            f"{response.sender} answered {request!r} with {response.type} {response.fields}, "
+            f"but the members should be {listed(members)}",
+            nodes=[response.sender],
+        )
+        group.members = members
+
+    @situation("two servers wait outside the group")
+    def outsiders_wait(self) -> None:
+        group = self.start(5, "FirstGroup")
+        group.wait(ELECTION_WINDOW_S)
+        for server in ("n4", "n5"):
+            self.expect(
+                not group.sent("request_vote", by=server),
+                f"{server} started an election, although it has never been a member of the group",
+                misconception="outsider_campaigns",
+                nodes=[server],
+            )
+
+    @situation("two servers are added, and then two of the first three crash")
+    def grow(self) -> None:
+        group = self.start(5, "FirstGroup")
+        group.append()
+        for server in ("n4", "n4", "n5"):
+            self._change(group, AddServer(server))
+        leader, *_ = group.elect()
+        crashed = sorted(FIRST_GROUP, key=lambda server: server != leader)[:2]
+        for server in crashed:
+            self.world.crash(server)
+        group.append(group.others(*crashed))
+
+    @situation("a group grows from a single server")
+    def bootstrap(self) -> None:
+        group = self.start(3, "SingleServer")
+        group.append()
+        for server in ("n2", "n3"):
+            self._change(group, AddServer(server))
+        group.append()
+        self.world.crash("n1")
+        group.append(["n2", "n3"])
+
+    @situation("a server is removed without learning of it, and keeps running")
+    def removed_server_disrupts(self) -> None:
+        group = self.start(3, "FirstGroup")
+        leader, follower, removed = group.elect()
+        self.world.partition([leader, follower])
+        for _ in range(2):
+            self._change(group, RemoveServer(removed), [leader, follower])
+        self.world.heal()
+        # One election is tolerated, because the leader may still be trying to tell the server of its removal.
+        group.wait(ELECTION_WINDOW_S)
+        group.append()
+        group.wait(0.5)
+        group.elect()
+        terms_before = set(group.monitor.leaderships)
+        began_s = self.world.now_s
+        group.wait(2 * ELECTION_WINDOW_S)
+        campaigns = [packet for packet in group.sent("request_vote", since_s=began_s) if packet.sender != removed]
+        self.expect(
+            not campaigns and set(group.monitor.leaderships) == terms_before,
+            f"{listed(group.members)} held a new election after {removed} was removed, although neither had failed",
+            misconception={"removed_server_disrupts": group.sent("request_vote", by=removed, since_s=began_s)},
+        )
+        group.append()
+
+    @situation("the leader removes itself")
+    def leader_leaves(self) -> None:
+        group = self.start(3, "FirstGroup")
+        group.append()
+        leader, follower, _ = group.elect()
+        # The new configuration consists of the two followers, so it cannot commit without both.
+        self.world.partition([leader, follower])
+        group.clients.request("c1", leader, RemoveServer(leader))
+        with self.blaming("counts_wrong_members", Rule.COMMIT_QUORUM):
+            group.wait(0.12)
+        self.world.heal()
+        self._change(group, RemoveServer(leader))
+        group.wait(1.0)
+        began_s = self.world.now_s
+        group.wait(0.3)
+        self.expect(
+            not group.sent("append_entries", by=leader, since_s=began_s),
+            f"{leader} was still sending append_entries a second after its own removal had been committed",
+            misconception="removed_leader_stays",
+            nodes=[leader],
+        )
+        group.append()
+
+    @situation("a second change is requested while the first is uncommitted")
+    def concurrent_changes(self) -> None:
+        group = self.start(5, "FirstGroup")
+        group.append()
+        leader, *followers = group.elect()
+        self.world.partition([leader, "n4", "n5"], followers)
+        for server in ("n4", "n5", "n4"):
+            group.clients.request("c1", leader, AddServer(server))
+            group.wait(0.04)
+        group.append(followers)
+        self.world.heal()
+        group.append(self.world.servers)
+
+    @situation("a new leader is asked for a change before it has committed an entry")
+    def change_at_new_leader(self) -> None:
+        group = self.start(4, "FirstGroup")
+        group.append()
+        old_leader, *followers = group.elect()
+        self.world.crash(old_leader)
+        fault = self.world.drop(
+            f"append_entries to {listed(followers)}",
+            lambda packet: packet.type == "append_entries" and packet.receiver in followers,
+        )
+        group.wait_until(lambda: group.leader(followers), 3 * ELECTION_WINDOW_S)
+        group.clients.request("c1", group.leader(followers) or followers[0], AddServer("n4"))
+        group.wait(0.12)
+        self.world.lift(fault)
+        # No client writes, so a leader has to commit an entry of its own accord before it can make the change.
+        self._change(group, AddServer("n4"), [*followers, "n4"])
+
+    @situation("all servers restart after two additions")
+    def configuration_survives(self) -> None:
+        self._restart_after_additions("FirstGroup", appends=1, misconception="configuration_not_restored")
+
+    @situation("all servers restart after the configuration entries were compacted")
+    def configuration_in_snapshot(self) -> None:
+        appends = 2 * SMALL_THRESHOLD + 2
+        self._restart_after_additions("CompactingGroup", appends, misconception="configuration_not_in_snapshot")
+
+    def _restart_after_additions(self, variant: str, appends: int, misconception: str) -> None:
+        group = self.start(5, variant)
+        group.append(count=appends)
+        for server in ("n4", "n5"):
+            self._change(group, AddServer(server))
+        group.append(count=appends)
+        group.wait(COMMIT_ANNOUNCED_S)
+        # Two servers are a majority of the first configuration only.
+        self.world.partition(["n1", "n2"])
+        group.reboot(group.members)
+        with self.blaming(misconception, Rule.ELECTION_QUORUM):
+            group.wait(ELECTION_WINDOW_S)
+        self.world.partition(["n3", "n4", "n5"])
+        group.append(["n3", "n4", "n5"])
+
+    @situation("two servers restart with an uncommitted configuration")
+    def uncommitted_configuration_survives(self) -> None:
+        group = self.start(4, "FirstGroup")
+        group.append()
+        leader, follower, _ = group.elect()
+        self.world.partition([leader, follower, "n4"])
+        self.world.drop(f"the messages from {follower}", lambda packet: packet.sender == follower)
+        group.clients.request("c1", leader, AddServer("n4"))
+        group.wait(0.12)
+        self.world.end_faults()
+        self.world.partition([leader, follower])
+        group.reboot([leader, follower])
+        group.wait(ELECTION_WINDOW_S)
+        self.world.heal()
+        group.append(self.world.servers)
+
+    @situation("an uncommitted configuration entry is overwritten")
+    def configuration_rolls_back(self) -> None:
+        self._overwrite_configuration("FirstGroup", misconception="configuration_not_rolled_back")
+
+    @situation("a server takes a snapshot while its configuration entry is uncommitted")
+    def uncommitted_configuration_in_snapshot(self) -> None:
+        self._overwrite_configuration("CompactingGroup", misconception="")
+
+    def _overwrite_configuration(self, variant: str, misconception: str) -> None:
+        group = self.start(4, variant)
+        group.append()
+        leader, *followers = group.elect()
+        # The followers store some entries, but the leader commits them only after it has appended the configuration.
+        began_s = self.world.now_s
+        fault = self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        group.submit(leader, SMALL_THRESHOLD - 1)
+        group.wait(0.06)
+        self.world.lift(fault)
+        # The old leader still receives messages, so it truncates its log before a snapshot could replace it.
+        term = max(group.monitor.leaderships)
+        fault = self.world.drop(
+            f"the requests of {leader} to {listed(followers)}",
+            lambda packet: (
+                packet.sender == leader and packet.receiver in followers and packet.fields.get("term") == term
+            ),
+        )
+        group.clients.request("c1", leader, AddServer("n4"))
+        group.wait(0.04)
+        acknowledgements = group.sent("append_entries_response", to=leader, since_s=began_s)
+        self.world.redeliver(f"the acknowledgements to {leader}", acknowledgements)
+        group.wait_until(lambda: group.leader(followers), 3 * ELECTION_WINDOW_S)
+        self.world.partition(group.members)
+        self.world.lift(fault)
+        group.catch_up(leader)
+        # If the old leader was re-elected instead, n4 is a member now, and two servers are no majority.
+        latest = group.monitor.leaderships[max(group.monitor.leaderships)]
+        if group.monitor.members(latest.end) != set(FIRST_GROUP):
+            return
+        began_s = self.world.now_s
+        with self.blaming(
+            misconception, Rule.PROGRESS, given=lambda: group.sent("request_vote", by=leader, to="n4", since_s=began_s)
+        ):
+            group.append(group.hand_over(leader))
+
+    @situation("a server that missed an addition must vote for the new member")
+    def vote_for_unknown_server(self) -> None:
+        group = self.start(4, "FirstGroup")
+        group.append()
+        leader, follower, laggard = group.elect()
+        connected = [leader, follower, "n4"]
+        self.world.partition(connected)
+        self._change(group, AddServer("n4"), connected)
+        group.catch_up("n4", connected)
+        self.world.partition([leader, "n4"])
+        group.replicate(leader, "n4")
+        self.world.partition([follower, laggard, "n4"])
+        group.append([follower, laggard, "n4"])
+
+    @situation("membership changes under random crashes and network faults")
+    def random_faults(self) -> None:
+        frequencies = REQUESTS | MEMBERSHIP_CHANGES | NETWORK_FAULTS | CRASHES
+        self.run_random_plans(5, "CompactingGroup", frequencies, recover=lambda group: group.append(self.world.servers))

@@ -1,0 +1,220 @@
+"""The base class of the milestones' checks, which turns a violation into a verdict with a short trace."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, ClassVar
+
+from labsupport.checks.answer import Answer
+from labsupport.checks.run import Misconception, Named, Run, proved
+from labsupport.checks.trial import FAULTS, MAX_EVIDENCE_LINES, SEEDS, Trial, names_of
+from labsupport.lessons.l17_raft_project.checks import random_faults
+from labsupport.lessons.l17_raft_project.checks.group import Group
+from labsupport.lessons.l17_raft_project.checks.random_faults import CLIENTS, Plan, PlanRunner
+from labsupport.lessons.l17_raft_project.checks.testbed import StandIn, Testbed
+from labsupport.lessons.l17_raft_project.checks.variants import VARIANTS, variants_of, with_variants
+from labsupport.lessons.l17_raft_project.checks.violations import Rule, Violation
+from labsupport.node.contract import Node
+from labsupport.node.faults import Link
+from labsupport.node.trace import Event, Trace
+from labsupport.sim import watchdog
+from labsupport.sim.core import Violated
+from labsupport.sim.watchdog import Unending
+from labsupport.sim.world import World
+
+# A directed case uses one constant delay, so that only its own faults can reorder messages and explain a failure.
+ORDERED_DELAY_MS = (1.0, 5.0)
+REORDERING_LINK = Link(least_ms=1.0, delay_ms=2.0)
+PLANS_PER_CASE = 2
+# Shrinking stops after its runs have simulated this many events. A limit on time would make `replay` find another plan.
+SHRINKING_BUDGET = 25_000
+MIN_MESSAGES_SHOWN = 14
+
+
+@dataclasses.dataclass(frozen=True)
+class PlanFailure:
+    """A run of a random plan that has failed.
+
+    Attributes:
+        actions: The descriptions of the actions that were performed before the failure.
+        is_in_recovery: Whether the failure came after all faults had ended.
+    """
+
+    error: Violation | Violated
+    world: Testbed
+    actions: list[str]
+    is_in_recovery: bool
+
+    @property
+    def kind(self) -> object:
+        """A value that is equal for two failures of the same kind, so that shrinking keeps to one bug."""
+        return self.error.rule if isinstance(self.error, Violation) else self.error.name
+
+
+class Milestone(Trial):
+    """The base class of the checks of lesson 17.
+
+    A test case creates a `Group` with `start` and takes its steps. The first violation of a rule ends the case.
+
+    Attributes:
+        diagnoses: The misconception that the violation of a rule proves in any case of this milestone.
+    """
+
+    diagnoses: ClassVar[Mapping[Rule, Misconception]] = {}
+    makes = Testbed
+    world: Testbed
+
+    @classmethod
+    def check(cls, answer: Answer, run: Run) -> str:
+        """Run all test cases on configured subclasses of the learner's `RaftNode`."""
+        return super().check(with_variants(answer), run)
+
+    @classmethod
+    def replay(cls, kinds: Mapping[str, type[Node]], title: str, seed: int) -> World:
+        """Rerun one test case in this process. A random case shrinks its plan again, with the same result."""
+        return super().replay(variants_of(kinds["RaftNode"]) if "RaftNode" in kinds else kinds, title, seed)
+
+    def play_case(self) -> None:
+        """Run the test case, and reject the answer at the first violation."""
+        self._preface: list[str] = []
+        try:
+            with watchdog.watching([]):
+                super().play_case()
+        except Violation as violation:
+            misconception = violation.misconception or self.diagnoses.get(violation.rule, "")
+            self.world.stop(violation.rule.name, violation.sentence)
+            self._reject(misconception, violation.sentence, "", "", self._evidence(violation), self._preface)
+        except Violated as violated:
+            self._reject_violation(violated)
+
+    # Writing test cases
+
+    def start(self, servers: int = 3, variant: str = "Journaled", **options: Any) -> Group:
+        """Start a simulation in which all servers run one of the `VARIANTS`, and return their group.
+
+        The options are those of `start_world`.
+        """
+        names = names_of(servers)
+        self.start_world(dict.fromkeys(names, self.kinds[variant]), **options)
+        return Group(self.world, names, VARIANTS[variant].get("initial_members", names))
+
+    def start_alone(self, servers: int) -> Group:
+        """Start a simulation in which only n1 runs the learner's code, and the test case plays its peers."""
+        names = names_of(servers)
+        self.start_world({**dict.fromkeys(names, StandIn), "n1": self.kinds["Default"]})
+        return Group(self.world, names, names)
+
+    def start_world(self, servers: Mapping[str, type[Node]], seed: int | None = None, link: Link | None = None) -> None:
+        """Create `self.world` with these servers and the check's clients."""
+        link = link or Link(least_ms=0.0, delay_ms=self.random.uniform(*ORDERED_DELAY_MS), distribution="constant")
+        self.play(servers, 0.0, clients=dict.fromkeys(CLIENTS, StandIn), seed=seed, link=link)
+
+    def expect(self, holds: object, sentence: str, *, misconception: Named = "", nodes: Sequence[str] = ()) -> None:
+        """End the test case with a violation unless `holds` is truthy. The evidence shows the messages of `nodes`."""
+        if not holds:
+            raise Violation(Rule.EXPECTATION, sentence, nodes, proved(misconception))
+
+    @contextlib.contextmanager
+    def blaming(
+        self, misconception: Misconception, *rules: Rule, given: Callable[[], object] = lambda: True
+    ) -> Iterator[None]:
+        """Attribute a violation of one of `rules` inside the block to a misconception, if `given` then holds.
+
+        The earlier test cases must have ruled out the other explanations.
+        """
+        try:
+            yield
+        except Violation as violation:
+            if violation.rule in rules and not violation.misconception and given():
+                violation.misconception = misconception
+            raise
+
+    # Random test cases
+
+    def run_random_plans(
+        self, servers: int, variant: str, frequencies: Mapping[str, int], recover: Callable[[Group], object]
+    ) -> None:
+        """Run random plans, each followed by `recover`. If one fails, shrink it and report the shorter run."""
+        for _ in range(PLANS_PER_CASE):
+            plan = random_faults.generate(self.random, frequencies)
+            self._run_and_shrink(plan, servers, variant, recover)
+
+    def _run_and_shrink(self, plan: Plan, servers: int, variant: str, recover: Callable[[Group], object]) -> None:
+        seed = self.random.randrange(SEEDS)
+
+        def run(plan: Plan, with_recovery: bool) -> PlanFailure | None:
+            runner = PlanRunner(self.start(servers, variant, seed=seed, link=REORDERING_LINK))
+            is_recovering = False
+            try:
+                runner.run(plan)
+                is_recovering = True
+                if with_recovery:
+                    recover(runner.group)
+            except (Violation, Violated) as error:
+                return PlanFailure(error, self.world, runner.performed, is_recovering)
+            return None
+
+        first = run(plan, with_recovery=True)
+        if first is None:
+            return
+        shortest = first
+        # Each further run of an endless loop would take seconds.
+        budget = 0 if first.kind == Unending.__name__ else SHRINKING_BUDGET
+
+        def failing_prefix(candidate: Plan) -> Plan | None:
+            nonlocal budget, shortest
+            failure = run(candidate, with_recovery=shortest.is_in_recovery)
+            budget -= self.world.events
+            if failure is None or failure.kind != first.kind:
+                return None
+            shortest = failure
+            return candidate[: len(failure.actions)]
+
+        random_faults.shrink(plan[: len(first.actions)], failing_prefix, may_continue=lambda: budget > 0)
+        self.world = shortest.world
+        heading = f"The check shrank a run with {len(plan)} random actions to one with {len(shortest.actions)}:"
+        self._preface = [heading, *(f"  {action}" for action in shortest.actions)]
+        raise shortest.error
+
+    def recover_and_fail_over(self, group: Group) -> None:
+        """Require progress after a random plan, and then from a second leader, whose state clients have not seen."""
+        group.append()
+        survivors = group.others(group.elect()[0])
+        self.world.partition(survivors)
+        group.read(survivors)
+
+    def recover_and_retry(self, group: Group) -> None:
+        """Require that every client's last request succeeds after a random plan, and then replace the leader."""
+        for operation in group.clients.latest.values():
+            group.retry(operation)
+        self.recover_and_fail_over(group)
+
+    # Evidence
+
+    def _evidence(self, violation: Violation) -> Trace:
+        """Return the faults of the run and the last distinct messages of the nodes that the violation concerns."""
+        trace = self.world.trace
+        faults = [event.index for event in trace if event.kind in FAULTS or (event.kind == "note" and not event.node)]
+        first_occurrences: dict[str, int] = {}
+        deliveries: collections.Counter[int | None] = collections.Counter()
+        for event in trace.of_kind("deliver"):
+            # A message that the network has duplicated is often the cause, so each of its copies counts as distinct.
+            deliveries[event.message] += 1
+            if not violation.nodes or violation.nodes & {event.node, event.peer}:
+                first_occurrences.setdefault(f"{deliveries[event.message]} {_content(event)}", event.index)
+        # The offending message has been sent in the last step, and has not arrived yet.
+        last_step = max((event.index for event in trace if event.kind in ("deliver", "timer", "wake")), default=0)
+        is_immediate = violation is self.world.found
+        offending = [event.index for event in trace[last_step:] if is_immediate and event.kind in ("deliver", "send")]
+        shown = max(MAX_EVIDENCE_LINES - len(faults) - len(offending), MIN_MESSAGES_SHOWN)
+        indexes = sorted({*faults, *list(first_occurrences.values())[-shown:], *offending})
+        return Trace(trace.nodes, [trace.records[index] for index in indexes], trace.seed)
+
+
+def _content(event: Event) -> str:
+    """Return a string that is equal for a message and its repetitions, such as the heartbeats to one follower."""
+    fields = {name: value for name, value in event.fields.items() if name not in ("msg_id", "in_reply_to")}
+    return f"{event.peer} {event.node} {fields}"

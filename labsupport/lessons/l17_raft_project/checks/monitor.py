@@ -1,0 +1,461 @@
+"""Check Raft's safety rules from the messages between servers alone.
+
+By the Log Matching property, an entry's index and term identify the whole log up to that entry. `SeenEntries` collects
+the entries of all `AppendEntries` messages into one tree, in which a log is the path from a position to the root.
+`Monitor` then follows what each server claims with its messages, and compares each claim with the earlier ones.
+
+Some entries are never sent, so a path can have a gap. The monitor reports nothing that depends on a gap.
+"""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from collections.abc import Collection, Iterable, Iterator
+from typing import Any, NamedTuple
+
+from labsupport.lessons.l17_raft_project.checks.testbed import Packet
+from labsupport.lessons.l17_raft_project.checks.violations import Rule, Violation, listed
+
+FIELD_TYPES: dict[str, dict[str, type]] = {
+    "request_vote": {"term": int, "last_log_term": int, "last_log_index": int},
+    "request_vote_response": {"term": int, "vote_granted": bool},
+    "append_entries": {"term": int, "prev_log_index": int, "prev_log_term": int, "entries": list, "leader_commit": int},
+    "append_entries_response": {"term": int, "success": bool},
+    "install_snapshot": {"term": int, "last_included_index": int, "last_included_term": int},
+}
+
+
+class Position(NamedTuple):
+    """An entry's place in a log. Positions compare as the election restriction compares the ends of two logs."""
+
+    term: int
+    log_index: int
+
+    def __str__(self) -> str:
+        return f"index {self.log_index} (term {self.term})"
+
+
+START = Position(0, 0)
+
+
+def position_of(term: int, index: int) -> Position:
+    """Return the position that a message names. The term of an empty log is arbitrary, so it is ignored."""
+    return Position(term, index) if index > 0 else START
+
+
+def is_majority(servers: Iterable[str], members: Collection[str]) -> bool:
+    """Return whether `servers` includes more than half of `members`."""
+    return 2 * len({*servers} & {*members}) > len(members)
+
+
+class SeenEntries:
+    """All log entries that leaders have sent, each linked to the entry before it."""
+
+    def __init__(self) -> None:
+        self.entries: dict[Position, dict] = {}
+        self.previous: dict[Position, Position] = {}
+
+    def path(self, end: Position) -> Iterator[Position]:
+        """Yield the positions of the log that ends at `end`, backward, until `START` or a gap."""
+        position: Position | None = end
+        while position is not None:
+            yield position
+            position = self.previous.get(position)
+
+    def at(self, end: Position, index: int) -> Position | None:
+        """Return the position at `index` in the log that ends at `end`, or None if it is absent or unknown."""
+        return next((position for position in self.path(end) if position.log_index == index), None)
+
+    def common_prefix(self, one: Position, other: Position) -> Position:
+        """Return the last position that two logs are known to share."""
+        positions = set(self.path(one))
+        return next((position for position in self.path(other) if position in positions), START)
+
+    def configuration(self, end: Position) -> Position | None:
+        """Return the position of a log's last configuration entry, `START` if it has none, or None after a gap."""
+        for position in self.path(end):
+            if position == START or "members" in self.entries.get(position, ()):
+                return position
+        return None
+
+
+@dataclasses.dataclass
+class Leadership:
+    """What the messages show about the leader of one term.
+
+    Attributes:
+        end: The last entry that is known to be in the leader's log.
+        match_index: The highest index that each follower has acknowledged in this term.
+        responded_at_s: When each follower last responded in this term.
+        is_active: False once the leader has crashed or has sent a message with a later term.
+    """
+
+    server: str
+    term: int
+    end: Position
+    match_index: dict[str, int] = dataclasses.field(default_factory=dict)
+    responded_at_s: dict[str, float] = dataclasses.field(default_factory=dict)
+    is_active: bool = True
+
+
+class Monitor:
+    """An `Observer` of one Raft group.
+
+    Args:
+        servers: All servers that may ever belong to the group.
+        initial_members: The servers of the first configuration.
+
+    Attributes:
+        leaderships: The leader of each term.
+        campaigned_at_s: When each server last requested votes.
+        committed: The last entry that a leader has announced as committed.
+    """
+
+    def __init__(self, servers: Iterable[str], initial_members: Iterable[str]) -> None:
+        self.servers = frozenset(servers)
+        self.initial_members = frozenset(initial_members)
+        self.seen = SeenEntries()
+        self.leaderships: dict[int, Leadership] = {}
+        self.campaigned_at_s: dict[str, float] = {}
+        self.committed = START
+        self._committed_in_term = 0
+        # No correct leader can have committed more than this index, given the acknowledgements so far.
+        self._committable = 0
+        self._terms: dict[str, int] = {}
+        self._votes: dict[tuple[str, int], str] = {}
+        self._voters: dict[tuple[str, int], set[str]] = collections.defaultdict(set)
+        self._candidate_ends: dict[tuple[str, int], Position] = {}
+        self._received: dict[str, set[Position]] = collections.defaultdict(set)
+        self._snapshot_index: dict[str, int] = collections.defaultdict(int)
+        # This is the end of the log prefix that each server has acknowledged and that no later leader has contradicted.
+        self._promised: dict[str, Position] = collections.defaultdict(lambda: START)
+        self._promised_in_term: dict[str, int] = collections.defaultdict(int)
+        self._requested_changes: dict[str, set[str]] = collections.defaultdict(set)
+
+    def leader(self, among: Collection[str]) -> Leadership | None:
+        """Return the latest leadership of one of these servers that has not visibly ended, or None."""
+        active = [one for one in self.leaderships.values() if one.is_active and one.server in among]
+        return max(active, key=lambda one: one.term, default=None)
+
+    def members(self, end: Position) -> frozenset[str] | None:
+        """Return the latest configuration in the log that ends at `end`, or None if it is unknown."""
+        if not self._requested_changes:
+            return self.initial_members
+        position = self.seen.configuration(end)
+        if position is None:
+            return None
+        return self.initial_members if position == START else frozenset(self.seen.entries[position]["members"])
+
+    # Events
+
+    def sent(self, packet: Packet) -> None:
+        """Check a message that a server has sent."""
+        if packet.sender not in self.servers:
+            return
+        if packet.type == "membership_changed":
+            self._check_membership_response(packet)
+        if packet.type not in FIELD_TYPES:
+            return
+        _check_format(packet)
+        self._check_term(packet)
+        if packet.type == "request_vote":
+            self._on_vote_request(packet)
+        elif packet.type == "request_vote_response":
+            self._on_vote_response(packet)
+        elif packet.type == "append_entries":
+            self._on_append_entries(packet)
+        elif packet.type == "install_snapshot":
+            self._on_install_snapshot(packet)
+        else:
+            self._on_acknowledgement(packet)
+
+    def delivered(self, packet: Packet) -> None:
+        """Record what a server has learned from a message."""
+        server = packet.receiver
+        fields = packet.fields
+        if server not in self.servers:
+            return
+        if packet.type == "request_vote_response" and fields["vote_granted"]:
+            self._voters[server, fields["term"]].add(packet.sender)
+        elif packet.type in ("add_server", "remove_server") and isinstance(fields.get("server"), str):
+            self._requested_changes[server].add(fields["server"])
+        elif packet.type in ("append_entries", "install_snapshot") and fields["term"] in self.leaderships:
+            if packet.type == "append_entries":
+                self._received[server].update(position for position, _ in _positions(packet))
+            else:
+                self._snapshot_index[server] = max(self._snapshot_index[server], fields["last_included_index"])
+            if fields["term"] > self._promised_in_term[server]:
+                # A later leader may overwrite the entries that it does not have.
+                leader_end = self.leaderships[fields["term"]].end
+                self._promised[server] = self.seen.common_prefix(self._promised[server], leader_end)
+
+    def crashed(self, server: str) -> None:
+        """Record that a server no longer leads."""
+        self._end_leaderships(server)
+
+    # Terms and elections
+
+    def _end_leaderships(self, server: str) -> None:
+        for leadership in self.leaderships.values():
+            if leadership.server == server:
+                leadership.is_active = False
+
+    def _check_term(self, packet: Packet) -> None:
+        server = packet.sender
+        term = packet.fields["term"]
+        highest = self._terms.setdefault(server, term)
+        if term < highest:
+            sentence = f"{server} sent {packet.type} with term {term} after it had sent a message with term {highest}"
+            raise Violation(Rule.TERM_ORDER, sentence, [server])
+        if term > highest:
+            self._terms[server] = term
+            self._end_leaderships(server)
+
+    def _record_vote(self, voter: str, term: int, candidate: str) -> None:
+        earlier = self._votes.setdefault((voter, term), candidate)
+        if earlier != candidate:
+            first, second = ("itself" if name == voter else name for name in (earlier, candidate))
+            raise Violation(Rule.ONE_VOTE, f"{voter} voted for {first} and then for {second} in term {term}", [voter])
+
+    def _on_vote_request(self, packet: Packet) -> None:
+        server = packet.sender
+        term = packet.fields["term"]
+        end = position_of(packet.fields["last_log_term"], packet.fields["last_log_index"])
+        self.campaigned_at_s[server] = packet.at_s
+        self._record_vote(server, term, server)
+        if self._candidate_ends.setdefault((server, term), end) == end and end < self._promised[server]:
+            sentence = (
+                f"{server} had acknowledged the entries up to {self._promised[server]}, "
+                f"but its request_vote shows a log that ends at {end}"
+            )
+            raise Violation(Rule.KEEP_ACKNOWLEDGED, sentence, [server])
+
+    def _on_vote_response(self, packet: Packet) -> None:
+        if not packet.fields["vote_granted"]:
+            return
+        voter = packet.sender
+        candidate = packet.receiver
+        term = packet.fields["term"]
+        # A repeated vote, or one for the term's leader, changes nothing even if the voter's log has grown since.
+        is_decisive = (voter, term) not in self._votes and term not in self.leaderships
+        self._record_vote(voter, term, candidate)
+        end = self._candidate_ends.get((candidate, term))
+        if is_decisive and end is not None and end < self._promised[voter]:
+            sentence = (
+                f"{voter} had acknowledged the entries up to {self._promised[voter]}, "
+                f"but it voted for {candidate}, whose log ends at {end}"
+            )
+            raise Violation(Rule.ELECTION_RESTRICTION, sentence, [voter])
+
+    def _leadership(self, packet: Packet) -> Leadership:
+        """Return the leadership that a message claims. If the claim is new, check that its sender was elected."""
+        server = packet.sender
+        term = packet.fields["term"]
+        if term not in self.leaderships:
+            self.leaderships[term] = Leadership(server, term, self._candidate_ends.get((server, term), START))
+            self._check_election(self.leaderships[term])
+        leadership = self.leaderships[term]
+        if leadership.server != server:
+            sentence = f"{leadership.server} and {server} both acted as the leader of term {term}"
+            raise Violation(Rule.ELECTION_SAFETY, sentence, [leadership.server, server])
+        return leadership
+
+    def _check_election(self, leadership: Leadership) -> None:
+        server = leadership.server
+        voters = self._voters[server, leadership.term] | {server}
+        members = self.members(leadership.end)
+        if members is not None and not is_majority(voters, members):
+            sentence = (
+                f"{server} acted as the leader of term {leadership.term} with the votes of only {listed(voters)} "
+                f"in that term, which is not a majority of {listed(members)}"
+            )
+            raise Violation(Rule.ELECTION_QUORUM, sentence, [server])
+        has_campaigned = (server, leadership.term) in self._candidate_ends
+        is_short = leadership.end.log_index < self.committed.log_index
+        differs = self.seen.at(leadership.end, self.committed.log_index) not in (None, self.committed)
+        if has_campaigned and leadership.term > self._committed_in_term and (is_short or differs):
+            sentence = f"{server} won term {leadership.term} without the committed entry at {self.committed}"
+            raise Violation(Rule.LEADER_COMPLETENESS, sentence)
+
+    # Replication
+
+    def _on_append_entries(self, packet: Packet) -> None:
+        leadership = self._leadership(packet)
+        previous = position_of(packet.fields["prev_log_term"], packet.fields["prev_log_index"])
+        self._extend(leadership, previous)
+        for position, entry in _positions(packet):
+            is_new = position not in self.seen.entries
+            if is_new and "members" in entry and position.term == leadership.term:
+                self._check_change(leadership, previous, entry["members"])
+            is_same_entry = self.seen.entries.setdefault(position, entry) == entry
+            if self.seen.previous.setdefault(position, previous) != previous or not is_same_entry:
+                sentence = (
+                    f"{packet.sender} sent the entry at {position} with another content or another predecessor "
+                    "than in an earlier append_entries, which violates Log Matching"
+                )
+                raise Violation(Rule.LOG_MATCHING, sentence)
+            self._extend(leadership, position)
+            previous = position
+        self._check_commit(leadership, packet.fields["leader_commit"])
+
+    def _on_install_snapshot(self, packet: Packet) -> None:
+        leadership = self._leadership(packet)
+        end = position_of(packet.fields["last_included_term"], packet.fields["last_included_index"])
+        actual = self.seen.at(leadership.end, end.log_index)
+        if actual not in (None, end):
+            sentence = f"{packet.sender} sent a snapshot that ends at {end}, but the entry in its log was at {actual}"
+            raise Violation(Rule.LOG_MATCHING, sentence, [packet.sender])
+        self._extend(leadership, end)
+        self._check_commit(leadership, end.log_index)
+
+    def _extend(self, leadership: Leadership, position: Position) -> None:
+        """Record that the leader's log contains `position`."""
+        if position.log_index > leadership.end.log_index:
+            leadership.end = position
+
+    def _on_acknowledgement(self, packet: Packet) -> None:
+        follower = packet.sender
+        leadership = self.leaderships.get(packet.fields["term"])
+        if leadership is None or leadership.server != packet.receiver:
+            return
+        leadership.responded_at_s[follower] = packet.at_s
+        index = packet.fields.get("match_index")
+        if not packet.fields["success"] or index is None or index <= leadership.match_index.get(follower, 0):
+            return
+        claim = f"{follower} acknowledged the log of {leadership.server} up to index {index}"
+        if index > leadership.end.log_index:
+            sentence = f"{claim}, but {leadership.server} has sent nothing beyond index {leadership.end.log_index}"
+            raise Violation(Rule.TRUE_ACKNOWLEDGEMENT, sentence, [follower])
+        for position in self.seen.path(leadership.end):
+            if self._snapshot_index[follower] < position.log_index <= index and not self._can_have(follower, position):
+                sentence = f"{claim}, but it has never received the entry at {position}"
+                raise Violation(Rule.TRUE_ACKNOWLEDGEMENT, sentence, [follower])
+        leadership.match_index[follower] = index
+        self._promised[follower] = max(self._promised[follower], self.seen.at(leadership.end, index) or START)
+        self._promised_in_term[follower] = leadership.term
+        self._update_committable(leadership)
+
+    def _can_have(self, server: str, position: Position) -> bool:
+        """Return whether a server has received the entry at `position`, or may have created it."""
+        creator = self.leaderships.get(position.term)
+        return position in self._received[server] or creator is None or creator.server == server
+
+    # Commitment
+
+    def _holders(self, leadership: Leadership, index: int) -> set[str]:
+        """Return the leader and the followers that have acknowledged `index` in its term."""
+        return {leadership.server, *(name for name, match in leadership.match_index.items() if match >= index)}
+
+    def _update_committable(self, leadership: Leadership) -> None:
+        members = self.members(leadership.end)
+        if members is None:
+            self._committable = max(self._committable, leadership.end.log_index)
+            return
+        # The leader may already be using a requested configuration that it has not sent yet.
+        unsent = [members ^ {server} for server in self._requested_changes.get(leadership.server, ())]
+        last_change = self.seen.configuration(leadership.end) or START
+        configurations = [members, *(unsent if last_change.log_index <= self._committable else ())]
+        for position in self.seen.path(leadership.end):
+            if position.log_index <= self._committable:
+                return
+            holders = self._holders(leadership, position.log_index)
+            has_quorum = any(is_majority(holders, configuration) for configuration in configurations)
+            # Section 5.4.2 of the paper notes that an entry of any term is safe once every server stores it.
+            if (has_quorum and position.term == leadership.term) or holders >= members:
+                self._committable = position.log_index
+                return
+
+    def _check_commit(self, leadership: Leadership, index: int) -> None:
+        if index <= self.committed.log_index:
+            return
+        self._update_committable(leadership)
+        position = self.seen.at(leadership.end, index)
+        members = self.members(leadership.end)
+        if index > self._committable and members is not None and members != {leadership.server}:
+            holders = self._holders(leadership, index)
+            claim = f"{leadership.server}, the leader of term {leadership.term}, treated index {index} as committed"
+            if position is not None and position.term < leadership.term and is_majority(holders, members):
+                sentence = (
+                    f"{claim}, but that entry is from term {position.term}, "
+                    f"and no majority has acknowledged an entry of term {leadership.term}"
+                )
+                raise Violation(Rule.COMMIT_OWN_TERM, sentence, [leadership.server])
+            sentence = (
+                f"{claim}, but in this term the entry has reached only {listed(holders)}, "
+                f"which is not a majority of {listed(members)}"
+            )
+            raise Violation(Rule.COMMIT_QUORUM, sentence, [leadership.server])
+        if position is not None:
+            self.committed = position
+            self._committed_in_term = leadership.term
+
+    # Membership
+
+    def _check_change(self, leadership: Leadership, previous: Position, new_members: list[str]) -> None:
+        """Check that a leader was allowed to append a configuration entry after the position `previous`."""
+        self._update_committable(leadership)
+        last_change = self.seen.configuration(previous)
+        members = self.members(previous)
+        if last_change is None or members is None or members == {*new_members}:
+            return
+        claim = f"{leadership.server} changed the configuration from {listed(members)} to {listed(new_members)}"
+        if len(members ^ {*new_members}) > 1:
+            raise Violation(Rule.EXPECTATION, f"{claim}, which differs by more than one server", [leadership.server])
+        if last_change.log_index > self._committable:
+            sentence = f"{claim} before the previous change, at {last_change}, was committed"
+            raise Violation(Rule.ONE_CHANGE, sentence, [leadership.server])
+        last_committable = self.seen.at(previous, min(self._committable, previous.log_index))
+        if last_committable is not None and last_committable.term < leadership.term and len(members) > 1:
+            sentence = f"{claim} before it had committed an entry of its term {leadership.term}"
+            raise Violation(Rule.CHANGE_AFTER_COMMIT, sentence, [leadership.server])
+
+    def _check_membership_response(self, packet: Packet) -> None:
+        members: Any = packet.fields.get("members")
+        if not _is_list_of_names(members):
+            raise Violation(Rule.RESPONSE_FORMAT, f"{packet.sender} sent membership_changed without a list of servers")
+        if leadership := self.leader([packet.sender]):
+            self._update_committable(leadership)
+        committed = [
+            {*entry["members"]}
+            for position, entry in self.seen.entries.items()
+            if "members" in entry and position.log_index <= self._committable
+        ]
+        if {*members} not in [self.initial_members, *committed]:
+            sentence = (
+                f"{packet.sender} reported the configuration {listed(members)} as committed, "
+                "but no majority of those servers has acknowledged an entry with these members"
+            )
+            raise Violation(Rule.COMMIT_QUORUM, sentence, [packet.sender])
+
+
+def _positions(packet: Packet) -> Iterator[tuple[Position, dict]]:
+    """Yield the position and the content of each entry in an `AppendEntries` message."""
+    for index, entry in enumerate(packet.fields["entries"], packet.fields["prev_log_index"] + 1):
+        yield Position(entry["term"], index), entry
+
+
+def _is_list_of_names(value: Any) -> bool:
+    return isinstance(value, list) and all(isinstance(name, str) for name in value)
+
+
+def _check_format(packet: Packet) -> None:
+    """Raise a `Violation` unless a message has the fields that the contract describes."""
+    fields = packet.fields
+    problems = [
+        f"its field {name} is missing or is not of type {kind.__name__}"
+        for name, kind in FIELD_TYPES[packet.type].items()
+        if not isinstance(fields.get(name), kind)
+    ]
+    if not isinstance(fields.get("match_index"), int | None):
+        problems.append("its match_index is neither an integer nor None")
+    if not problems and packet.type == "append_entries":
+        if fields["prev_log_index"] < 0:
+            problems.append("its prev_log_index is negative, although the first entry has the index 1")
+        for entry in fields["entries"]:
+            if not isinstance(entry, dict) or not isinstance(entry.get("term"), int):
+                problems.append(f'the entry {entry!r} is not a dictionary with an integer under "term"')
+            elif not _is_list_of_names(entry.get("members", [])):
+                problems.append(f'the entry {entry!r} has a key "members" that is not a list of servers')
+    if problems:
+        raise Violation(Rule.MESSAGE_FORMAT, f"{packet.sender} sent {packet.type}, but {problems[0]}", [packet.sender])

@@ -1,0 +1,194 @@
+"""The check of milestone 17.3: what a server has promised in a message survives a crash at any moment."""
+
+from __future__ import annotations
+
+import json
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l17_raft_project.checks.group import COMMIT_ANNOUNCED_S, CRASH_POINTS, ELECTION_WINDOW_S, Group
+from labsupport.lessons.l17_raft_project.checks.milestone import Milestone
+from labsupport.lessons.l17_raft_project.checks.random_faults import CRASHES, NETWORK_FAULTS, REQUESTS
+from labsupport.lessons.l17_raft_project.checks.testbed import Packet
+from labsupport.lessons.l17_raft_project.checks.violations import Rule
+from labsupport.lessons.l17_raft_project.contract import AppendEntries, RequestVote
+from labsupport.node.faults import Link
+
+BUSY_REQUESTS = 40
+LOST_ENTRIES = (Rule.KEEP_ACKNOWLEDGED, Rule.ELECTION_RESTRICTION, Rule.LEADER_COMPLETENESS)
+
+
+class PersistenceCheck(Milestone):
+    """Test crashes and restarts. No verdict depends on a saved value, so any storage layout passes."""
+
+    passed = "terms, votes and acknowledged entries survived every crash, including crashes at a save"
+
+    @situation("a follower restarts, and then hears from an earlier term")
+    def term_survives(self) -> None:
+        group = self.start_alone(3)
+        term = self.random.randint(20, 30)
+        self.world.send("n2", "n1", AppendEntries(term, 0, 0, [], 0))
+        group.wait(0.05)
+        group.reboot(["n1"])
+        self.world.send("n3", "n1", AppendEntries(term - 1, 0, 0, [], 0))
+        with self.blaming("term_not_durable", Rule.TERM_ORDER):
+            group.wait(0.05)
+
+    @situation("a server votes, restarts, and is asked by another candidate")
+    def vote_survives(self) -> None:
+        with self.blaming("vote_not_durable", Rule.ONE_VOTE):
+            self._vote_across_restart(self.start_alone(3))
+
+    @situation("a candidate restarts, and is asked by another candidate")
+    def own_vote_survives(self) -> None:
+        group = self.start_alone(3)
+        # A server that uses pre-vote never becomes a candidate here.
+        if group.wait_until(lambda: group.sent("request_vote"), ELECTION_WINDOW_S):
+            term = group.sent("request_vote")[-1].fields["term"]
+            group.reboot(["n1"])
+            with self.blaming("vote_not_durable", Rule.ONE_VOTE), self.blaming("term_not_durable", Rule.TERM_ORDER):
+                self._request_vote(group, "n3", term)
+
+    def _vote_across_restart(self, group: Group) -> None:
+        term = self.random.randint(20, 30)
+        self._request_vote(group, "n2", term)
+        group.reboot(["n1"])
+        self._request_vote(group, "n3", term)
+
+    def _request_vote(self, group: Group, candidate: str, term: int) -> None:
+        """Request n1's vote until it responds, because a server may ignore candidates briefly after it starts."""
+        for _ in range(int(ELECTION_WINDOW_S / 0.02)):
+            self.world.send(candidate, "n1", RequestVote(term, last_log_term=0, last_log_index=0))
+            group.wait(0.02)
+            if group.sent("request_vote_response", to=candidate):
+                return
+
+    @situation("the only follower with a committed entry restarts")
+    def follower_log_survives(self) -> None:
+        self._restart_one_holder(is_leader=False)
+
+    @situation("the leader restarts, and the only follower with its entry is partitioned")
+    def leader_log_survives(self) -> None:
+        self._restart_one_holder(is_leader=True)
+
+    def _restart_one_holder(self, is_leader: bool) -> None:
+        group = self.start()
+        group.append()
+        leader, follower, laggard = group.elect()
+        self.world.partition([leader, follower])
+        group.append([leader, follower], count=2)
+        group.wait(COMMIT_ANNOUNCED_S)
+        holder = leader if is_leader else follower
+        self.world.partition([holder, laggard])
+        group.reboot([holder])
+        with self.blaming("log_not_durable", *LOST_ENTRIES):
+            group.elect([holder, laggard])
+        with self.blaming("state_not_rebuilt", Rule.FRESH_READ, Rule.AT_MOST_ONCE):
+            group.read([holder, laggard])
+
+    @situation("all servers restart, twice")
+    def all_restart(self) -> None:
+        group = self.start()
+        for _ in range(2):
+            group.append(count=2)
+            group.wait(COMMIT_ANNOUNCED_S)
+            group.reboot(group.members)
+            with self.blaming("state_not_rebuilt", Rule.FRESH_READ, Rule.AT_MOST_ONCE):
+                group.read()
+        group.append()
+
+    @situation("a server restarts after its uncommitted entries were replaced")
+    def truncation_survives(self) -> None:
+        group = self.start()
+        group.append()
+        old_leader, *followers = group.elect()
+        self.world.partition(followers)
+        group.submit(old_leader, 5)
+        group.append(followers)
+        self.world.heal()
+        group.catch_up(old_leader)
+        pair = [old_leader, group.others(old_leader)[0]]
+        self.world.partition(pair)
+        group.reboot(pair)
+        group.favor(old_leader)
+        group.append(pair)
+
+    @situation("a voter crashes immediately before or after a save")
+    def crash_while_voting(self) -> None:
+        for point in CRASH_POINTS:
+            group = self.start_alone(3)
+            self.world.crash_at_save("n1", point)
+            with self.blaming("sends_before_saving", Rule.ONE_VOTE, Rule.TERM_ORDER):
+                self._vote_across_restart(group)
+
+    @situation("a follower crashes immediately before or after a save")
+    def crash_while_appending(self) -> None:
+        for point in CRASH_POINTS:
+            with self.blaming("sends_before_saving", Rule.KEEP_ACKNOWLEDGED, Rule.ELECTION_RESTRICTION):
+                self._crash_during_append(point, is_leader=False)
+
+    @situation("the leader crashes immediately before or after a save")
+    def crash_while_leading(self) -> None:
+        for point in CRASH_POINTS:
+            self._crash_during_append(point, is_leader=True)
+
+    def _crash_during_append(self, point: int, is_leader: bool) -> None:
+        group = self.start()
+        group.append()
+        leader, follower, laggard = group.elect()
+        victim = leader if is_leader else follower
+        self.world.partition([leader, follower])
+        if not is_leader:
+            # A follower that delays its saves finds the duplicate's entries in its log, but not yet on its disk.
+            self.world.interfere("duplicates append_entries", _carries_entries, lambda: [0.0, 0.0005])
+        self.world.crash_at_save(victim, point)
+        group.append_until_crash(leader, victim, count=2)
+        group.wait(0.02)
+        self.world.partition([victim, laggard])
+        group.append([victim, laggard])
+
+    @situation("a busy leader crashes right after it has responded")
+    def crash_after_response(self) -> None:
+        for _ in range(3):
+            self._crash_busy_leader()
+
+    def _crash_busy_leader(self) -> None:
+        # Only a fast network lets an acknowledgement arrive before a delayed save.
+        group = self.start(link=Link(least_ms=0.0, delay_ms=1.0, distribution="constant"))
+        group.append()
+        leader, follower, laggard = group.elect()
+        self.world.partition([leader, follower])
+        # With varying delays, a follower that delays its saves sometimes finishes one before the leader does.
+        delays_s = [0.0, 0.0, 0.004, 0.007]
+        fault = self.world.interfere(
+            "delays some append_entries", _carries_entries, lambda: [self.random.choice(delays_s)]
+        )
+        for _ in range(BUSY_REQUESTS):
+            group.submit(leader)
+            pause_s = self.random.choice([0.001, 0.002, 0.006])
+            if group.wait_until(lambda: self._seems_unsaved(group, leader), pause_s, interval_s=0.001):
+                break
+        self.world.lift(fault)
+        self.world.crash(follower)
+        self.world.heal()
+        group.reboot([leader])
+        with self.blaming("sends_before_saving", Rule.LEADER_COMPLETENESS, Rule.FRESH_READ):
+            group.read([leader, laggard])
+
+    def _seems_unsaved(self, group: Group, server: str) -> bool:
+        """Return whether the latest completed command is not visible on a server's disk.
+
+        An answer may encode its commands, so this only chooses the moment of a crash, and proves nothing.
+        """
+        return f"append {group.clients.journal[-1]}" not in json.dumps(self.world.hosts[server].disk)
+
+    @situation("three servers under random crashes and network faults")
+    def random_faults(self) -> None:
+        self.run_random_plans(3, "Journaled", REQUESTS | NETWORK_FAULTS | CRASHES, self.recover_and_fail_over)
+
+    @situation("five servers under random crashes and network faults")
+    def random_faults_with_five(self) -> None:
+        self.run_random_plans(5, "Journaled", REQUESTS | NETWORK_FAULTS | CRASHES, self.recover_and_fail_over)
+
+
+def _carries_entries(packet: Packet) -> bool:
+    return packet.type == "append_entries" and bool(packet.fields["entries"])

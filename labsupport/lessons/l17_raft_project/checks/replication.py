@@ -1,0 +1,374 @@
+"""The check of milestone 17.2: the group replicates a log, and clients see linearizable results."""
+
+from __future__ import annotations
+
+from typing import Any, ClassVar
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l17_raft_project.checks.clients import Attempt
+from labsupport.lessons.l17_raft_project.checks.group import (
+    COMMIT_ANNOUNCED_S,
+    ELECTION_WINDOW_S,
+    REQUEST_TIMEOUT_S,
+    Group,
+)
+from labsupport.lessons.l17_raft_project.checks.milestone import Milestone
+from labsupport.lessons.l17_raft_project.checks.random_faults import NETWORK_FAULTS, REQUESTS
+from labsupport.lessons.l17_raft_project.checks.testbed import Packet
+from labsupport.lessons.l17_raft_project.checks.variants import FIRST_GROUP, SECOND_GROUP
+from labsupport.lessons.l17_raft_project.checks.violations import Rule
+from labsupport.lessons.l17_raft_project.contract import AppendEntries, ClientRequest, CompareAndSet, ReadKey, WriteKey
+
+LONG_BACKLOG = 40  # This many entries exceed a typical limit on the size of one AppendEntries message.
+
+
+class ReplicationCheck(Milestone):
+    """Test log replication and the responses to clients. No server restarts, and no client has a session."""
+
+    passed = "the logs stayed consistent, and clients saw linearizable results under partitions and message faults"
+    diagnoses: ClassVar = {
+        Rule.TRUE_ACKNOWLEDGEMENT: "false_acknowledgement",
+        Rule.COMMIT_QUORUM: "commits_without_majority",
+        Rule.COMMIT_OWN_TERM: "commits_earlier_term",
+        Rule.FRESH_READ: "serves_stale_read",
+        Rule.TRUE_REFUSAL: "false_refusal",
+    }
+
+    @situation("a client uses the default key-value store")
+    def key_value_store(self) -> None:
+        group = self.start(3, "Default")
+        value = self.random.randint(10, 99)
+        exchanges: list[tuple[Any, str, dict[str, Any]]] = [
+            (ClientRequest(["write", "x", value]), "client_response", {"result": None}),
+            (ClientRequest(["cas", "x", value + 1, 0]), "client_response", {"result": False}),
+            (ClientRequest(["read", "x"], read_only=True), "client_response", {"result": value}),
+            (WriteKey("y", value), "write_ok", {}),
+            (CompareAndSet("y", value, value + 1), "cas_ok", {}),
+            (ReadKey("y"), "read_ok", {"value": value + 1}),
+        ]
+        for request, wire_type, fields in exchanges:
+            response = group.call(request)
+            self.expect(
+                (response.type, response.fields) == (wire_type, fields),
+                f"{response.sender} answered {request!r} with {response.type} {response.fields} "
+                f"instead of {wire_type} {fields}",
+            )
+
+    @situation("concurrent requests go to a custom state machine")
+    def concurrent_requests(self) -> None:
+        group = self.start()
+        group.append(count=2)
+        group.wait(0.5)
+        leader, *_ = group.elect()
+        attempts = group.submit(leader, 8) + group.submit(leader, 2, is_read=True)
+        self.expect(
+            group.wait_until(lambda: all(attempt.has_result for attempt in attempts), 2 * REQUEST_TIMEOUT_S),
+            f"the leader {leader} completed only {sum(attempt.has_result for attempt in attempts)} "
+            f"of {len(attempts)} concurrent requests, although nothing had failed",
+        )
+
+    @situation("a client sends a request to a follower")
+    def request_to_follower(self) -> None:
+        group = self.start()
+        group.append()
+        group.wait(0.5)
+        leader, follower, _ = group.elect()
+        (attempt,) = group.submit(follower)
+        group.wait_until(lambda: attempt.response, REQUEST_TIMEOUT_S)
+        hint = attempt.response and attempt.response.fields.get("leader_hint")
+        self.expect(
+            attempt.has_result or hint == leader,
+            f"the follower {follower} did not answer a request with NotLeader(leader_hint={leader!r})",
+            nodes=["c1"],
+        )
+        group.read()
+
+    @situation("a group has a single server")
+    def single_server(self) -> None:
+        group = self.start(1)
+        group.append(count=2)
+        group.read()
+
+    @situation("two groups share a network")
+    def two_groups(self) -> None:
+        kinds = dict.fromkeys(FIRST_GROUP, self.kinds["FirstGroup"])
+        self.start_world(kinds | dict.fromkeys(SECOND_GROUP, self.kinds["SecondGroup"]))
+        first = Group(self.world, FIRST_GROUP, FIRST_GROUP)
+        second = Group(self.world, SECOND_GROUP, SECOND_GROUP, first_number=101)
+        for group in (first, second, first, second):
+            group.append()
+
+    @situation("an isolated leader receives requests")
+    def isolated_leader(self) -> None:
+        group = self.start()
+        group.append()
+        leader, *followers = group.elect()
+        # The leader is thus still waiting for the responses that arrive after its read.
+        fault = self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        group.wait(COMMIT_ANNOUNCED_S)
+        self.world.partition(followers)
+        self.world.lift(fault)
+        # The next leader may put a no-op entry at the index of the first append, and a command at that of the second.
+        attempts = group.submit(leader, 2)
+        group.wait(0.1)
+        self.expect(
+            not _any_result(attempts),
+            f"{leader} returned the result of an append that no other server had received",
+            misconception="commits_without_majority",
+            nodes=[leader],
+        )
+        group.append(followers)
+        group.submit(leader, is_read=True)
+        group.wait(0.02)
+        # Responses that were sent before the read began do not prove that the leader still leads.
+        old_responses = [group.sent("append_entries_response", by=follower, to=leader)[-1] for follower in followers]
+        self.world.redeliver(f"the last responses to {leader}", old_responses)
+        with self.blaming("commits_without_majority", Rule.ONE_ORDER, given=lambda: _any_result(attempts)):
+            group.wait(0.1)
+        # The new leader's entries now replace the one whose client is still waiting.
+        self.world.heal()
+        with self.blaming("result_of_another_entry", Rule.OWN_RESULT):
+            group.catch_up(leader)
+            group.wait(0.2)
+
+    @situation("a follower that lacks committed entries campaigns first")
+    def lagging_candidate(self) -> None:
+        group = self.start()
+        leader, follower, laggard = group.elect()
+        self.world.partition([leader, follower])
+        group.append([leader, follower], count=3)
+        self.world.partition([follower, laggard])
+        with self.blaming("ignores_election_restriction", Rule.ELECTION_RESTRICTION):
+            group.favor(laggard)
+            group.append([follower, laggard])
+
+    @situation("a request with a high commit index ends before a follower's uncommitted entries")
+    def short_request(self) -> None:
+        group = self.start()
+        old_leader, *majority = self._diverge(group, uncommitted=3, committed=3)
+        group.wait(COMMIT_ANNOUNCED_S)
+        monitor = group.monitor
+        leadership = monitor.leader(majority)
+        old_ends = [one.end for one in monitor.leaderships.values() if one.server == old_leader]
+        if leadership is None or not old_ends:
+            return
+        # Whether a leader ever sends such a request depends on its design, so the check sends one in its name.
+        shared = monitor.seen.common_prefix(max(old_ends), leadership.end)
+        heartbeat = AppendEntries(
+            leadership.term,
+            prev_log_index=shared.log_index,
+            prev_log_term=shared.term,
+            entries=[],
+            leader_commit=monitor.committed.log_index,
+        )
+        self.world.remark(f"carries a heartbeat that the check sends to {old_leader} for {leadership.server}")
+        self.world.heal()
+        self.world.send(leadership.server, old_leader, heartbeat)
+        fault = self.world.drop(
+            f"all other messages to and from {old_leader}",
+            lambda packet: old_leader in (packet.sender, packet.receiver),
+        )
+        with self.blaming("commits_unverified_entries", Rule.ONE_ORDER):
+            group.wait(0.05)
+        self.world.lift(fault)
+        with self.blaming("ignores_election_restriction", Rule.ELECTION_RESTRICTION):
+            group.append(group.hand_over(old_leader))
+
+    @situation("a server with a longer but older log campaigns first")
+    def longer_older_log(self) -> None:
+        group = self.start()
+        old_leader, new_leader, follower = self._diverge(group, uncommitted=5, committed=1)
+        self.world.partition([old_leader, follower])
+        with self.blaming("ignores_election_restriction", Rule.ELECTION_RESTRICTION):
+            group.favor(old_leader)
+            group.append([old_leader, follower])
+        self.world.heal()
+        group.catch_up(new_leader)
+
+    @situation("a server with uncommitted entries rejoins an idle leader")
+    def rejoin_idle_leader(self) -> None:
+        group = self.start()
+        group.append()
+        old_leader, *followers = group.elect()
+        self.world.partition(followers)
+        group.submit(old_leader, 3)
+        group.elect(followers)
+        self.world.heal()
+        group.elect()
+        group.catch_up(old_leader)
+
+    @situation("a server's uncommitted entries are replaced, and it becomes the leader")
+    def conflicting_entries(self) -> None:
+        for uncommitted, committed in ((6, 1), (2, 4), (3, LONG_BACKLOG)):
+            group = self.start()
+            old_leader, *majority = self._diverge(group, uncommitted, committed)
+            # After another election, the leader starts probing at the end of its log and has to back up.
+            self.world.partition()
+            group.wait(ELECTION_WINDOW_S)
+            self.world.partition(majority)
+            group.append(majority)
+            self.world.heal()
+            group.append(group.hand_over(old_leader))
+
+    def _diverge(self, group: Group, uncommitted: int, committed: int) -> list[str]:
+        """Let an isolated leader and its successor append different entries. Return both and the third server."""
+        group.append()
+        old_leader, *followers = group.elect()
+        self.world.partition(followers)
+        group.submit(old_leader, uncommitted)
+        new_leader, follower = group.elect(followers)
+        group.submit(new_leader, committed - 1)
+        group.append(followers)
+        return [old_leader, new_leader, follower]
+
+    @situation("old AppendEntries messages arrive again")
+    def delayed_append_entries(self) -> None:
+        group = self.start()
+        leader, follower, laggard = group.elect()
+        group.append()
+        old_requests = group.sent("append_entries", by=leader, to=follower)
+        self.world.partition([leader, follower])
+        group.append([leader, follower], count=2)
+        self.world.partition([follower, laggard])
+        with_entries = [packet for packet in old_requests if packet.fields["entries"]]
+        self.world.redeliver(f"earlier append_entries to {follower}", [*old_requests[-1:], *with_entries[-1:]])
+        with self.blaming("truncates_matching_entries", Rule.KEEP_ACKNOWLEDGED):
+            group.favor(follower)
+        group.read([follower, laggard])
+
+    @situation("a leader is deposed while its entry is still being replicated")
+    def deposed_with_pending_request(self) -> None:
+        group = self.start()
+        group.append()
+        leader, *followers = group.elect()
+        self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        group.replicate(leader, followers[0])
+        self.world.partition(followers)
+        group.append(followers)
+        self.world.end_faults()
+        group.catch_up(leader)
+
+    @situation("an entry is overwritten on its leader, and then committed from a follower's log")
+    def overwritten_entry_commits(self) -> None:
+        group = self.start(5)
+        group.append()
+        leader, witness, *majority = group.elect()
+        self.world.partition([leader, witness], majority)
+        fault = self.world.drop(
+            "append_entries within the majority",
+            lambda packet: packet.type == "append_entries" and packet.receiver in majority,
+        )
+        group.replicate(leader, witness)
+        group.wait_until(lambda: group.leader(majority), 3 * ELECTION_WINDOW_S)
+        rival = group.leader(majority) or majority[0]
+        self.world.partition([leader, rival])
+        group.replicate(rival, leader)
+        group.wait(COMMIT_ANNOUNCED_S)
+        # The witness has the longest log of the remaining three servers, so only it can win.
+        survivors = group.others(leader, rival)
+        self.world.partition(survivors)
+        self.world.lift(fault)
+        group.append(survivors)
+
+    @situation("a new leader receives a read before it knows the commit index")
+    def read_at_new_leader(self) -> None:
+        # A follower with a backlog can confirm the leadership before it has received the new leader's first entry.
+        for backlog in (0, LONG_BACKLOG):
+            self._read_after_failover(backlog)
+
+    def _read_after_failover(self, backlog: int) -> None:
+        group = self.start()
+        group.append()
+        leader, *followers = group.elect()
+        if backlog:
+            self.world.partition([leader, followers[0]])
+            group.submit(leader, backlog)
+            group.append([leader, followers[0]])
+        commit_index = group.monitor.leaderships[max(group.monitor.leaderships)].end.log_index
+        self.world.drop(
+            f"the new commit index of {leader}",
+            lambda packet: packet.sender == leader and packet.fields.get("leader_commit", 0) > commit_index,
+        )
+        (attempt,) = group.submit(leader)
+        group.wait_until(lambda: attempt.response, REQUEST_TIMEOUT_S)
+        self.world.crash(leader)
+        self.world.heal()
+        # Slow acknowledgements let the read arrive before the new leader can commit an entry.
+        self.world.interfere(
+            "delays append_entries_response", lambda packet: packet.type == "append_entries_response", lambda: [0.02]
+        )
+        group.read(followers)
+
+    @situation("a re-elected leader replicates entries of its earlier term (figure 8)")
+    def figure_8(self) -> None:
+        for backlog in (1, LONG_BACKLOG):
+            self._play_figure_8(backlog)
+
+    def _play_figure_8(self, backlog: int) -> None:
+        group = self.start()
+        group.append()
+        first, *followers = group.elect()
+        self.world.partition(followers)
+        first_term = max(group.monitor.leaderships)
+        group.submit(first, backlog)
+        # The second leader appends an entry at the same index, which reaches no other server either.
+        fault = self.world.drop("all append_entries", lambda packet: packet.type == "append_entries")
+        group.wait_until(lambda: group.leader(followers), 3 * ELECTION_WINDOW_S)
+        second = group.leader(followers) or followers[0]
+        (third,) = group.others(first, second)
+        self.world.partition([first, third])
+        group.submit(second)
+        group.wait(0.02)
+        self.world.lift(fault)
+        # Only entries of the first term get through, so the first leader must not commit them.
+        fault = self.world.drop(
+            "append_entries with entries of the sender's term, once a follower's log matches",
+            lambda packet: _has_entry_of_own_term(packet) and _has_matched(group, packet, after_term=first_term),
+        )
+        group.wait(2 * ELECTION_WINDOW_S)
+        self.world.lift(fault)
+        self.world.partition([second, third])
+        group.append([second, third])
+        self.world.heal()
+        group.catch_up(first)
+
+    @situation("a re-elected leader receives acknowledgements from its earlier term")
+    def stale_acknowledgements(self) -> None:
+        group = self.start(5)
+        group.append()
+        leader, witness, *majority = group.elect()
+        self.world.partition([leader, witness], majority)
+        group.submit(leader, 12)
+        group.append(majority)
+        old_responses = group.sent("append_entries_response", by=witness, to=leader)
+        self.world.partition([leader, *majority])
+        leader, follower, _ = group.hand_over(leader, [leader, *majority])
+        self.world.partition([leader, follower])
+        group.replicate(leader, follower)
+        self.world.redeliver(f"the old acknowledgements of {witness}", old_responses[-2:])
+        group.wait(0.2)
+        self.world.heal()
+        group.append()
+
+    @situation("three servers under random requests and network faults")
+    def random_faults(self) -> None:
+        self.run_random_plans(3, "Journaled", REQUESTS | NETWORK_FAULTS, self.recover_and_fail_over)
+
+    @situation("five servers under random requests and network faults")
+    def random_faults_with_five(self) -> None:
+        self.run_random_plans(5, "Journaled", REQUESTS | NETWORK_FAULTS, self.recover_and_fail_over)
+
+
+def _any_result(attempts: list[Attempt]) -> bool:
+    return any(attempt.has_result for attempt in attempts)
+
+
+def _has_entry_of_own_term(packet: Packet) -> bool:
+    entries = packet.fields["entries"] if packet.type == "append_entries" else []
+    return any(entry["term"] == packet.fields["term"] for entry in entries)
+
+
+def _has_matched(group: Group, packet: Packet, after_term: int) -> bool:
+    """Return whether a leader's message is from a term after `after_term` in which its receiver has acknowledged."""
+    term = packet.fields["term"]
+    return term > after_term and packet.receiver in group.monitor.leaderships[term].match_index

@@ -1,0 +1,149 @@
+"""The check of milestone 17.4: a retried request is applied once, and gets its original result."""
+
+from __future__ import annotations
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l17_raft_project.checks.clients import Operation
+from labsupport.lessons.l17_raft_project.checks.group import COMMIT_ANNOUNCED_S, Group
+from labsupport.lessons.l17_raft_project.checks.milestone import Milestone
+from labsupport.lessons.l17_raft_project.checks.random_faults import CRASHES, NETWORK_FAULTS, SESSION_REQUESTS
+from labsupport.lessons.l17_raft_project.checks.violations import Rule
+from labsupport.lessons.l17_raft_project.contract import ClientRequest
+
+
+class SessionCheck(Milestone):
+    """Test requests that carry a client ID and a sequence number."""
+
+    passed = "every retried request was applied once and got its original result, across leader changes and restarts"
+
+    def _complete(self, group: Group, client: str) -> Operation:
+        """Complete the next append in a client's session."""
+        operation = group.clients.operation(client, has_session=True)
+        group.retry(operation)
+        return operation
+
+    @situation("two clients use the same sequence numbers")
+    def independent_sessions(self) -> None:
+        group = self.start()
+        for _ in range(2):
+            self._complete(group, "c1")
+            self._complete(group, "c2")
+            group.append(count=2)
+
+    @situation("a client retries because the response was lost")
+    def lost_response(self) -> None:
+        group = self.start()
+        operation = self._complete(group, "c1")
+        with self.blaming("applies_retry", Rule.AT_MOST_ONCE):
+            group.retry(operation)
+            group.read()
+        self._complete(group, "c2")
+        with self.blaming("result_not_cached", Rule.OWN_RESULT):
+            group.retry(operation)
+
+    @situation("a client retries a command whose result is None")
+    def result_is_none(self) -> None:
+        group = self.start(3, "Default")
+        write = ClientRequest(["write", "x", 1], client_id="c1", sequence=1)
+        group.call(write)
+        group.call(ClientRequest(["write", "x", 2], client_id="c2", sequence=1))
+        group.call(write)
+        value = group.call(ClientRequest(["read", "x"], read_only=True)).fields.get("result")
+        self.expect(
+            value == 2,
+            f"c1 wrote x = 1, c2 wrote x = 2, and c1 retried its request; a read then returned {value!r} instead of 2",
+            misconception={"applies_retry": value == 1},
+            nodes=["c1"],
+        )
+
+    @situation("a client retries before its first attempt has committed")
+    def retry_in_flight(self) -> None:
+        group = self.start()
+        group.append()
+        leader, *_ = group.elect()
+        operation = group.clients.operation("c1", has_session=True)
+        fault = self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        for _ in range(2):
+            group.clients.attempt(operation, leader)
+            group.wait(0.02)
+        self.world.lift(fault)
+        with self.blaming("deduplicates_before_the_log", Rule.AT_MOST_ONCE):
+            group.retry(operation)
+            group.read()
+
+    @situation("a client retries at the next leader")
+    def retry_after_failover(self) -> None:
+        group = self.start()
+        operation = self._complete(group, "c1")
+        self._complete(group, "c2")
+        _, *followers = group.elect()
+        self.world.partition(followers)
+        group.append(followers)
+        with self.blaming("sessions_not_replicated", Rule.AT_MOST_ONCE):
+            group.retry(operation, followers)
+            group.read(followers)
+
+    @situation("a client retries at a new leader that has not yet applied the first attempt")
+    def retry_at_unprepared_leader(self) -> None:
+        group = self.start()
+        group.append()
+        leader, *followers = group.elect()
+        operation = group.clients.operation("c1", has_session=True)
+        self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        group.clients.attempt(operation, leader)
+        group.wait(0.11)
+        self.world.crash(leader)
+        self.world.interfere(
+            "delays append_entries_response", lambda packet: packet.type == "append_entries_response", lambda: [0.02]
+        )
+        with self.blaming("deduplicates_before_the_log", Rule.AT_MOST_ONCE):
+            group.retry(operation, followers)
+            group.read(followers)
+
+    @situation("a client retries a request whose entry was overwritten")
+    def retry_after_overwrite(self) -> None:
+        group = self.start()
+        group.append()
+        leader, *followers = group.elect()
+        self.world.partition(followers)
+        operation = group.clients.operation("c1", has_session=True)
+        group.clients.attempt(operation, leader)
+        group.append(followers)
+        self.world.heal()
+        group.retry(operation, group.hand_over(leader))
+
+    @situation("a client retries after all servers have restarted")
+    def retry_after_restart(self) -> None:
+        group = self.start()
+        operation = self._complete(group, "c1")
+        self._complete(group, "c2")
+        # Every server has now applied both requests, and saves something afterward.
+        group.wait(COMMIT_ANNOUNCED_S)
+        group.append()
+        group.reboot(group.members)
+        group.retry(operation)
+        group.read()
+
+    @situation("an old request arrives after the client's next one")
+    def delayed_request(self) -> None:
+        group = self.start()
+        applied = self._complete(group, "c1")
+        abandoned = group.clients.operation("c1", has_session=True)
+        self._complete(group, "c1")
+        leader, *_ = group.elect()
+        with self.blaming("applies_old_request", Rule.AT_MOST_ONCE):
+            group.clients.attempt(applied, leader)
+            group.wait(0.05)
+            group.read()
+        group.clients.attempt(abandoned, leader)
+        group.wait(0.05)
+        self.expect(
+            abandoned.number not in group.read(),
+            f"request 2 of c1, {abandoned.request.command!r}, was applied after request 3 of the same session",
+            misconception="applies_old_request",
+            nodes=["c1"],
+        )
+
+    @situation("clients retry under random crashes and network faults")
+    def random_faults(self) -> None:
+        self.run_random_plans(3, "Journaled", SESSION_REQUESTS | NETWORK_FAULTS | CRASHES, self.recover_and_retry)

@@ -1,0 +1,260 @@
+"""The check of milestone 17.5: snapshots keep the log short, and lose nothing that the log contained."""
+
+from __future__ import annotations
+
+import json
+import re
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l17_raft_project.checks.group import COMMIT_ANNOUNCED_S, CRASH_POINTS, ELECTION_WINDOW_S, Group
+from labsupport.lessons.l17_raft_project.checks.milestone import Milestone
+from labsupport.lessons.l17_raft_project.checks.random_faults import CRASHES, NETWORK_FAULTS, SESSION_REQUESTS
+from labsupport.lessons.l17_raft_project.checks.testbed import Packet
+from labsupport.lessons.l17_raft_project.checks.variants import SMALL_THRESHOLD
+from labsupport.lessons.l17_raft_project.checks.violations import Rule
+
+MAX_STORED_COMMANDS = 2 * SMALL_THRESHOLD
+BEYOND_THE_LOG = MAX_STORED_COMMANDS + 2  # A server that misses this many entries needs a snapshot.
+LOST_ENTRIES = (Rule.KEEP_ACKNOWLEDGED, Rule.ELECTION_RESTRICTION)
+WRONG_STATE = (Rule.ONE_ORDER, Rule.FRESH_READ)
+
+
+class SnapshotCheck(Milestone):
+    """Test log compaction, with a small `snapshot_threshold`."""
+
+    passed = "the logs stayed short, and snapshots preserved the state and the sessions through restarts and transfers"
+
+    @situation("the log grows beyond the threshold")
+    def log_is_compacted(self) -> None:
+        group = self.start(3, "Compacting")
+        group.append(count=4 * SMALL_THRESHOLD)
+        group.wait(1.0)
+        for server in group.members:
+            commands = self._stored_commands(server)
+            self.expect(
+                len(commands) <= MAX_STORED_COMMANDS,
+                f"the disk of {server} still holds {len(commands)} commands a second after the last one was committed, "
+                f"although snapshot_threshold is {SMALL_THRESHOLD}",
+                misconception="log_not_compacted",
+                nodes=[server],
+            )
+
+    def _stored_commands(self, server: str) -> set[str]:
+        """Return the commands on a server's disk. The state machine keeps only numbers, so these are in the log."""
+        return set(re.findall(r"append \d+", json.dumps(self.world.hosts[server].disk)))
+
+    @situation("a follower needs entries that the leader has discarded")
+    def follower_installs_snapshot(self) -> None:
+        group = self.start(3, "Compacting")
+        _, _, laggard = self._leave_behind(group)
+        self.world.heal()
+        with self.blaming("snapshot_not_sent", Rule.PROGRESS, given=lambda: not group.sent("install_snapshot")):
+            group.catch_up(laggard)
+
+    @situation("an election starts when no entry follows a snapshot")
+    def election_after_compaction(self) -> None:
+        group = self.start(3, "Compacting")
+        group.append()
+        leader, follower, laggard = group.elect()
+        self.world.partition([leader, follower])
+        for _ in range(BEYOND_THE_LOG):
+            group.append([leader, follower])
+            group.wait(COMMIT_ANNOUNCED_S)
+            if not self._stored_commands(follower):
+                break
+        is_log_empty = not self._stored_commands(follower)
+        self.world.partition([follower, laggard])
+        with self.blaming("log_end_forgotten", *LOST_ENTRIES, given=lambda: is_log_empty):
+            group.favor(laggard)
+            group.append([follower, laggard])
+
+    @situation("all servers restart at several lengths of the log")
+    def restart_from_snapshot(self) -> None:
+        group = self.start(3, "Compacting")
+        for count in range(1, SMALL_THRESHOLD + 1):
+            # A session that is newer than its snapshot would make a restarted server skip these requests.
+            for _ in range(count):
+                group.retry(group.clients.operation("c2", has_session=True))
+            group.wait(COMMIT_ANNOUNCED_S)
+            group.reboot(group.members)
+        group.read()
+
+    @situation("a follower becomes the leader after it has installed a snapshot")
+    def installed_state_is_served(self) -> None:
+        group = self.start(3, "Compacting")
+        _, _, laggard = self._leave_behind(group)
+        self.world.heal()
+        group.append(group.hand_over(laggard))
+
+    def _leave_behind(self, group: Group) -> list[str]:
+        """Partition one follower while the others compact their logs. Return the leader and both followers."""
+        leader, follower, laggard = group.elect()
+        self.world.partition([leader, follower])
+        group.append([leader, follower], count=BEYOND_THE_LOG)
+        return [leader, follower, laggard]
+
+    @situation("a follower restarts after it has installed a snapshot")
+    def installed_snapshot_survives(self) -> None:
+        group = self.start(3, "Compacting")
+        _, _, laggard = self._leave_behind(group)
+        self._transfer_only_a_snapshot(group, laggard)
+        group.reboot([laggard])
+        self._campaign_and_take_over(group, laggard)
+
+    def _transfer_only_a_snapshot(self, group: Group, server: str) -> None:
+        """Reconnect a server until it has a snapshot. Later entries could repair a mistake, so drop them."""
+        self.world.heal()
+        healed_s = self.world.now_s
+
+        def follows_snapshot(packet: Packet) -> bool:
+            if packet.type != "append_entries" or packet.receiver != server:
+                return False
+            snapshots = group.sent("install_snapshot", to=server, since_s=healed_s)
+            return any(snapshot.fields["term"] == packet.fields["term"] for snapshot in snapshots)
+
+        def has_acknowledged() -> bool:
+            responses = group.sent("append_entries_response", by=server, since_s=healed_s)
+            return any(response.fields["success"] for response in responses)
+
+        self.world.drop(f"the append_entries that follow a snapshot to {server}", follows_snapshot)
+        group.wait_until(has_acknowledged, 3 * ELECTION_WINDOW_S)
+
+    def _campaign_and_take_over(self, group: Group, server: str) -> None:
+        """Make a server reveal the end of its log in an election, and then its state as the leader."""
+        self.world.partition()
+        group.wait(ELECTION_WINDOW_S)
+        self.world.end_faults()
+        group.append(group.hand_over(server))
+
+    @situation("a follower crashes at a save while it installs a snapshot")
+    def crash_while_installing(self) -> None:
+        for point in CRASH_POINTS:
+            group = self.start(3, "Compacting")
+            _, _, laggard = self._leave_behind(group)
+            self.world.heal()
+            self.world.crash_at_save(laggard, point)
+            group.catch_up(laggard)
+            self.world.end_faults()
+            group.append(group.hand_over(laggard))
+
+    @situation("a client retries a request that is only in a snapshot")
+    def sessions_in_snapshot(self) -> None:
+        for is_transferred in (False, True):
+            group = self.start(3, "Compacting")
+            leader, follower, laggard = group.elect()
+            majority = [leader, follower]
+            self.world.partition(majority)
+            operation = group.clients.operation("c2", has_session=True)
+            group.retry(operation, majority)
+            group.append(majority, count=BEYOND_THE_LOG)
+            if is_transferred:
+                self.world.heal()
+                majority = group.hand_over(laggard)
+            else:
+                group.reboot(majority)
+            group.append(majority)
+            with self.blaming("sessions_not_in_snapshot", Rule.AT_MOST_ONCE):
+                group.retry(operation, majority)
+                group.read(majority)
+
+    @situation("an old InstallSnapshot message arrives again")
+    def delayed_snapshot(self) -> None:
+        for newer_entries in (1, 2, BEYOND_THE_LOG):
+            group = self.start(3, "Compacting")
+            _, _, laggard = self._leave_behind(group)
+            self.world.heal()
+            group.catch_up(laggard)
+            snapshots = group.sent("install_snapshot", to=laggard)[-1:]
+            survivors = self._isolate_leader_after(group, laggard, newer_entries)
+            self.world.redeliver(f"install_snapshot to {laggard}", snapshots)
+            with self.blaming("installs_stale_snapshot", *LOST_ENTRIES, *WRONG_STATE):
+                group.append(survivors)
+
+    @situation("a follower receives a snapshot that covers only a part of its log")
+    def snapshot_of_a_prefix(self) -> None:
+        group = self.start(3, "Compacting")
+        group.append()
+        leader, follower, _ = group.elect()
+        # The leader sends a snapshot because it does not know how much the follower has stored.
+        self.world.interfere(
+            f"delays the messages from {follower}", lambda packet: packet.sender == follower, lambda: [0.3]
+        )
+        group.submit(leader, SMALL_THRESHOLD + 2)
+        group.wait(2 * COMMIT_ANNOUNCED_S)
+        with self.blaming(
+            "installs_stale_snapshot", Rule.KEEP_ACKNOWLEDGED, given=lambda: group.sent("install_snapshot", to=follower)
+        ):
+            self._campaign_and_take_over(group, follower)
+
+    @situation("an old AppendEntries message refers to entries that the follower has discarded")
+    def delayed_append_entries(self) -> None:
+        for newer_entries in (BEYOND_THE_LOG, BEYOND_THE_LOG + 1):
+            group = self.start(3, "Compacting")
+            group.append(count=2)
+            leader, follower, _ = group.elect()
+            requests = group.sent("append_entries", by=leader, to=follower)
+            with_entries = [packet for packet in requests if packet.fields["entries"]]
+            survivors = self._isolate_leader_after(group, follower, newer_entries)
+            self.world.redeliver(f"earlier append_entries to {follower}", [*requests[-1:], *with_entries[-1:]])
+            group.append(survivors)
+
+    def _isolate_leader_after(self, group: Group, follower: str, count: int) -> list[str]:
+        """Commit entries on the leader and `follower` only, and then connect only the two followers. Return them."""
+        leader, *followers = group.elect()
+        pair = [leader, followers[0] if follower == leader else follower]
+        self.world.partition(pair)
+        group.append(pair, count)
+        self.world.partition(followers)
+        return followers
+
+    @situation("a snapshot replaces a long log of uncommitted entries")
+    def snapshot_replaces_conflicts(self) -> None:
+        group = self.start(3, "Compacting")
+        group.append()
+        old_leader, *followers = group.elect()
+        self.world.partition(followers)
+        group.submit(old_leader, 2 * BEYOND_THE_LOG)
+        group.append(followers, count=BEYOND_THE_LOG)
+        self._transfer_only_a_snapshot(group, old_leader)
+        self._campaign_and_take_over(group, old_leader)
+
+    @situation("a follower compacts entries of an earlier term, and then sends its snapshot")
+    def snapshot_of_earlier_term(self) -> None:
+        group = self.start(3, "Compacting")
+        group.append()
+        leader, follower, laggard = group.elect()
+        self.world.partition([leader, follower])
+        last_index = group.monitor.leaderships[max(group.monitor.leaderships)].end.log_index
+        # The follower stores the entries now, but learns of their commit only after the leader is re-elected.
+        no_commits = self.world.drop(
+            f"the new commit index of {leader}", lambda packet: packet.fields.get("leader_commit", 0) > last_index
+        )
+        no_votes = self.world.drop(
+            f"request_vote from {follower}", lambda packet: packet.type == "request_vote" and packet.sender == follower
+        )
+        began_s = self.world.now_s
+        group.submit(leader, SMALL_THRESHOLD + 1)
+        if group.wait_until(lambda: group.sent("request_vote", by=follower, since_s=began_s), ELECTION_WINDOW_S):
+            self.world.lift(no_commits)
+            terms_before = len(group.monitor.leaderships)
+            group.wait_until(lambda: len(group.monitor.leaderships) > terms_before, 5 * ELECTION_WINDOW_S)
+            group.wait(COMMIT_ANNOUNCED_S)
+        self.world.lift(no_commits, no_votes)
+        self.world.partition([follower, laggard])
+        group.append([follower, laggard])
+
+    @situation("a server crashes at a save while it compacts its log")
+    def crash_while_compacting(self) -> None:
+        # An odd point is the moment after a save. The first ones suffice for a server that saves each entry once.
+        first_points = range(1, 2 * (SMALL_THRESHOLD + 2), 2)
+        later_points = self.random.sample(range(first_points.stop, 6 * SMALL_THRESHOLD), 2)
+        for point in (*first_points, *later_points):
+            group = self.start(3, "Compacting")
+            leader, follower, _ = group.elect()
+            self.world.crash_at_save(follower, point)
+            group.append_until_crash(leader, follower, count=SMALL_THRESHOLD + 2)
+            self._campaign_and_take_over(group, follower)
+
+    @situation("snapshots under random crashes and network faults")
+    def random_faults(self) -> None:
+        self.run_random_plans(3, "Compacting", SESSION_REQUESTS | NETWORK_FAULTS | CRASHES, self.recover_and_retry)

@@ -1,0 +1,1 @@
+"""The checks of lesson 18's exercises, and the code that only they use."""

@@ -1,0 +1,302 @@
+"""The check of milestone 18.3: a shard must move with its data and its sessions, while clients keep using it."""
+
+from __future__ import annotations
+
+import json
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l18_sharded_store.checks.random_scripts import Mix
+from labsupport.lessons.l18_sharded_store.checks.store_trial import SETTLE_S, StoreTrial
+from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, shard_of
+from labsupport.lessons.l18_sharded_store.deployment import LOADER, neighbor_of
+from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, MISSING_DATA, StoreFailed, Symptom
+from labsupport.lessons.l18_sharded_store.network import Tripwire
+from labsupport.node.faults import Link
+
+SLOW_LINK = Link(delay_ms=50.0, distribution="constant")
+CLEANUP_S = 5.0  # After a fault has ended, the old owner must delete a migrated shard within this time.
+EARLY_CLEANUP_S = 0.5
+
+
+class MigrationCheck(StoreTrial):
+    """Test single-key requests while shards with data change their owner."""
+
+    passed = "shards moved with their data and sessions, and every history was linearizable"
+
+    @situation("a group joins, and the first group leaves and is shut down")
+    def join_and_leave(self) -> None:
+        store = self.deploy("g1", spare=["g2"])
+        for _ in range(3):
+            store.execute(self.append(self.key_on("g1")))
+        store.reconfigure("join", ["g2"])
+        store.sleep(SETTLE_S)
+        store.reconfigure("leave", ["g1"])
+        store.sleep(SETTLE_S)
+        store.crash("g1")
+        with self.diagnosing(misconception={"data_left_behind": MISSING_DATA}):
+            store.verify()
+
+    @situation("the new owner receives a read before the shard has arrived")
+    def data_has_not_arrived(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.written_key("g1")
+        store.cut("g1", "g2", "r2")
+        self.move(key, "g2")
+        store.crash("r2", for_s=0.1)
+        store.sleep(1.0)
+        call = store.start(["read", key], routers=["r2"])
+        store.run_until(lambda: call.is_done, 0.5)
+        store.heal()
+        # If the data never arrives, the cause may be the handoff instead of the early read.
+        diagnoses = {"serves_before_data": [Symptom.STALE], "handoff_not_recoverable": [Symptom.STUCK]}
+        with self.diagnosing(misconception=diagnoses):
+            store.wait()
+            store.sleep(SETTLE_S)
+            store.verify()
+
+    @situation("clients keep appending while their shard moves over a slow link")
+    def appends_during_handoff(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.written_key("g1")
+        store.disturb("g1", "g2", link=SLOW_LINK, effect="take 50 ms")
+        store.cut("r1", CONTROLLER)
+        tripwire = store.world.tripwire = Tripwire(["g1", "g2"], remaining=1, action=lambda: None)
+        self.move(key, "g2")
+        store.run_until(tripwire.has_fired, SETTLE_S)
+        for _ in range(5):
+            store.start(self.append(key), routers=["r1"])
+            store.sleep(0.04)
+        store.heal()
+        with self.diagnosing(misconception={"serves_after_handoff": MISSING_DATA}):
+            store.wait()
+            store.sleep(1.0)
+            store.verify()
+
+    @situation("the old owner learns of the move late")
+    def old_owner_lags(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.written_key("g1")
+        store.cut(CONTROLLER, "g1", "r1")
+        self.move(key, "g2")
+        store.crash("r2", for_s=0.1)
+        store.sleep(1.0)
+        for operation, router in ((self.append(key), "r2"), (["read", key], "r1"), (self.append(key), "r1")):
+            store.start(operation, routers=[router])
+            store.sleep(0.2)
+        store.heal()
+        with self.diagnosing(misconception={"serves_after_handoff": INCONSISTENT}):
+            store.wait()
+            store.sleep(1.0)
+            store.verify()
+
+    @situation("the new owner learns of the move late")
+    def new_owner_lags(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.written_key("g1")
+        store.cut(CONTROLLER, "g2")
+        self.move(key, "g2")
+        store.sleep(SETTLE_S)
+        store.heal()
+        with self.diagnosing(misconception={"handoff_not_recoverable": [Symptom.STUCK, Symptom.LOST]}):
+            store.verify()
+
+    @situation("a client retries an append after its shard has moved")
+    def retry_after_move(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.key_on("g1")
+        store.cut("g1", "r1", one_way=True)
+        store.start(self.append(key), routers=["r1"])
+        store.sleep(0.1)
+        self.move(key, "g2")
+        store.sleep(SETTLE_S)
+        store.heal()
+        with self.diagnosing(misconception={"applied_again_after_move": [Symptom.DUPLICATE]}):
+            store.verify()
+
+    @situation("a shard brings an older session to a group that has a newer one")
+    def sessions_meet(self) -> None:
+        store = self.deploy("g1", "g2")
+        moving = self.written_key("g1")
+        call = store.execute_and_lose_response(self.append(self.key_on("g2")))
+        self.move(moving, "g2")
+        store.sleep(SETTLE_S)
+        store.retry(call, ["r2"])
+        with self.diagnosing(misconception={"overwrites_sessions": [Symptom.DUPLICATE]}):
+            store.verify()
+
+    @situation("a migration waits for a group that is down, while clients use other shards")
+    def other_shards_stay_available(self) -> None:
+        for down, running in (("g1", "g2"), ("g2", "g1")):
+            store = self.deploy("g1", "g2")
+            moving = self.written_key("g1")
+            staying = self.key_on(running)
+            store.crash(down)
+            self.move(moving, "g2")
+            store.crash("r2", for_s=0.1)
+            store.sleep(1.0)
+            with self.diagnosing(misconception={"blocks_other_shards": [Symptom.STUCK]}):
+                store.execute(self.append(staying), router="r1")
+                store.execute(self.append(staying), router="r2")
+            store.restart(down)
+            store.verify()
+
+    @situation("a group misses several configurations")
+    def missed_configurations(self) -> None:
+        for down in ("g1", "g2"):
+            store = self.deploy("g1", "g2", "g3")
+            returning = self.written_key("g1")
+            traveling = self.written_key("g2")
+            store.crash(down)
+            for key, group in ((returning, "g2"), (traveling, "g1"), (returning, "g1"), (traveling, "g3")):
+                self.move(key, group)
+                store.sleep(0.6)
+            store.restart(down)
+            with self.diagnosing(misconception={"mishandles_missed_configurations": [Symptom.STUCK, *MISSING_DATA]}):
+                store.sleep(SETTLE_S)
+                store.verify()
+
+    @situation("a shard moves back and forth, and old messages are delivered again")
+    def delayed_duplicates(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.written_key("g1")
+        for group in ("g2", "g1"):
+            self.move(key, group)
+            store.sleep(SETTLE_S)
+            store.execute(self.append(key))
+        earlier = store.world.sent_messages()
+        # The duplicates do not include this append, so they cannot restore it after they have erased it.
+        store.execute(self.append(key))
+        with self.diagnosing(misconception={"accepts_stale_handoff": [Symptom.STUCK, *INCONSISTENT]}):
+            # The duplicates arrive once while g1 serves the shard, and once in the middle of the next move to g2.
+            store.world.redeliver(earlier)
+            store.sleep(0.2)
+            store.execute(self.append(key))
+            store.cut("g1", "g2")
+            self.move(key, "g2")
+            store.sleep(1.0)
+            store.world.redeliver(earlier)
+            store.sleep(0.2)
+            store.heal()
+            store.verify()
+
+    @situation("the handoff is interrupted at each message, and both groups restart from snapshots")
+    def interrupted_handoff(self) -> None:
+        for is_delivered in (False, True):
+            for point in self.points(first=1):
+                if not self.interrupt_handoff(point, is_delivered):
+                    break
+
+    def interrupt_handoff(self, point: int, is_delivered: bool) -> bool:
+        """Cut the link between the groups at their message number `point`. Return False if there is no such message.
+
+        If `is_delivered` is true, that message still arrives, and only its response is lost.
+        """
+        store = self.deploy("g1", "g2")
+        key = self.written_key("g1")
+        marker = self.append_marker(key)
+
+        def cut() -> None:
+            if is_delivered:
+                store.world.later(0, lambda: store.cut("g1", "g2"))
+            else:
+                store.cut("g1", "g2")
+
+        tripwire = store.world.tripwire = Tripwire(["g1", "g2"], remaining=point, action=cut)
+        self.move(key, "g2")
+        if not store.run_until(tripwire.has_fired, SETTLE_S):
+            return False
+        with self.diagnosing(misconception={"blocks_other_shards": [Symptom.STUCK]}):
+            for group in ("g1", "g2"):
+                self.force_snapshot(group)
+        with self.diagnosing(misconception={"handoff_not_recoverable": [Symptom.STUCK, *MISSING_DATA]}):
+            store.crash("g1", "g2", for_s=0.1)
+            store.heal()
+            store.verify()
+        # Most stores have deleted the shard long before the limit, so look early to save simulated time.
+        store.sleep(EARLY_CLEANUP_S)
+        if self.is_in_next_snapshot(marker):
+            store.sleep(CLEANUP_S - EARLY_CLEANUP_S)
+            self.require_deleted(marker, since=f"{CLEANUP_S:g} s after the fault had ended")
+        return True
+
+    @situation("the new owner restarts from a snapshot, and clients retry")
+    def restart_after_move(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.key_on("g1")
+        before_move = store.execute_and_lose_response(self.append(key))
+        self.move(key, "g2")
+        store.sleep(SETTLE_S)
+        after_move = store.execute_and_lose_response(self.append(key))
+        self.force_snapshot("g2")
+        store.crash("g2", for_s=0.1)
+        store.retry(before_move, ["r2"])
+        store.retry(after_move, ["r2"])
+        with self.diagnosing(misconception={"incomplete_snapshot": [Symptom.DUPLICATE, *MISSING_DATA]}):
+            store.verify()
+
+    @situation("the old owner deletes a shard that it has handed over")
+    def garbage_collection(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.written_key("g1")
+        marker = self.append_marker(key)
+        self.move(key, "g2")
+        store.sleep(SETTLE_S)
+        self.require_deleted(marker, since=f"{SETTLE_S:g} s after its shard was assigned to g2")
+        store.verify()
+
+    @situation("the new owner's messages are lost until the configuration has changed again")
+    def confirmation_lost(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.written_key("g1")
+        marker = self.append_marker(key)
+        store.cut("g2", "g1", one_way=True)
+        # The second command moves nothing, but it lets the new owner advance to a later configuration.
+        for _ in range(2):
+            self.move(key, "g2")
+            store.sleep(1.0)
+        store.heal()
+        store.sleep(CLEANUP_S)
+        self.require_deleted(marker, since=f"{CLEANUP_S:g} s after the fault had ended")
+        self.move(key, "g1")
+        with self.diagnosing(misconception={"handoff_not_recoverable": [Symptom.STUCK, Symptom.LOST]}):
+            store.sleep(SETTLE_S)
+            store.verify()
+
+    @situation("random requests, configuration changes and faults")
+    def random_faults(self) -> None:
+        for _ in range(2):
+            self.run_random_script(Mix(requests=30, max_operations=1, changes=6, faults=6))
+
+    @situation("random requests, configuration changes and faults, with three replicas per group")
+    def random_faults_with_replicas(self) -> None:
+        self.run_random_script(Mix(requests=16, max_operations=1, changes=4, faults=4, replicas=3))
+
+    def append_marker(self, key: str) -> str:
+        """Append a value that is easy to find on a disk to another key in the shard of `key`, and return it.
+
+        No client reads that other key, because the result of a read may stay in a session of the old owner.
+        """
+        marker = f"value-{self.random.randrange(10**6)}"
+        self.store.execute(["append", neighbor_of(key), marker], client=LOADER)
+        return marker
+
+    def is_in_next_snapshot(self, marker: str) -> bool:
+        """Make g1 take a snapshot, and return whether `marker` is still on its disk."""
+        self.force_snapshot("g1")
+        return marker in json.dumps(self.store.world.hosts["g1-a"].disk)
+
+    def require_deleted(self, marker: str, since: str) -> None:
+        """Make g1 take a snapshot, and fail if `marker` is still on its disk. `since` says how long it has had."""
+        if self.is_in_next_snapshot(marker):
+            sentence = f"g1 still stores {marker!r} in a snapshot that it took {since}"
+            raise StoreFailed(Symptom.WRONG_RESULT, sentence, misconception="keeps_orphaned_data")
+
+    def written_key(self, group: str) -> str:
+        """Return a key in a new shard of `group`, after appending a value to it."""
+        key = self.key_on(group)
+        self.store.execute(self.append(key))
+        return key
+
+    def move(self, key: str, group: str) -> None:
+        """Assign the shard of `key` to `group`, without waiting for the migration."""
+        self.store.reconfigure("move", shard_of(key), group)

@@ -1,0 +1,164 @@
+"""The check of milestone 18.2: requests must reach the right group exactly once, even through a stale router.
+
+Only shards without data change their owner here, so that a store without migration passes.
+"""
+
+from __future__ import annotations
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l18_sharded_store.checks.random_scripts import Mix
+from labsupport.lessons.l18_sharded_store.checks.store_trial import SETTLE_S, StoreTrial
+from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, shard_of
+from labsupport.lessons.l18_sharded_store.deployment import CLIENT_TIMEOUT_S, key_in
+from labsupport.lessons.l18_sharded_store.failures import MISSING_DATA, Symptom
+
+
+class RoutingCheck(StoreTrial):
+    """Test single-key requests with a configuration that is fixed or changes only for empty shards."""
+
+    passed = "every request reached the owner of its shard and took effect once, even through a stale router"
+
+    @situation("clients append and read through both routers")
+    def no_faults(self) -> None:
+        store = self.deploy("g1", "g2")
+        for key in (self.key_on("g1"), self.key_on("g2")):
+            store.execute(self.append(key), router="r1")
+            store.execute(["read", key], router="r2")
+            store.execute(self.append(key), router="r2")
+        store.verify()
+
+    @situation("a request arrives before any group has joined")
+    def before_first_join(self) -> None:
+        store = self.create(["g1"])
+        store.start(self.append(key_in(0)))
+        store.sleep(0.3)
+        store.reconfigure("join", ["g1"])
+        store.verify()
+
+    @situation("one group is down")
+    def one_group_down(self) -> None:
+        for down, running in (("g1", "g2"), ("g2", "g1")):
+            store = self.deploy("g1", "g2")
+            unavailable = self.key_on(down)
+            available = self.key_on(running)
+            store.crash(down)
+            store.start(self.append(unavailable))
+            store.sleep(0.1)
+            with self.diagnosing(misconception={"depends_on_other_group": [Symptom.STUCK]}):
+                store.execute(self.append(available))
+            store.restart(down)
+            with self.diagnosing(misconception={"applies_retry_twice": [Symptom.DUPLICATE]}):
+                store.verify()
+
+    @situation("the controller is down")
+    def controller_down(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.key_on("g1")
+        store.crash(CONTROLLER)
+        store.sleep(SETTLE_S)
+        with self.diagnosing(misconception={"depends_on_controller": [Symptom.STUCK]}):
+            store.execute(self.append(key))
+            store.verify()
+
+    @situation("a group's responses to the router are lost")
+    def group_response_lost(self) -> None:
+        store = self.deploy("g1")
+        key = self.key_on("g1")
+        store.cut("g1", "r1", one_way=True)
+        store.start(self.append(key))
+        store.sleep(CLIENT_TIMEOUT_S / 2)
+        store.heal()
+        with self.diagnosing(misconception={"applies_retry_twice": [Symptom.DUPLICATE]}):
+            store.verify()
+
+    @situation("a client loses the response and retries at the other router")
+    def client_response_lost(self) -> None:
+        store = self.deploy("g1")
+        key = self.key_on("g1")
+        for operation in (self.append(key), ["read", key]):
+            call = store.execute_and_lose_response(operation)
+            store.execute(self.append(key))
+            store.retry(call, ["r2"])
+            store.wait()
+        with self.diagnosing(misconception={"applies_retry_twice": [Symptom.DUPLICATE]}):
+            store.verify()
+
+    @situation("a duplicate arrives after the client's next request")
+    def late_duplicate(self) -> None:
+        store = self.deploy("g1")
+        key = self.key_on("g1")
+        store.execute(self.append(key))
+        earlier = store.world.sent_messages()
+        store.execute(self.append(key))
+        store.world.redeliver(earlier)
+        store.sleep(0.2)
+        with self.diagnosing(misconception={"applies_old_request": [Symptom.DUPLICATE]}):
+            store.verify()
+
+    @situation("a group restarts from a snapshot, and a client retries")
+    def restart_from_snapshot(self) -> None:
+        store = self.deploy("g1")
+        key = self.key_on("g1")
+        store.execute(self.append(key))
+        call = store.execute_and_lose_response(self.append(key))
+        self.force_snapshot("g1")
+        store.crash("g1", "r1", "r2", for_s=0.1)
+        store.retry(call, ["r2"])
+        with self.diagnosing(misconception={"incomplete_snapshot": [Symptom.DUPLICATE, *MISSING_DATA]}):
+            store.verify()
+
+    @situation("a router has a stale configuration")
+    def stale_router(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.key_on("g1")
+        store.cut("r1", CONTROLLER)
+        store.reconfigure("move", shard_of(key), "g2")
+        store.crash("r2", for_s=0.1)
+        store.sleep(SETTLE_S)
+        call = store.start(self.append(key), routers=["r1"])
+        store.run_until(lambda: call.is_done, 0.5)
+        store.heal()
+        with self.diagnosing(misconception={"serves_foreign_shard": MISSING_DATA, "keeps_stale_map": [Symptom.STUCK]}):
+            store.verify()
+
+    @situation("a router with a stale configuration reads after an append at the new owner")
+    def stale_read(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.key_on("g1")
+        store.cut("r1", CONTROLLER)
+        store.reconfigure("move", shard_of(key), "g2")
+        store.sleep(SETTLE_S)
+        store.execute(self.append(key), router="r2")
+        call = store.start(["read", key], routers=["r1"])
+        store.run_until(lambda: call.is_done, 0.5)
+        store.heal()
+        with self.diagnosing(misconception={"serves_foreign_shard": MISSING_DATA}):
+            store.verify()
+
+    @situation("a stale router's group has left and is shut down")
+    def group_shut_down(self) -> None:
+        store = self.deploy("g1", "g2")
+        key = self.key_on("g1")
+        store.cut("r1", CONTROLLER)
+        store.reconfigure("leave", ["g1"])
+        store.sleep(SETTLE_S)
+        store.execute(self.append(key), router="r2")
+        store.crash("g1")
+        store.heal()
+        with self.diagnosing(misconception={"no_refresh_on_timeout": [Symptom.STUCK]}):
+            store.execute(self.append(key), router="r1")
+        store.verify()
+
+    @situation("the leader of three replicas crashes")
+    def leader_crashes(self) -> None:
+        store = self.deploy("g1", replicas=3)
+        key = self.key_on("g1")
+        store.execute(self.append(key))
+        call = store.execute_and_lose_response(self.append(key))
+        store.crash(store.last_responder("g1"))
+        store.retry(call, ["r2"])
+        store.verify()
+
+    @situation("random requests, crashes and network faults")
+    def random_faults(self) -> None:
+        self.run_random_script(Mix(requests=30, max_operations=1, changes=0, faults=8))

@@ -1,0 +1,247 @@
+"""The base class of the project's checks: it deploys the learner's store, shrinks failing scripts and reports them."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Any, TypeVar
+
+from labsupport.checks.run import Run, situations
+from labsupport.checks.trial import MAX_EVIDENCE_LINES, SEEDS, Trial
+from labsupport.lessons.l18_sharded_store.checks import random_scripts
+from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, NUM_SHARDS, group_of
+from labsupport.lessons.l18_sharded_store.deployment import DEADLINE_S, LOADER, ROUTERS, Deployment, key_in
+from labsupport.lessons.l18_sharded_store.failures import StoreFailed, Symptom
+from labsupport.lessons.l18_sharded_store.groups import SNAPSHOT_THRESHOLD
+from labsupport.node.contract import Node
+from labsupport.node.trace import Event
+from labsupport.sim import watchdog
+from labsupport.sim.delta_debugging import Shrinker
+
+Step = TypeVar("Step")
+
+SETTLE_S = 2.0  # Without faults, the groups must complete a change of the configuration within this time.
+MAX_POINTS = 10  # A protocol is interrupted at each of its first messages, up to this number.
+# Shrinking is limited by simulated events instead of time, so that a replay ends with the same script.
+SHRINK_EVENTS = 25_000
+EVENTS_PER_DEPLOYMENT = 100  # Starting the nodes costs about as much as this many events.
+# Waiting for a stuck request is expensive, so shrinking waits only this long. Its result is then run in full.
+SHRINK_DEADLINE_S = 2.5
+
+
+class StoreTrial(Trial):
+    """A check whose test cases are scripts for a `Deployment`. A case fails by raising `StoreFailed`.
+
+    Attributes:
+        store: The most recent deployment.
+        owners: The owner of each shard in its first configuration.
+    """
+
+    store: Deployment
+    owners: list[str]
+    _deadline_s = DEADLINE_S
+
+    @staticmethod
+    def sample(trials: Iterable[Trial], seed: int) -> Trial:
+        """Run all trials, and choose the first as the one that is repeated with a process for each node.
+
+        The first case of each milestone uses all roles. A later one may have many deployments with many nodes.
+        """
+        remaining = iter(trials)
+        first = next(remaining)
+        for _ in remaining:
+            pass  # Each iteration runs a trial, which is then dropped to free its trace.
+        return first
+
+    @classmethod
+    def _play_all(cls, kinds: Mapping[str, type[Node]], run: Run, times: int) -> Trial:
+        """Run the cases whose titles start with "random" `times` times, and the others once. Return the first trial.
+
+        The other cases already try every step of a protocol, so repeating them would cost much and find little.
+        """
+
+        def passed_trials() -> Iterator[Trial]:
+            for title in run.each(situations(cls)):
+                for _ in range(times if title.startswith("random") else 1):
+                    trial = cls(kinds, title, run.random.randrange(SEEDS), run)
+                    trial.play_case()
+                    yield trial
+
+        return cls.sample(passed_trials(), run.seed)
+
+    def play_case(self) -> None:
+        with watchdog.watching(self.kinds.values()), self.diagnosing(misconception={}):
+            super().play_case()
+
+    # -------------------------------------------------------------------------------------------- setting up
+
+    def create(self, groups: Sequence[str], replicas: int = 1, seed: int | None = None) -> Deployment:
+        """Start the learner's nodes, without any group in the configuration."""
+        classes = {name.lower(): kind for name, kind in self.kinds.items()}
+        seed = self.random.randrange(SEEDS) if seed is None else seed
+        self.store = Deployment(**classes, groups=groups, replicas=replicas, seed=seed)
+        self.store.deadline_s = self._deadline_s
+        self.world = self.store.world
+        self._values = itertools.count(1)
+        self._used_shards: set[int] = set()
+        return self.store
+
+    def deploy(self, *joined: str, spare: Sequence[str] = (), replicas: int = 1, seed: int | None = None) -> Deployment:
+        """Start the learner's nodes, and let the groups `joined` join. The groups `spare` run without any shards."""
+        store = self.create([*joined, *spare], replicas, seed)
+        self.owners = self.owners_in(store.reconfigure("join", list(joined)), joined)
+        return store
+
+    @staticmethod
+    def owners_in(config: Any, groups: Sequence[str]) -> list[str]:
+        """Return the owner of each shard, after checking that the configuration divides the shards among `groups`."""
+        owners = config.get("shards") if isinstance(config, dict) else None
+        share = NUM_SHARDS // len(groups)
+        if not isinstance(owners, list) or len(owners) != NUM_SHARDS or min(map(owners.count, groups)) < share:
+            raise StoreFailed(
+                Symptom.WRONG_RESULT,
+                "your controller did not return a balanced configuration; complete milestone 18.1 first",
+                got=config,
+            )
+        return owners
+
+    def unused_key(self, group: str) -> str:
+        """Return a key in a shard of `group` that the case has not used yet."""
+        shards = [shard for shard, owner in enumerate(self.owners) if owner == group and shard not in self._used_shards]
+        shard = self.random.choice(shards)
+        self._used_shards.add(shard)
+        return key_in(shard)
+
+    def key_on(self, group: str) -> str:
+        """Return an unused key of `group` after reading it through both routers, so that they know its owner."""
+        key = self.unused_key(group)
+        for router in ROUTERS:
+            self.store.execute(["read", key], router=router, client=LOADER)
+        return key
+
+    def append(self, key: str) -> list:
+        """Return an operation that appends a new value to `key`."""
+        return ["append", key, next(self._values)]
+
+    def force_snapshot(self, group: str) -> None:
+        """Append to an unused key of `group` until the group must have taken a snapshot."""
+        key = self.unused_key(group)
+        self.store.world.announce(f"appends to {key} through r2 until {group} has taken a snapshot")
+        for _ in range(SNAPSHOT_THRESHOLD + 2):
+            self.store.execute(["append", key, 0], router="r2", client=LOADER)
+
+    def points(self, first: int) -> Iterator[int]:
+        """Yield the numbers of the messages at which to interrupt a protocol.
+
+        Every iteration makes the same random choices, so that it repeats the previous run up to the interruption.
+        """
+        random_state = self.random.getstate()
+        for point in range(first, MAX_POINTS + 1):
+            self.random.setstate(random_state)
+            yield point
+
+    # -------------------------------------------------------------------------------------------- random scripts
+
+    def run_random_script(self, mix: random_scripts.Mix) -> None:
+        """Run a random script on three groups. If it fails, report the shortest part of it that fails too."""
+        seed = self.random.randrange(SEEDS)
+
+        def run(script: Sequence[random_scripts.Step]) -> None:
+            store = self.deploy(*random_scripts.GROUPS, replicas=mix.replicas, seed=seed)
+            for group in random_scripts.GROUPS:
+                store.execute(["read", key_in(self.owners.index(group))], client=LOADER)
+            random_scripts.run(script, store)
+
+        self.run_and_shrink(random_scripts.generate(mix, self.random), run)
+
+    def run_and_shrink(self, script: Sequence[Step], run: Callable[[Sequence[Step]], None]) -> None:
+        """Call ``run(script)``. If that raises `StoreFailed`, raise the failure of a shrunk script instead."""
+        original = self._failure_of(run, script)
+        if original is None:
+            return
+        original_store = self.store
+        events_left = SHRINK_EVENTS
+
+        def is_same(failure: StoreFailed | None) -> bool:
+            kind = (original.symptom, original.misconception)
+            return failure is not None and (failure.symptom, failure.misconception) == kind
+
+        def reproduce(candidate: list[Step]) -> list[Step] | None:
+            nonlocal events_left
+            failure = self._failure_of(run, candidate)
+            events_left -= self.world.events + EVENTS_PER_DEPLOYMENT
+            return candidate if is_same(failure) else None
+
+        self._deadline_s = SHRINK_DEADLINE_S
+        shrinker = Shrinker(script, reproduce, may_continue=lambda: events_left > 0)
+        shrinker.minimize(len(script) // 2)
+        shortest = shrinker.steps
+        self._deadline_s = DEADLINE_S
+        shrunk = self._failure_of(run, shortest)
+        if shrunk is not None:
+            self.store.world.announce(f"shrank this test from {len(script)} steps to {len(shortest)}")
+            raise shrunk
+        self.store = original_store
+        self.world = original_store.world
+        raise original
+
+    @staticmethod
+    def _failure_of(run: Callable[[Sequence[Step]], None], script: Sequence[Step]) -> StoreFailed | None:
+        try:
+            run(script)
+        except StoreFailed as failure:
+            return failure
+        return None
+
+    # -------------------------------------------------------------------------------------------- verdicts
+
+    @contextlib.contextmanager
+    def diagnosing(self, misconception: Mapping[str, Collection[Symptom]]) -> Iterator[None]:
+        """Turn a `StoreFailed` in the block into a verdict.
+
+        Args:
+            misconception: Maps the ID of each mistake to the symptoms that prove it within this block.
+        """
+        try:
+            yield
+        except StoreFailed as failure:
+            if self.world.violation is not None:
+                self._reject_violation(self.world.violation)
+            proved = (name for name, symptoms in misconception.items() if failure.symptom in symptoms)
+            shown = self._evidence(failure.keys)
+            self.must(
+                False,
+                misconception=failure.misconception or next(proved, ""),
+                sentence=failure.sentence,
+                expected=failure.expected,
+                got=failure.got,
+                show=lambda event: event.index in shown,
+            )
+
+    def _evidence(self, keys: Collection[str]) -> set[int]:
+        """Return the indexes of the events to show: faults, configuration changes and the requests that use `keys`.
+
+        The messages between groups and routers are included if there is room for them.
+        """
+        trace = self.world.trace
+        outline = set()
+        requests = set()
+        for index, (_, kind, node, detail) in enumerate(trace.records):
+            if kind == "call" and (not keys or any(key in keys for _, key, _ in detail[-1])):
+                requests.add((node, detail[0]))
+            is_request = kind in ("call", "return") and (node, detail[0]) in requests
+            if is_request or kind in ("crash", "restart") or (kind == "note" and self.world.hosts[node].client):
+                outline.add(index)
+        first_call = min((index for index in outline if trace.records[index][1] == "call"), default=len(trace))
+        messages = {event.index for event in trace[first_call:] if self._is_between_sites(event)}
+        return outline | messages if len(outline) + len(messages) <= MAX_EVIDENCE_LINES else outline
+
+    def _is_between_sites(self, event: Event) -> bool:
+        """Return whether the event is the arrival or loss of a message between two groups or a router and a group."""
+        if event.kind not in ("deliver", "lose") or any(
+            self.world.hosts[end].client for end in (event.node, event.peer)
+        ):
+            return False
+        sites = {group_of(event.node), group_of(event.peer)}
+        return len(sites) == 2 and CONTROLLER not in sites

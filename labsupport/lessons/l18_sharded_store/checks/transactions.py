@@ -1,0 +1,409 @@
+"""The check of milestone 18.4: transactions across shards must be atomic and strictly serializable.
+
+Most cases interrupt one transaction on two groups before its first message, then before its second message, and so on.
+They therefore reach the critical moments of any commit protocol without knowing its messages.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l18_sharded_store.checks.random_scripts import GROUPS, Mix
+from labsupport.lessons.l18_sharded_store.checks.store_trial import SETTLE_S, StoreTrial
+from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, shard_of
+from labsupport.lessons.l18_sharded_store.deployment import (
+    CLIENT_TIMEOUT_S,
+    DEADLINE_S,
+    LOADER,
+    Call,
+    Deployment,
+    neighbor_of,
+)
+from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, NOT_ATOMIC, Symptom
+from labsupport.lessons.l18_sharded_store.network import Tripwire
+
+LONG_DELAY_S = 3.0
+WINDOW_S = 0.3  # Other requests get this much time to run while a transaction is interrupted.
+RECOVERY_STEP_S = 0.05  # A recovery that has just begun gets this much time to record its decision.
+# Groups that have left get the time for the slowest recovery of a transaction, and then for handing over their shards.
+DEPARTURE_S = DEADLINE_S + SETTLE_S
+AFTER_A_DELAY = {"outcomes_disagree": NOT_ATOMIC, "orphaned_locks": [Symptom.STUCK]}
+NOT_ISOLATED = (Symptom.ANOMALY, Symptom.STALE)
+
+
+@dataclasses.dataclass(frozen=True)
+class Interruption:
+    """A transaction through r1 that a fault has interrupted. Its first keys are `x` of g1 and `y` of g2."""
+
+    store: Deployment
+    call: Call
+    keys: Sequence[str]
+
+    @property
+    def x(self) -> str:
+        return self.keys[0]
+
+    @property
+    def y(self) -> str:
+        return self.keys[1]
+
+    def meanwhile(self, *requests: Sequence[list]) -> None:
+        """Start requests through r2, and give them a moment to complete. They may also wait for the transaction."""
+        self._wait_briefly([self.store.start(*operations, routers=["r2"]) for operations in requests])
+
+    def read_each_key_twice(self) -> None:
+        """Read each key through r2, and then again unless its first read is still waiting for the transaction."""
+        keys = self.keys
+        for _ in range(2):
+            calls = {key: self.store.start(["read", key], routers=["r2"]) for key in keys}
+            self._wait_briefly(calls.values())
+            keys = [key for key, call in calls.items() if call.is_done]
+
+    def _wait_briefly(self, calls: Collection[Call]) -> None:
+        self.store.run_until(lambda: all(call.is_done for call in calls), WINDOW_S)
+
+    def resume(self) -> None:
+        """End the network faults, and verify the history."""
+        self.store.heal()
+        self.store.verify()
+
+
+def _delay_protocol(store: Deployment) -> None:
+    """Delay all messages of the transaction, whether the router or a group coordinates it."""
+    store.hold("r1", "g1", "g2")
+    store.hold("g1", "g2")
+
+
+def _delay_protocol_of_three_groups(store: Deployment) -> None:
+    _delay_protocol(store)
+    store.hold("g3", "r1", "g1", "g2")
+
+
+def _delay_router(store: Deployment) -> None:
+    store.hold("r1", *(group for group in GROUPS if store.world.nodes_of([group])))
+
+
+def _isolate_router(store: Deployment) -> None:
+    store.cut("r1", "g1", "g2")
+
+
+def _cut_protocol(store: Deployment) -> None:
+    store.cut("r1", "g1", "g2")
+    store.cut("g1", "g2")
+
+
+def _isolate_participant(store: Deployment) -> None:
+    store.cut("g2", "r1", "g1")
+
+
+def _runs_into(tripwire: Tripwire, call: Call, store: Deployment) -> bool:
+    """Run a transaction until it triggers `tripwire`. Return False if it finishes with fewer messages."""
+    store.run_until(lambda: tripwire.has_fired() or call.is_done, store.deadline_s)
+    # A protocol may respond to the client before it has informed all participants.
+    if store.run_until(tripwire.has_fired, WINDOW_S):
+        return True
+    store.world.tripwire = None
+    return False
+
+
+class TransactionCheck(StoreTrial):
+    """Test requests with several operations."""
+
+    passed = "every history was strictly serializable, including those with crashes and migrations during a commit"
+
+    @situation("transactions read and append on one, two and three groups")
+    def no_faults(self) -> None:
+        store = self.deploy("g1", "g2", "g3")
+        x, y, z, neighbor = (self.key_on(group) for group in ("g1", "g2", "g3", "g1"))
+        store.execute(self.append(x), ["read", x], self.append(x))
+        store.execute(self.append(neighbor), ["read", x], router="r2")
+        store.execute(["read", y], self.append(x), self.append(y), ["read", x], ["read", y])
+        store.execute(self.append(z), ["read", neighbor], self.append(y), ["read", x], router="r2")
+        with self.diagnosing(misconception={"read_ignores_locks": [Symptom.STALE]}):
+            store.verify()
+
+    @situation("the messages of a finished transaction are delivered again")
+    def delayed_duplicates(self) -> None:
+        store = self.deploy("g1", "g2")
+        x = self.key_on("g1")
+        y = self.key_on("g2")
+        store.execute(self.append(x), self.append(y))
+        store.sleep(WINDOW_S)
+        earlier = store.world.sent_messages()
+        with self.diagnosing_transactions(misconception={"locks_after_outcome": [Symptom.STUCK]}):
+            # In reverse order, a request for a lock arrives after the message that released that lock.
+            for duplicates, client in ((earlier, "c2"), (earlier[::-1], "c3")):
+                store.world.redeliver(duplicates)
+                store.sleep(WINDOW_S)
+                store.execute(self.append(y), self.append(x), client=client)
+            store.verify()
+
+    @situation("the router's messages are delayed for three seconds at each step")
+    def slow_coordinator(self) -> None:
+        # The client waits for its first attempt, so that a retry cannot make up for a false acknowledgement.
+        for scene in self.interruptions(_delay_router, timeout_s=LONG_DELAY_S + 2.0):
+            with self.diagnosing_transactions(misconception=AFTER_A_DELAY):
+                scene.store.sleep(LONG_DELAY_S)
+                scene.resume()
+
+    @situation("the router's messages are delayed at each step, until the groups start to recover")
+    def recovery_overtakes_router(self) -> None:
+        # After a delay of three seconds, most routers have given up. This one still receives its responses.
+        for scene in self.interruptions(_delay_router, timeout_s=LONG_DELAY_S + 2.0):
+            recovery = scene.store.world.tripwire = Tripwire(["g1", "g2"], remaining=1, action=lambda: None)
+            with self.diagnosing_transactions(misconception=AFTER_A_DELAY):
+                scene.store.run_until(recovery.has_fired, SETTLE_S)
+                scene.store.sleep(RECOVERY_STEP_S)
+                scene.resume()
+
+    @situation("all messages are delayed for three seconds at each step, and the router's arrive first")
+    def slow_network(self) -> None:
+        for scene in self.interruptions(_delay_protocol):
+            with self.diagnosing_transactions(misconception=AFTER_A_DELAY):
+                scene.store.sleep(LONG_DELAY_S)
+                router_rule, _ = scene.store.world.rules
+                scene.store.world.remove_rule(router_rule)
+                scene.store.sleep(WINDOW_S)
+                scene.resume()
+
+    @situation("a participant is partitioned for three seconds at each step")
+    def partitioned_participant(self) -> None:
+        for scene in self.interruptions(_isolate_participant):
+            with self.diagnosing_transactions(misconception=AFTER_A_DELAY):
+                scene.store.sleep(LONG_DELAY_S)
+                scene.resume()
+
+    @situation("the router crashes at each step, and the client never retries")
+    def abandoned(self) -> None:
+        for scene in self.interruptions(_isolate_router):
+            scene.call.is_abandoned = True
+            scene.store.crash("r1")
+            diagnoses = {"partial_commit": [Symptom.PARTIAL], "orphaned_locks": [Symptom.STUCK]}
+            with self.diagnosing_transactions(misconception=diagnoses):
+                scene.store.sleep(SETTLE_S)
+                scene.store.execute(self.append(scene.x), self.append(scene.y), router="r2")
+                scene.store.verify()
+
+    @situation("the router crashes at each step, and the client retries at the other router")
+    def retried(self) -> None:
+        for scene in self.interruptions(_isolate_router, self.read_and_append, routers=["r1", "r2"]):
+            scene.store.crash("r1")
+            with self.diagnosing_transactions(misconception={}):
+                scene.store.verify()
+
+    @situation("a client loses the response to a transaction, and retries after another one")
+    def response_lost(self) -> None:
+        store = self.deploy("g1", "g2")
+        x = self.key_on("g1")
+        y = self.key_on("g2")
+        call = store.execute_and_lose_response(["read", x], self.append(y), ["read", y])
+        store.execute(self.append(x), self.append(y))
+        store.retry(call, ["r2"])
+        with self.diagnosing_transactions(misconception={"retry_reads_again": [Symptom.ANOMALY]}):
+            store.verify()
+
+    @situation("two transactions append to the same keys in opposite orders")
+    def opposite_orders(self) -> None:
+        for scene in self.interruptions(_delay_protocol):
+            diagnoses = {"not_isolated": [Symptom.ANOMALY], "conflict_never_resolves": [Symptom.STUCK]}
+            with self.diagnosing_transactions(misconception=diagnoses):
+                scene.meanwhile([self.append(scene.y), self.append(scene.x)])
+                scene.resume()
+
+    @situation("single-key reads run at each step of a commit")
+    def single_key_reads(self) -> None:
+        for scene in self.interruptions(_delay_protocol):
+            with self.diagnosing_transactions(misconception={"read_ignores_locks": NOT_ISOLATED}):
+                for _ in range(2):
+                    scene.meanwhile([["read", scene.x]], [["read", scene.y]])
+                scene.resume()
+
+    @situation("single-key reads and then appends run at each step of a commit")
+    def single_key_appends(self) -> None:
+        for scene in self.interruptions(_delay_protocol, self.read_and_append):
+            with self.diagnosing_transactions(misconception={}):
+                scene.meanwhile([["read", scene.x]], [["read", scene.y]])
+                scene.meanwhile([self.append(scene.x)], [self.append(scene.y)])
+                scene.resume()
+
+    @situation("a read-only transaction runs at each step of a commit")
+    def read_only_transaction(self) -> None:
+        for scene in self.interruptions(_delay_protocol):
+            with self.diagnosing_transactions(misconception={"read_ignores_locks": NOT_ISOLATED}):
+                scene.meanwhile([["read", scene.x], ["read", scene.y]])
+                scene.resume()
+
+    @situation("a transaction commits at each step of a read-only transaction")
+    def commit_between_reads(self) -> None:
+        for scene in self.interruptions(_delay_protocol, lambda x, y: [["read", x], ["read", y]]):
+            with self.diagnosing_transactions(misconception={"reads_not_protected": [Symptom.ANOMALY]}):
+                scene.meanwhile([self.append(scene.x), self.append(scene.y)])
+                scene.resume()
+
+    @situation("two transactions each read the key that the other appends to")
+    def write_skew(self) -> None:
+        for scene in self.interruptions(_delay_protocol, lambda x, y: [["read", x], self.append(y)]):
+            with self.diagnosing_transactions(misconception={"reads_not_protected": [Symptom.ANOMALY]}):
+                scene.meanwhile([["read", scene.y], self.append(scene.x)])
+                scene.resume()
+
+    @situation("both participants restart from snapshots at each step")
+    def participants_restart(self) -> None:
+        for scene in self.interruptions(_delay_protocol):
+            with self.diagnosing_transactions(misconception={"blocks_unrelated_requests": [Symptom.STUCK]}):
+                for group in ("g1", "g2"):
+                    self.force_snapshot(group)
+            with self.diagnosing_transactions(misconception={"forgets_prepared_transaction": INCONSISTENT}):
+                scene.store.crash("g1", "g2", for_s=0.0)
+                scene.meanwhile([["read", scene.x], ["read", scene.y]])
+                scene.resume()
+
+    @situation("the router crashes permanently at each step, and both participants restart from snapshots")
+    def everything_restarts(self) -> None:
+        for scene in self.interruptions(_cut_protocol):
+            scene.call.is_abandoned = True
+            scene.store.crash("r1")
+            with self.diagnosing_transactions(misconception={"blocks_unrelated_requests": [Symptom.STUCK]}):
+                for group in ("g1", "g2"):
+                    self.force_snapshot(group)
+            diagnoses = {"forgets_prepared_transaction": [Symptom.PARTIAL, Symptom.STALE]}
+            with self.diagnosing_transactions(misconception=diagnoses):
+                scene.store.crash("g1", "g2", for_s=0.0)
+                scene.resume()
+
+    @situation("the router crashes permanently at each step, and the transaction's shards move to another group")
+    def migration_before_recovery(self) -> None:
+        for scene in self.interruptions(_cut_protocol, groups=GROUPS):
+            scene.call.is_abandoned = True
+            scene.store.crash("r1")
+            with self.diagnosing_transactions(misconception={"migration_drops_transaction": INCONSISTENT}):
+                for key in (scene.x, scene.y):
+                    scene.store.reconfigure("move", shard_of(key), "g3")
+                scene.store.sleep(1.0)
+                scene.resume()
+
+    @situation("the transaction's shards move to another group at each step")
+    def migration_during_commit(self) -> None:
+        for scene in self.interruptions(_delay_router, groups=GROUPS):
+            with self.diagnosing_transactions(misconception={"migration_drops_transaction": INCONSISTENT}):
+                for key in (scene.x, scene.y):
+                    scene.store.reconfigure("move", shard_of(key), "g3")
+                scene.store.sleep(1.0)
+                scene.meanwhile([["read", scene.x], ["read", scene.y]])
+                scene.resume()
+
+    @situation("the router crashes at each step, and both participants leave and are shut down")
+    def participants_depart(self) -> None:
+        for scene in self.interruptions(_cut_protocol, groups=GROUPS):
+            store = scene.store
+            scene.call.is_abandoned = True
+            store.crash("r1", for_s=0.0)
+            store.reconfigure("leave", ["g1", "g2"])
+            store.heal()
+            store.sleep(DEPARTURE_S)
+            store.crash("g1", "g2")
+            # If other shards are unavailable too, the mistake may be in the routing or the migration.
+            for group in ("g1", "g2"):
+                store.execute(["read", self.unused_key(group)], router="r2", client=LOADER)
+            diagnoses = {"needs_departed_group": [Symptom.STUCK], "migration_drops_transaction": INCONSISTENT}
+            with self.diagnosing_transactions(misconception=diagnoses):
+                store.verify()
+
+    @situation("other requests run at each step of a transaction on three groups")
+    def three_groups(self) -> None:
+        def keys() -> list[str]:
+            return [self.key_on(group) for group in GROUPS]
+
+        diagnoses = {"locks_only_some_keys": NOT_ISOLATED, "conflict_never_resolves": [Symptom.STUCK]}
+        for scene in self.interruptions(_delay_protocol_of_three_groups, groups=GROUPS, choose_keys=keys):
+            with self.diagnosing_transactions(misconception=diagnoses):
+                scene.read_each_key_twice()
+                scene.meanwhile([self.append(key) for key in reversed(scene.keys)])
+                scene.resume()
+
+    @situation("single-key reads run at each step of a transaction with several keys in each group")
+    def several_keys_per_group(self) -> None:
+        def keys() -> list[str]:
+            x, y, z = (self.key_on(group) for group in ("g1", "g2", "g2"))
+            return [x, y, z, neighbor_of(x), neighbor_of(y)]
+
+        for scene in self.interruptions(_delay_protocol, choose_keys=keys):
+            with self.diagnosing_transactions(misconception={"locks_only_some_keys": NOT_ISOLATED}):
+                scene.read_each_key_twice()
+                scene.resume()
+
+    @situation("the controller and an uninvolved group are down")
+    def no_central_coordinator(self) -> None:
+        store = self.deploy(*GROUPS)
+        keys = {group: self.key_on(group) for group in GROUPS}
+        store.crash(CONTROLLER)
+        for down in GROUPS:
+            store.crash(down)
+            with self.diagnosing_transactions(misconception={"blocks_unrelated_requests": [Symptom.STUCK]}):
+                store.execute(*(self.append(keys[group]) for group in GROUPS if group != down))
+            store.restart(down)
+            # These reads wait until the transaction has released its locks, which may need both participants.
+            store.verify()
+
+    @situation("random transactions, configuration changes and faults")
+    def random_faults(self) -> None:
+        for _ in range(2):
+            self.run_random_script(Mix(requests=24, max_operations=3, changes=4, faults=6))
+
+    @situation("random transactions, configuration changes and faults, with three replicas per group")
+    def random_faults_with_replicas(self) -> None:
+        self.run_random_script(Mix(requests=12, max_operations=3, changes=3, faults=4, replicas=3))
+
+    def read_and_append(self, x: str, y: str) -> list[list]:
+        """Return a transaction that reads and appends to both keys."""
+        return [["read", x], self.append(x), self.append(y), ["read", y]]
+
+    def interruptions(
+        self,
+        fault: Callable[[Deployment], None],
+        operations: Callable[..., list[list]] | None = None,
+        routers: Sequence[str] = ("r1",),
+        groups: Sequence[str] = ("g1", "g2"),
+        timeout_s: float = CLIENT_TIMEOUT_S,
+        choose_keys: Callable[[], list[str]] | None = None,
+    ) -> Iterator[Interruption]:
+        """Run a transaction repeatedly, and start `fault` one message later each time. Yield after each fault.
+
+        Args:
+            fault: Starts a network fault.
+            operations: Returns the transaction for the keys, which are its arguments. By default, it appends to each.
+            routers: The routers that the client tries in turn.
+            groups: The groups of the configuration.
+            timeout_s: How long the client waits for each attempt.
+            choose_keys: Returns the transaction's keys. By default, it has one key of g1 and one of g2.
+        """
+        # A fault before the first message would only postpone the whole transaction.
+        for point in self.points(first=2):
+            store = self.deploy(*groups)
+            keys = choose_keys() if choose_keys else [self.key_on("g1"), self.key_on("g2")]
+            sites = {"r1", *(self.owners[shard_of(key)] for key in keys)}
+            tripwire = Tripwire(sites, remaining=point, action=functools.partial(fault, store))
+            store.world.tripwire = tripwire
+            transaction = operations(*keys) if operations else [self.append(key) for key in keys]
+            call = store.start(*transaction, routers=routers)
+            call.timeout_s = timeout_s
+            if not _runs_into(tripwire, call, store):
+                store.verify()
+                return
+            yield Interruption(store, call, keys)
+
+    def diagnosing_transactions(
+        self, misconception: Mapping[str, Collection[Symptom]]
+    ) -> contextlib.AbstractContextManager[None]:
+        """Diagnose failures as `diagnosing` does, with two additions that hold in every case.
+
+        A duplicated append always proves the same mistake. An append that becomes visible only after its
+        acknowledgement proves that a read did not wait for it, unless `misconception` has another explanation.
+        """
+        diagnoses = {"applies_transaction_twice": [Symptom.DUPLICATE], **misconception}
+        diagnoses.setdefault("read_ignores_locks", [Symptom.STALE])
+        return self.diagnosing(misconception=diagnoses)
