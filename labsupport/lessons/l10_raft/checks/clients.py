@@ -159,14 +159,6 @@ class ClientCheck(RaftTrial):
                 2, sentence="after its re-election, n1 did not answer a read with the current value within 1 s"
             )
 
-    @situation(
-        "clients send requests during crashes, partitions and message loss",
-        formerly="clients ask, and everything goes wrong",
-    )
-    def random_faults(self) -> None:
-        for _ in range(2):
-            self.run_clients(loss=0.02, crashes_per_s=1.0, partitions_per_s=1.0, aim=0.8)
-
     @situation("a new leader overwrites the entry of a pending read or compare-and-set")
     def pending_read_or_cas_overwritten(self) -> None:
         successful_cas = Entry(90, ["cas", "x", None, 2])
@@ -181,3 +173,11 @@ class ClientCheck(RaftTrial):
                     "that the new leader n3 had put at the same index"
                 ),
             )
+
+    @situation(
+        "clients send requests during crashes, partitions and message loss",
+        formerly="clients ask, and everything goes wrong",
+    )
+    def random_faults(self) -> None:
+        for _ in range(2):
+            self.run_clients(loss=0.02, crashes_per_s=1.0, partitions_per_s=1.0, aim=0.8)
