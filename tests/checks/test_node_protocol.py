@@ -105,3 +105,8 @@ def test_a_reported_frame_is_a_list_on_the_wire_and_a_record_afterward():
     line = reports.encode(reports.Failed("ZeroDivisionError", "division by zero", [FRAME]))
     assert json.loads(line)["frames"] == [["answer.py", 3, "on_add", "1 / 0"]]
     assert with_types(reports.decode(line).frames) == with_types([FRAME])
+
+
+def test_a_nested_tuple_survives_as_a_timer_name():
+    name = ("retry", (1, ("n2", 3)))
+    assert protocol.restore_tuple(json.loads(json.dumps(name))) == name

@@ -266,7 +266,7 @@ def decode_actions(data: Any) -> list[Action]:
 
 def restore_tuple(name: Any) -> Any:
     """Convert a name that JSON has turned into a list back into a tuple, so that it is hashable again."""
-    return tuple(name) if isinstance(name, list) else name
+    return tuple(map(restore_tuple, name)) if isinstance(name, list) else name
 
 
 def _validated(data: Any, records: Mapping[str, Any]) -> Any:
