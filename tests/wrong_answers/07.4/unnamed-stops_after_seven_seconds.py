@@ -1,4 +1,4 @@
-"""The others hear of each change ten times, within a second: a partition may last longer."""
+"""The node gossips for only seven seconds after each change, but a partition may last longer."""
 
 from labsupport import Node, message
 
@@ -37,7 +37,7 @@ class Counter(Node):
         mine = self.up if message.delta > 0 else self.down
         mine[ctx.me] = mine.get(ctx.me, 0) + abs(message.delta)
         ctx.reply(message, AddOk())
-        self.left = 10
+        self.left = 70
         ctx.set_timer("tell", 0.1)
 
     def on_read(self, message, sender, ctx):
