@@ -156,13 +156,13 @@ def _define(answer: Answer, run: Run, cells: Cells, path: Sequence[str], cell_s:
             answer.data = base64.b64decode(packed.get("data", ""))
             lacking = str(packed.get("lacking", ""))[:MAX_LINE_LENGTH]
         except Stuck:
-            run.reject("", f"{CELLS_TOO_SLOW} {cell_s:g} seconds", evidence=child.where())
+            run.reject(misconception="", summary=f"{CELLS_TOO_SLOW} {cell_s:g} seconds", evidence=child.where())
         except MALFORMED_REPORT_ERRORS:
             lacking = "the objects that your cells define cannot be loaded"
     if lacking and child.failure:
         raise ChildEnded(child, what)
     if lacking:
-        run.reject("", lacking)
+        run.reject(misconception="", summary=lacking)
     # Forget the process that ran the cells, so that the verdict shows only output from processes that the check starts.
     answer.children.clear()
 
