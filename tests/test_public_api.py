@@ -27,8 +27,6 @@ EXAMPLE_TIMEOUT_S = 900
 NEED_SERVERS = [*TOPICS["Services"].split(), "LiveChart", "Assignment"]
 
 LESSONS = sorted({module.split(".")[2] for module in LESSON_LIBRARIES})
-CHECKED_LIBRARIES = list(LESSON_LIBRARIES)
-CHECKED_LIBRARIES = [module for module in CHECKED_LIBRARIES if module < "labsupport.lessons.l15"]  # Lessons 00 to 14.
 
 # Examples run in a fresh interpreter, as in a notebook, because they define messages and list the running services.
 RUN_EXAMPLES = """
@@ -155,12 +153,12 @@ def test_every_exported_name_has_an_example_that_uses_it_and_checks_a_result(doc
     assert missing == []
 
 
-@pytest.mark.parametrize("module", CHECKED_LIBRARIES)
+@pytest.mark.parametrize("module", LESSON_LIBRARIES)
 def test_every_function_and_class_of_a_lesson_library_has_an_example(module):
     assert names_without_example(module, entries_of(module)) == []
 
 
-@pytest.mark.parametrize("module", CHECKED_LIBRARIES)
+@pytest.mark.parametrize("module", LESSON_LIBRARIES)
 def test_every_function_and_class_of_a_lesson_library_documents_its_arguments(module):
     missing = [f"{entry.name}({name})" for entry in entries_of(module) for name in undocumented_parameters(entry)]
     assert missing == []

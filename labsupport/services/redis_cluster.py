@@ -23,6 +23,9 @@ class RedisCluster(Redis):
         nodes: The number of primaries, at least 3.
         partitions: Whether to support `partition` and `heal`.
 
+    Raises:
+        LearnerError: `nodes` is less than 3, or more than the course can start.
+
     >>> from labsupport import RedisCluster
     >>> with RedisCluster() as cluster:
     ...     print(cluster.owner_of("{ann}:cart") is cluster.owner_of("{ann}:orders"))

@@ -22,6 +22,10 @@ def run_in_process(function: Callable[..., object], *args: Any, **kwargs: Any) -
     A negative status is the number of the signal that killed the process. Output that the function has not flushed is
     lost in that case.
 
+    Args:
+        function: The function to call. It is copied to the process with cloudpickle, and its result is discarded.
+        args, kwargs: The arguments for `function`. They must be picklable, so pass a URL instead of a connection.
+
     Raises:
         LearnerError: The function raised an exception, or did not finish within a minute.
 

@@ -14,7 +14,29 @@ UNSERVED_ADDRESS = "Atlantis"
 
 @message
 class SubmitOrder:
-    """A client's request to run the saga for one order. A retry has the same `order_id`."""
+    """A client's request to run the saga for one order. The reply is an `OrderResult`.
+
+    The node in this example runs no saga. It reports every order as canceled.
+
+    Args:
+        order_id: The order's ID. A retry has the same ID.
+        customer: The customer to charge.
+        item: The item to reserve.
+        amount: The price to charge.
+        address: The address to ship the item to.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l15_transactions.shop import OrderResult, SubmitOrder
+    >>> class ClosedShop(Node):
+    ...     def on_submit_order(self, message, sender, ctx):
+    ...         ctx.reply(message, OrderResult(message.order_id, completed=False))
+    >>> class Buyer(Node):
+    ...     async def on_start(self, ctx):
+    ...         order = SubmitOrder("o1", customer="ann", item="bicycle", amount=60, address="Oslo")
+    ...         print(await ctx.rpc("orders", order))
+    >>> World({"orders": ClosedShop, "buyer": Buyer}).run()
+    OrderResult(order_id='o1', completed=False)
+    """
 
     order_id: str
     customer: str
@@ -25,7 +47,12 @@ class SubmitOrder:
 
 @message
 class OrderResult:
-    """The reply to `SubmitOrder`. `completed` is True if the order was shipped, and False if it was canceled."""
+    """The reply to `SubmitOrder`, whose example sends one.
+
+    Args:
+        order_id: The ID of the finished order.
+        completed: True if the order was shipped, and False if it was canceled.
+    """
 
     order_id: str
     completed: bool
@@ -33,7 +60,24 @@ class OrderResult:
 
 @message
 class ReserveStock:
-    """The step "reserve": set an item aside for an order."""
+    """The step "reserve": set an item aside for an order.
+
+    The example uses `Inventory`, the service that the check of exercise 15.3 provides. Its tandem is sold out.
+
+    Args:
+        order_id: The order's ID.
+        item: The item to reserve.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l15_transactions.shop import Inventory, ReserveStock
+    >>> class Buyer(Node):
+    ...     async def on_start(self, ctx):
+    ...         print(await ctx.rpc("inventory", ReserveStock("o1", item="bicycle")))
+    ...         print(await ctx.rpc("inventory", ReserveStock("o2", item="tandem")))
+    >>> World({"inventory": Inventory, "buyer": Buyer}).run()
+    StepResult(order_id='o1', step='reserve', ok=True)
+    StepResult(order_id='o2', step='reserve', ok=False)
+    """
 
     order_id: str
     item: str
@@ -41,14 +85,49 @@ class ReserveStock:
 
 @message
 class ReleaseStock:
-    """The step "release", which compensates for `ReserveStock`."""
+    """The step "release", which compensates for `ReserveStock`.
+
+    It succeeds even if the reservation has not arrived. The service then declines that reservation.
+
+    Args:
+        order_id: The ID of the order whose reservation is to be released.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l15_transactions.shop import Inventory, ReleaseStock, ReserveStock
+    >>> class Buyer(Node):
+    ...     async def on_start(self, ctx):
+    ...         print(await ctx.rpc("inventory", ReleaseStock("o1")))
+    ...         print(await ctx.rpc("inventory", ReserveStock("o1", item="bicycle")))
+    >>> World({"inventory": Inventory, "buyer": Buyer}).run()
+    StepResult(order_id='o1', step='release', ok=True)
+    StepResult(order_id='o1', step='reserve', ok=False)
+    """
 
     order_id: str
 
 
 @message
 class ChargeAccount:
-    """The step "charge": take `amount` from a customer's balance."""
+    """The step "charge": take `amount` from a customer's balance.
+
+    The service in this example has no accounts, so it declines every charge.
+
+    Args:
+        order_id: The ID of the order that the customer pays for.
+        customer: The customer's name.
+        amount: The amount to deduct. The charge is declined if the balance is less than that.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l15_transactions.shop import ChargeAccount, StepResult
+    >>> class NoAccounts(Node):
+    ...     def on_charge_account(self, message, sender, ctx):
+    ...         ctx.reply(message, StepResult(message.order_id, step="charge", ok=False))
+    >>> class Buyer(Node):
+    ...     async def on_start(self, ctx):
+    ...         print(await ctx.rpc("payments", ChargeAccount("o1", customer="ann", amount=60)))
+    >>> World({"payments": NoAccounts, "buyer": Buyer}).run()
+    StepResult(order_id='o1', step='charge', ok=False)
+    """
 
     order_id: str
     customer: str
@@ -57,14 +136,48 @@ class ChargeAccount:
 
 @message
 class RefundAccount:
-    """The step "refund", which compensates for `ChargeAccount`."""
+    """The step "refund", which compensates for `ChargeAccount`.
+
+    The service in this example never charges a customer, so it has nothing to return.
+
+    Args:
+        order_id: The ID of the order whose charge is to be refunded.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l15_transactions.shop import RefundAccount, StepResult
+    >>> class NoAccounts(Node):
+    ...     def on_refund_account(self, message, sender, ctx):
+    ...         ctx.reply(message, StepResult(message.order_id, step="refund", ok=True))
+    >>> class Buyer(Node):
+    ...     async def on_start(self, ctx):
+    ...         print(await ctx.rpc("payments", RefundAccount("o1")))
+    >>> World({"payments": NoAccounts, "buyer": Buyer}).run()
+    StepResult(order_id='o1', step='refund', ok=True)
+    """
 
     order_id: str
 
 
 @message
 class ShipOrder:
-    """The step "ship": send the parcel. It cannot be undone."""
+    """The step "ship": send the parcel. It cannot be undone.
+
+    The example uses `Shipping`, the service that the check of exercise 15.3 provides. It does not serve Atlantis.
+
+    Args:
+        order_id: The order's ID.
+        address: The parcel's destination.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l15_transactions.shop import ShipOrder, Shipping
+    >>> class Buyer(Node):
+    ...     async def on_start(self, ctx):
+    ...         print(await ctx.rpc("shipping", ShipOrder("o1", address="Oslo")))
+    ...         print(await ctx.rpc("shipping", ShipOrder("o2", address="Atlantis")))
+    >>> World({"shipping": Shipping, "buyer": Buyer}).run()
+    StepResult(order_id='o1', step='ship', ok=True)
+    StepResult(order_id='o2', step='ship', ok=False)
+    """
 
     order_id: str
     address: str
@@ -72,7 +185,13 @@ class ShipOrder:
 
 @message
 class StepResult:
-    """A service's reply. `step` is "reserve", "release", "charge", "refund" or "ship". A declined step is not `ok`."""
+    """A service's reply to the request for a step. The example of `ChargeAccount` sends one.
+
+    Args:
+        order_id: The order's ID.
+        step: "reserve", "release", "charge", "refund" or "ship".
+        ok: True if the step succeeded, and False if the service declined it.
+    """
 
     order_id: str
     step: str
@@ -81,14 +200,33 @@ class StepResult:
 
 @message
 class GetFunds:
-    """A query for a customer's balance."""
+    """A query for a customer's balance. The reply is `Funds`.
+
+    Args:
+        customer: The customer's name.
+
+    >>> from labsupport import Node, World
+    >>> from labsupport.lessons.l15_transactions.shop import Funds, GetFunds
+    >>> class FixedBalance(Node):
+    ...     def on_get_funds(self, message, sender, ctx):
+    ...         ctx.reply(message, Funds(amount=100))
+    >>> class Buyer(Node):
+    ...     async def on_start(self, ctx):
+    ...         print(await ctx.rpc("payments", GetFunds(customer="ann")))
+    >>> World({"payments": FixedBalance, "buyer": Buyer}).run()
+    Funds(amount=100)
+    """
 
     customer: str
 
 
 @message
 class Funds:
-    """The reply to `GetFunds`."""
+    """The reply to `GetFunds`, whose example sends one.
+
+    Args:
+        amount: The customer's current balance.
+    """
 
     amount: int
 

@@ -74,11 +74,27 @@ class Request:
 
 
 class LoadReport:
-    """The measurements of one simulated load test. Its methods measure the period from `start_s` to `end_s`, which is
-    the whole test by default. They raise `LearnerError` if that period is empty or not within the test.
+    """The measurements of one simulated load test, as `simulate` returns them.
+
+    The methods measure the period from `start_s` to `end_s`, which is the whole test by default. In the example, the
+    database is overloaded: it keeps executing queries, but after three seconds every response misses its deadline.
 
     Args:
         duration_s: How long the users send requests.
+
+    Raises:
+        LearnerError: The period that a method is asked to measure is empty or not within the test.
+
+    >>> from labsupport import Node
+    >>> from labsupport.lessons.l16_overload.prices import PriceQuery
+    >>> from labsupport.lessons.l16_overload.report import LoadReport
+    >>> from labsupport.lessons.l16_overload.simulation import Phase, simulate
+    >>> class Forwarder(Node):
+    ...     async def on_get_price(self, message, sender, ctx):
+    ...         ctx.reply(message, await ctx.rpc("db", PriceQuery(message.item), timeout_s=60))
+    >>> report: LoadReport = simulate(Forwarder, [Phase(5, rate=30, capacity=10)])
+    >>> report.offered_load(start_s=3), report.throughput(start_s=3), report.goodput(start_s=3)
+    (29.5, 10.5, 0.0)
     """
 
     def __init__(self, duration_s: float) -> None:

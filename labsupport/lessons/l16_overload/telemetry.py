@@ -32,6 +32,9 @@ def install_opentelemetry() -> None:
 def waterfall(spans: Iterable[ReadableSpan]) -> Waterfall:
     """Return a waterfall chart of finished OpenTelemetry spans, grouped by trace.
 
+    Args:
+        spans: The spans, such as the result of `InMemorySpanExporter.get_finished_spans`.
+
     Raises:
         LearnerError: There are no spans.
 

@@ -72,7 +72,10 @@ PRECONDITION_FAILED = 22
 class StateMachine(Protocol):
     """The deterministic service that a Raft group replicates. Commands, results and states are JSON values.
 
-    >>> class Counter:
+    Any class with these three methods is a state machine. Inheriting from this protocol is optional.
+
+    >>> from labsupport.lessons.l17_raft_project.contract import StateMachine
+    >>> class Counter(StateMachine):
     ...     total = 0
     ...     def apply(self, command):
     ...         self.total += command
@@ -81,8 +84,13 @@ class StateMachine(Protocol):
     ...         return self.total
     ...     def restore(self, state):
     ...         self.total = state
-    >>> Counter().apply(5)
+    >>> counter = Counter()
+    >>> counter.apply(5)
     5
+    >>> replica = Counter()
+    >>> replica.restore(counter.snapshot())
+    >>> replica.apply(2)
+    7
     """
 
     def apply(self, command: Any) -> Any:
@@ -167,7 +175,10 @@ class ClientRequest:
 
 @message
 class ClientResponse:
-    """The response to a `ClientRequest` whose command has been applied. `result` is what `apply` returned.
+    """The response to a `ClientRequest` whose command has been applied.
+
+    Args:
+        result: The value that `StateMachine.apply` returned.
 
     >>> from labsupport.lessons.l17_raft_project.contract import ClientResponse
     >>> ClientResponse(result=True).result
@@ -204,6 +215,9 @@ class AddServer:
     The response is `MembershipChanged`, `NotLeader`, or an `Error` with code 11 if the leader cannot start a change
     yet. A request that changes nothing succeeds too, so that it can be retried.
 
+    Args:
+        server: The name of the node to add.
+
     >>> from labsupport.lessons.l17_raft_project.contract import AddServer
     >>> AddServer("n4")
     AddServer(server='n4')
@@ -214,7 +228,10 @@ class AddServer:
 
 @message
 class RemoveServer:
-    """A request to remove `server`, which may be the leader, from the group. The responses are those of `AddServer`.
+    """A request to remove `server` from the group. The responses are those of `AddServer`.
+
+    Args:
+        server: The name of the server to remove, which may be the leader.
 
     >>> from labsupport.lessons.l17_raft_project.contract import RemoveServer
     >>> RemoveServer("n1")
@@ -226,7 +243,10 @@ class RemoveServer:
 
 @message
 class MembershipChanged:
-    """The response to `AddServer` or `RemoveServer`: the configuration `members` is committed.
+    """The response to `AddServer` or `RemoveServer`, once the requested configuration is committed.
+
+    Args:
+        members: The names of all servers in that configuration.
 
     >>> from labsupport.lessons.l17_raft_project.contract import MembershipChanged
     >>> MembershipChanged(["n1", "n2"]).members
@@ -241,6 +261,9 @@ class MembershipChanged:
 
 def as_client_request(request: ClientRequest | ReadKey | WriteKey | CompareAndSet) -> ClientRequest:
     """Translate a request of Maelstrom's lin-kv workload to a `ClientRequest`. Return a `ClientRequest` unchanged.
+
+    Args:
+        request: A `ReadKey`, `WriteKey`, `CompareAndSet` or `ClientRequest`. A `ReadKey` becomes a read-only request.
 
     >>> from labsupport.lessons.l17_raft_project.contract import WriteKey, as_client_request
     >>> as_client_request(WriteKey("x", 1)).command
@@ -257,6 +280,10 @@ def as_client_request(request: ClientRequest | ReadKey | WriteKey | CompareAndSe
 
 def result_response(request: ClientRequest | ReadKey | WriteKey | CompareAndSet, result: Any) -> Any:
     """Return the message that reports the state machine's `result` in the protocol that `request` belongs to.
+
+    Args:
+        request: The request as the client sent it, before `as_client_request` translated it.
+        result: The value that `StateMachine.apply` returned for the request's command.
 
     >>> from labsupport.lessons.l17_raft_project.contract import ClientRequest, ReadKey, result_response
     >>> result_response(ClientRequest(["read", "x"]), 1)
@@ -275,6 +302,10 @@ def result_response(request: ClientRequest | ReadKey | WriteKey | CompareAndSet,
 
 def not_leader_response(request: Any, leader_hint: str | None) -> Any:
     """Return `NotLeader`, or the equivalent error if `request` belongs to Maelstrom's lin-kv workload.
+
+    Args:
+        request: The request to reject, as the client or the administrator sent it.
+        leader_hint: The server that is believed to be the leader, or None if none is known.
 
     >>> from labsupport.lessons.l17_raft_project.contract import ClientRequest, ReadKey, not_leader_response
     >>> not_leader_response(ClientRequest(["read", "x"]), "n2")

@@ -21,6 +21,9 @@ AGENT = "agent"
 def shard_of(key: str) -> int:
     """Return the shard that `key` belongs to, a number from 0 to ``NUM_SHARDS - 1``.
 
+    Args:
+        key: A key of the store. It belongs to the same shard in every process and in every run.
+
     >>> from labsupport.lessons.l18_sharded_store.contract import shard_of
     >>> shard_of("x"), shard_of("y")
     (3, 9)
@@ -32,6 +35,9 @@ def shard_of(key: str) -> int:
 def group_of(node: str) -> str:
     """Return the group to which a replica or an agent belongs. For any other node, return its own name.
 
+    Args:
+        node: A node's name, such as "g2-a" or "r1".
+
     >>> from labsupport.lessons.l18_sharded_store.contract import group_of
     >>> group_of("g2-a"), group_of("g2-agent")
     ('g2', 'g2')
@@ -41,6 +47,10 @@ def group_of(node: str) -> str:
 
 def replicas_of(group: str, ctx: Any) -> list[str]:
     """Return the names of the Raft servers of `group`, in alphabetical order.
+
+    Args:
+        group: The name of a group, such as "g1" or `CONTROLLER`. An unknown group has no servers.
+        ctx: The calling node's context. Only `ctx.me` and `ctx.peers` are used.
 
     >>> from types import SimpleNamespace
     >>> from labsupport.lessons.l18_sharded_store.contract import replicas_of

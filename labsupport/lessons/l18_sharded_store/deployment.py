@@ -75,8 +75,9 @@ class Deployment:
         world: The simulation, a `World`. Use ``world.trace`` to see its events, and ``world["g1-a"]`` to see a node.
 
     Raises:
-        StoreFailed: A node raised an exception, or a response was malformed or did not arrive within ten simulated
-            seconds. Any method that waits can raise this exception.
+        LearnerError: `replicas` is not a number from 1 to 7.
+        StoreFailed: A node raised an exception, the nodes flooded the network, or a response was malformed or did not
+            arrive within ten simulated seconds. Any method that waits can raise this exception.
 
     >>> from labsupport import Node
     >>> from labsupport.lessons.l18_sharded_store.contract import StoreResponse
@@ -118,7 +119,11 @@ class Deployment:
     # -------------------------------------------------------------------------------------------- time
 
     def run_until(self, condition: Callable[[], object], timeout_s: float) -> bool:
-        """Run the simulation until `condition()` is truthy or `timeout_s` has passed. Return whether it is truthy."""
+        """Run the simulation until `condition()` is truthy or `timeout_s` has passed. Return whether it is truthy.
+
+        Raises:
+            StoreFailed: A node raised an exception, the nodes flooded the network, or a response was malformed.
+        """
         world = self.world
         end_s = world.now_s + timeout_s
         with world.watching():
@@ -135,11 +140,19 @@ class Deployment:
         return bool(condition())
 
     def sleep(self, seconds: float) -> None:
-        """Let `seconds` of simulated time pass."""
+        """Let `seconds` of simulated time pass.
+
+        Raises:
+            StoreFailed: A node raised an exception, the nodes flooded the network, or a response was malformed.
+        """
         self.run_until(lambda: False, seconds)
 
     def wait(self, *calls: Call) -> None:
-        """Wait for the responses to `calls`. By default, wait for all requests that have not been abandoned."""
+        """Wait for the responses to `calls`. By default, wait for all requests that have not been abandoned.
+
+        Raises:
+            StoreFailed: A response did not arrive within ten simulated seconds, or `run_until` detected a failure.
+        """
         awaited = calls or [call for call in self._calls if not call.is_abandoned]
         if not self.run_until(lambda: all(call.is_done for call in awaited), self.deadline_s):
             raise self._stuck(next(call for call in awaited if not call.is_done))
@@ -151,13 +164,31 @@ class Deployment:
     # -------------------------------------------------------------------------------------------- Raft commands
 
     def submit(self, group: str, command: Any) -> Any:
-        """Send a command directly to a Raft group, retry it until it has a result, and return that result."""
+        """Send a command directly to a Raft group, retry it until it has a result, and return that result.
+
+        Args:
+            group: The name of the group.
+            command: The command for the group's state machine.
+
+        Raises:
+            LearnerError: The deployment has no such group.
+            StoreFailed: The response did not arrive within ten simulated seconds, or `run_until` detected a failure.
+        """
         call = self.start_command(group, command)
         self.wait(call)
         return call.result
 
     def start_command(self, group: str, command: Any, *, is_traced: bool = True) -> Call:
-        """Start to send a command to a Raft group. If `is_traced` is true, the trace gets a line with the result."""
+        """Start to send a command to a Raft group, and return a call that can be passed to `wait`.
+
+        Args:
+            group: The name of the group.
+            command: The command for the group's state machine.
+            is_traced: Whether the trace gets a line with the result.
+
+        Raises:
+            LearnerError: The deployment has no such group.
+        """
         self._require_sites([group])
         call = Call(f"the command {json.dumps(command)} to {group}")
         self._calls.append(call)
@@ -185,7 +216,16 @@ class Deployment:
         return f"{group}-a"
 
     def reconfigure(self, kind: str, *arguments: Any) -> Any:
-        """Send "join", "leave" or "move" to the controller with a new request ID, and return the result."""
+        """Send a command to the controller with a new request ID, and return the result.
+
+        Args:
+            kind: "join", "leave" or "move".
+            arguments: The elements of the command that follow the request ID.
+
+        Raises:
+            LearnerError: The deployment has no controller.
+            StoreFailed: The response did not arrive within ten simulated seconds, or `run_until` detected a failure.
+        """
         return self.submit(CONTROLLER, [kind, self.new_request_id(), *arguments])
 
     def new_request_id(self) -> str:
@@ -195,13 +235,33 @@ class Deployment:
     # -------------------------------------------------------------------------------------------- client requests
 
     def execute(self, *operations: list, router: str = "r1", client: str | None = None) -> list:
-        """Execute the operations as one request through `router`, and return their results."""
+        """Execute the operations as one request through `router`, and return their results.
+
+        Args:
+            operations: Each is ``["read", key]`` or ``["append", key, value]``.
+            router: "r1" or "r2".
+            client: The client that sends the request, from "c1" to "c6". The default is the first idle client.
+
+        Raises:
+            LearnerError: `start` rejected the request.
+            StoreFailed: The response did not arrive within ten simulated seconds, or `run_until` detected a failure.
+        """
         call = self.start(*operations, routers=[router], client=client)
         self.wait(call)
         return call.result
 
     def start(self, *operations: list, routers: Sequence[str] = ("r1",), client: str | None = None) -> Call:
-        """Start a request without waiting for it. An idle client sends it, and retries at each of `routers` in turn."""
+        """Start a request without waiting for it, and return a call that can be passed to `wait`.
+
+        Args:
+            operations: Each is ``["read", key]`` or ``["append", key, value]``.
+            routers: The routers that the client tries in turn, until one of them responds.
+            client: The client that sends the request, from "c1" to "c6". The default is the first idle client.
+
+        Raises:
+            LearnerError: There is no operation, an operation is invalid, a router or the client does not exist, or no
+                client is idle.
+        """
         self._require_sites(routers)
         if not operations:
             raise LearnerError("A request needs at least one operation.", do='pass one, such as ["read", "x"]')
@@ -220,7 +280,15 @@ class Deployment:
         return call
 
     def execute_and_lose_response(self, *operations: list) -> Call:
-        """Execute a request through r1, but discard the response. The client waits until `retry` is called."""
+        """Execute a request through r1, but discard the response. The client waits until `retry` is called.
+
+        Args:
+            operations: Each is ``["read", key]`` or ``["append", key, value]``.
+
+        Raises:
+            LearnerError: `start` rejected the request.
+            StoreFailed: The response did not arrive within ten simulated seconds, or `run_until` detected a failure.
+        """
         call = self.start(*operations)
         call.loses_response = True
         if not self.run_until(lambda: not call.loses_response, self.deadline_s):
@@ -233,7 +301,12 @@ class Deployment:
         return next((client for client in CLIENTS if client not in busy), None)
 
     def retry(self, call: Call, routers: Sequence[str]) -> None:
-        """Make a client resume sending a request whose response it has lost."""
+        """Make a client resume sending a request whose response it has lost.
+
+        Args:
+            call: The result of `execute_and_lose_response`.
+            routers: The routers that the client tries in turn, until one of them responds.
+        """
         assert call.request is not None
         self.world.spawn(call.request.client, functools.partial(self._send, call, routers))
 
@@ -272,6 +345,9 @@ class Deployment:
         """Wait for all requests, read every key that they used, and check that the history is strictly serializable.
 
         Each value must have been appended only once.
+
+        Raises:
+            StoreFailed: The history is not strictly serializable, or `wait` detected a failure.
         """
         self.wait()
         recorded = [call for call in self._calls if call.number is not None]
@@ -298,6 +374,13 @@ class Deployment:
         """Crash nodes or whole groups, and restart them after `for_s` if it is given.
 
         Routers and agents lose their disks.
+
+        Args:
+            sites: The names of the nodes or groups. A group includes its agent.
+            for_s: The downtime in simulated seconds. By default, the nodes stay down until `restart` is called.
+
+        Raises:
+            LearnerError: The deployment has no node or group with one of these names.
         """
         self._require_sites(sites)
         if not self.world.events:
@@ -309,21 +392,55 @@ class Deployment:
             self.restart(*sites, after_s=for_s)
 
     def restart(self, *sites: str, after_s: float = 0.0) -> None:
-        """Restart crashed nodes or groups."""
+        """Restart crashed nodes or groups.
+
+        Args:
+            sites: The names of the nodes or groups. A node that is running is not affected.
+            after_s: The delay in simulated seconds. The method schedules the restart and returns immediately.
+
+        Raises:
+            LearnerError: The deployment has no node or group with one of these names.
+        """
         self._require_sites(sites)
         for node in self.world.nodes_of(sites):
             self.world.later(after_s, functools.partial(self.world.restart, node))
 
     def cut(self, first: str, *others: str, one_way: bool = False) -> Rule:
-        """Drop the messages between `first` and `others`, which are nodes or groups, until `heal` is called."""
+        """Drop the messages between `first` and `others`, which are nodes or groups, until `heal` is called.
+
+        Args:
+            first, others: The names of nodes or groups. The links among `others` are not affected.
+            one_way: Whether to affect only the messages from `first` to `others`, instead of both directions.
+
+        Raises:
+            LearnerError: The deployment has no node or group with one of these names.
+        """
         return self.disturb(first, *others, link=BROKEN, effect="are lost", one_way=one_way)
 
     def hold(self, first: str, *others: str, one_way: bool = False) -> Rule:
-        """Delay the messages between `first` and `others`, which are nodes or groups, until `heal` is called."""
+        """Delay the messages between `first` and `others`, which are nodes or groups, until `heal` is called.
+
+        Args:
+            first, others: The names of nodes or groups. The links among `others` are not affected.
+            one_way: Whether to affect only the messages from `first` to `others`, instead of both directions.
+
+        Raises:
+            LearnerError: The deployment has no node or group with one of these names.
+        """
         return self.disturb(first, *others, link=None, effect="are delayed", one_way=one_way)
 
     def disturb(self, first: str, *others: str, link: Link | None, effect: str, one_way: bool = False) -> Rule:
-        """Give the links between `first` and `others` the behavior `link`. The trace describes it as `effect`."""
+        """Change the behavior of the links between `first` and `others` until `heal` is called.
+
+        Args:
+            first, others: The names of nodes or groups. The links among `others` are not affected.
+            link: The new behavior, or None to hold the messages back.
+            effect: The words that describe the fault in the trace, such as "are lost".
+            one_way: Whether to affect only the messages from `first` to `others`, instead of both directions.
+
+        Raises:
+            LearnerError: The deployment has no node or group with one of these names.
+        """
         self._require_sites([first, *others])
         pairs = set(itertools.product(self.world.nodes_of([first]), self.world.nodes_of(others)))
         if one_way:

@@ -35,6 +35,18 @@ class StoreFailed(Exception):
         keys: The keys whose operations are relevant, or an empty collection if all are.
         expected, got: The two sides of the comparison that failed.
         misconception: The mistake that the failure proves by itself, or "".
+
+    >>> from labsupport import Node
+    >>> from labsupport.lessons.l18_sharded_store.deployment import Deployment
+    >>> from labsupport.lessons.l18_sharded_store.failures import StoreFailed
+    >>> class SilentRouter(Node):
+    ...     def on_store_request(self, message, sender, ctx):
+    ...         pass
+    >>> try:
+    ...     Deployment(router=SilentRouter).execute(["read", "x"])
+    ... except StoreFailed as failure:
+    ...     print(failure.symptom.name, failure.sentence)
+    STUCK the request [["read", "x"]] of c1 got no result within 10 s, despite retries
     """
 
     def __init__(

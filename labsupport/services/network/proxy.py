@@ -216,6 +216,9 @@ class Proxy(Relay):
             jitter_ms: the largest random deviation from `ms`, in either direction. Bytes still arrive in order.
             toward: "server" or "client" to delay one direction only. By default both are delayed, so a round trip
                 takes twice `ms` longer.
+
+        Raises:
+            LearnerError: `ms` or `jitter_ms` is negative, `toward` is not a direction, or the proxy has been closed.
         """
         if ms < 0:
             raise LearnerError(f"The latency cannot be negative ({ms:g} ms).")
@@ -227,6 +230,9 @@ class Proxy(Relay):
         """Limit each connection to `kb_per_s` thousand bytes per second, or remove the limit with None.
 
         Pass "server" or "client" as `toward` to limit only that direction.
+
+        Raises:
+            LearnerError: `kb_per_s` is zero or negative, `toward` is not a direction, or the proxy has been closed.
         """
         if kb_per_s is not None and kb_per_s <= 0:
             raise LearnerError(
@@ -239,6 +245,9 @@ class Proxy(Relay):
 
         Connections stay open, and neither end is notified. After `heal`, the blocked data arrives in order, as it would
         through TCP retransmission.
+
+        Raises:
+            LearnerError: `toward` is not a direction, or the proxy has been closed.
         """
         self._change(toward, silent=True)
 
@@ -247,6 +256,9 @@ class Proxy(Relay):
 
         The receiver gets exactly those bytes and then the end of the stream. The sender's connection is reset. Pass
         "server" or "client" as `toward` to count only that direction.
+
+        Raises:
+            LearnerError: `size` is less than 1, `toward` is not a direction, or the proxy has been closed.
         """
         if size < 1:
             raise LearnerError(
@@ -260,11 +272,18 @@ class Proxy(Relay):
 
         This happens when a machine loses power or a firewall forgets a connection. Both ends keep waiting, and their
         data is lost. After `heal`, the next byte that either end sends causes a reset.
+
+        Raises:
+            LearnerError: The proxy has been closed.
         """
         self._order(lambda: self.peers.update(dict.fromkeys(self.links - self.peers.keys(), "gone")))
 
     def reset(self) -> None:
-        """Reset every open connection at both ends with a TCP RST. New connections are not affected."""
+        """Reset every open connection at both ends with a TCP RST. New connections are not affected.
+
+        Raises:
+            LearnerError: The proxy has been closed.
+        """
 
         def act() -> None:
             for link in list(self.links):
@@ -273,7 +292,11 @@ class Proxy(Relay):
         self._order(act)
 
     def heal(self) -> None:
-        """Remove all faults, and deliver any data that the proxy has held back."""
+        """Remove all faults, and deliver any data that the proxy has held back.
+
+        Raises:
+            LearnerError: The proxy has been closed.
+        """
 
         def act() -> None:
             self.rules = {SERVER: Rule(), CLIENT: Rule()}
