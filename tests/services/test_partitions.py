@@ -199,7 +199,8 @@ def test_a_nats_stream_elects_a_new_leader_on_the_majority_side():
         until(lambda: nats.leader("ORDERS") is not first)
         until(lambda: not nats.monitor("/jsz", first)["meta_cluster"].get("leader"))
         nats.heal()
-        until(lambda: call(first, "STREAM.INFO.ORDERS")["cluster"]["leader"] == nats.leader("ORDERS").name)
+        # The key "leader" is missing until the node has rejoined.
+        until(lambda: call(first, "STREAM.INFO.ORDERS")["cluster"].get("leader") == nats.leader("ORDERS").name)
 
 
 def test_a_system_without_replication_cannot_be_partitioned():
