@@ -16,8 +16,9 @@ import pytest
 
 import labsupport
 from labsupport.node.messages import Message
-from labsupport.publish import api_reference
-from labsupport.publish.api_reference import LESSON_LIBRARIES, SUPPORTING_TYPES, TOPICS, Entry, describe
+from labsupport.publish.api_reference import pages
+from labsupport.publish.api_reference.contents import LESSON_LIBRARIES, SUPPORTING_TYPES, TOPICS
+from labsupport.publish.api_reference.entries import Entry, describe
 
 ROOT = Path(__file__).resolve().parents[1]
 NOTEBOOKS = sorted([*ROOT.glob("solutions/*.ipynb"), *ROOT.glob("lessons/*.ipynb")])
@@ -256,13 +257,25 @@ def test_the_earlier_import_paths_still_work():
     assert (Outcome, Verdict, load) == (labsupport.Outcome, labsupport.Verdict, labsupport.load_thrift)
 
 
+def stored_pages(docs: Path = ROOT / "docs") -> dict[str, str]:
+    paths = [docs / pages.INDEX, *(docs / pages.FOLDER).glob("*.md")]
+    return {str(path.relative_to(docs)): path.read_text("utf-8") for path in paths}
+
+
 def test_the_reference_is_up_to_date():
-    is_current = api_reference.PAGE.read_text("utf-8") == api_reference.render()
-    assert is_current, f"docs/api.md is outdated. Run: {api_reference.COMMAND}"
+    is_current = stored_pages() == pages.render()
+    assert is_current, f"The API reference is outdated. Run: {pages.COMMAND}"
+
+
+def test_writing_the_reference_deletes_the_page_of_a_removed_topic(tmp_path):
+    (tmp_path / pages.FOLDER).mkdir()
+    (tmp_path / pages.FOLDER / "removed.md").write_text("# Removed")
+    pages.write(tmp_path)
+    assert set(stored_pages(tmp_path)) == set(pages.render())
 
 
 def test_the_reference_contains_no_solution():
-    page = " ".join(api_reference.PAGE.read_text("utf-8").replace("\n...", "\n").split())
+    page = " ".join("\n".join(stored_pages().values()).replace("\n...", "\n").split())
     sources = "\n".join(source for path in ROOT.glob("solutions/*.ipynb") for source in cell_sources(path))
     solutions = re.findall(r"### BEGIN SOLUTION\n(.*?)### END SOLUTION", sources, re.DOTALL)
     assert solutions

@@ -122,7 +122,18 @@ def test_the_theme_switch_also_changes_the_diagrams(open_page):
     expect(page.locator(".lab-st").first).to_have_css("color", "rgb(220, 222, 225)")
 
 
-@pytest.mark.parametrize("path", ["index.html", START, RAFT, "lessons/CONCEPTS.html", "docs/api.html"])
+@pytest.mark.parametrize(
+    "path",
+    [
+        "index.html",
+        START,
+        RAFT,
+        "lessons/CONCEPTS.html",
+        "docs/api.html",
+        "docs/api/services.html",
+        "docs/api/lesson-18.html",
+    ],
+)
 def test_a_page_is_small_and_fits_every_screen(site, open_page, path):
     site.served.clear()
     page = open_page(path)

@@ -16,6 +16,7 @@ from labsupport.publish.site import recordings, redaction
 from labsupport.publish.site.book import landing, lesson_page, wording
 from labsupport.publish.site.book.scripts import SharedScripts
 
+MAX_PAGE_BYTES = 1_000_000
 LESSON_PAGES = ["lessons/00_start_here.html", "lessons/10_raft.html"]
 
 
@@ -36,10 +37,24 @@ def pages(files):
 
 
 def test_the_book_has_the_lessons_the_glossary_and_the_manual(site, pages):
-    manual = [f"docs/{path.stem}.html" for path in (ROOT / "docs").glob("*.md")]
+    manual = [str(path.relative_to(ROOT).with_suffix(".html")) for path in (ROOT / "docs").rglob("*.md")]
     assert set(pages) == {"index.html", "search.html", "lessons/CONCEPTS.html", *LESSON_PAGES, *manual}
     assert "WARNING" not in site.build.stderr
     assert "ERROR" not in site.build.stderr
+
+
+def test_the_sidebar_lists_the_subpages_in_the_order_of_their_index(pages):
+    titles = [link.get_text() for link in pages["docs/api.html"].select(".sidebar-tree .current-page .toctree-l2 a")]
+    assert titles[:3] == ["Exercises and predictions", "Nodes and messages", "Faults"]
+    assert titles[-1] == "The library of lesson 18"
+
+
+def test_every_page_is_small_with_its_scripts_styles_and_images(site, pages):
+    for name, page in pages.items():
+        path = site.folder / name
+        urls = {element.get("src") or element["href"] for element in page.select("[src], link[rel=stylesheet]")}
+        resources = [path.parent / urlsplit(url).path for url in urls if not url.startswith("data:")]
+        assert sum(file.stat().st_size for file in [path, *resources]) < MAX_PAGE_BYTES, name
 
 
 def test_a_second_build_would_run_nothing(site):

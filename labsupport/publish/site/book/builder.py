@@ -17,7 +17,7 @@ from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import disk_errors_explained
 from labsupport.processes import orphans
-from labsupport.publish import glossary, release
+from labsupport.publish import edition, glossary
 from labsupport.publish.site.book import extension, landing, lesson_page
 from labsupport.publish.site.book.scripts import SharedScripts
 
@@ -29,7 +29,6 @@ SETTINGS: dict[str, Any] = {
     "extensions": ["myst_nb", extension.__name__],
     "nb_execution_mode": "off",
     "myst_all_links_external": True,  # The course's extension resolves the links instead.
-    "suppress_warnings": ["myst.header"],  # The API reference skips a heading level on purpose.
     "smartquotes": False,  # It would turn the two hyphens of a command-line option into a dash.
     "highlight_language": "none",
     "pygments_style": "a11y-high-contrast-light",
@@ -86,12 +85,28 @@ def _write_sources(
         nbformat.write(page, source / "lessons" / f"{lesson.notebook}.ipynb")
 
     manual = _manual_pages()
-    (source / "docs").mkdir()
     for path in manual:
-        text = release.WITHHELD_LINK.sub(r"\1", path.read_text("utf-8"))
-        (source / "docs" / path.name).write_text(text, "utf-8")
+        _write_manual_page(path, source)
     index = landing.page(recordings, [path.stem for path in manual], scripts, browser_edition)
     (source / "index.md").write_text(index, "utf-8")
+
+
+def _write_manual_page(path: Path, source: Path) -> None:
+    """Write a page of the manual and its subpages to the book's sources.
+
+    The subpages of `NAME.md` are in the folder `NAME`. The sidebar lists them in the order in which the page links to
+    them.
+    """
+    text = edition.WITHHELD_LINK.sub(r"\1", path.read_text("utf-8"))
+    subpages = {f"{path.stem}/{subpage.name}": subpage for subpage in path.with_suffix("").glob("*.md")}
+    if subpages:
+        entries = "\n".join(sorted(subpages, key=text.find))
+        text += f"\n```{{toctree}}\n:hidden:\n{entries}\n```\n"
+    target = source / path.relative_to(locations.COURSE)
+    target.parent.mkdir(exist_ok=True)
+    target.write_text(text, "utf-8")
+    for subpage in subpages.values():
+        _write_manual_page(subpage, source)
 
 
 def _manual_pages() -> list[Path]:

@@ -1,0 +1,83 @@
+"""List the names that make up the public API."""
+
+# The names that `labsupport` exports, by topic.
+TOPICS = {
+    "Exercises and predictions": (
+        "check check_file replay hint progress predict saw what_you_saw doctor Verdict Outcome"
+    ),
+    "Nodes and messages": "Node Context message Error RequestFailed",
+    "Faults": "Faults Link Crash Pause Partition Skew",
+    "Simulation": "World Property explore ByHand",
+    "Real processes": "Cluster private_directory",
+    "Histories and consistency": "History Operation Ending linearizable Linearizable transactions",
+    "Services": (
+        "Cassandra open_session CeleryWorkers DynamoDB Etcd Gearman Kafka Nats PostgreSQL RabbitMQ Redis "
+        "RedisCluster Spark ZooKeeper start_all running_services Proxy load_thrift find_thrift_compiler"
+    ),
+    "Views": "SpaceTime drawn Logs Sliders Panel HistoryPicture HashRing Latencies LiveChart Assignment Table",
+    "Errors": "LabError LearnerError SetupError ServiceError LabBug",
+}
+
+# The API reference includes these classes although users never import them, because users receive instances of them or
+# inherit their methods.
+SUPPORTING_TYPES = {
+    "labsupport.services.base": "Service",
+    "labsupport.services.partitions": "PartedService",
+    "labsupport.services.node": "ServiceNode",
+    "labsupport.cluster.client": "ClusterClient",
+    "labsupport.sim.core": "ClientContext Violated",
+    "labsupport.sim.explore": "Exploration Counterexample",
+    "labsupport.sim.exhaustive": "SearchStage SearchLimits",
+    "labsupport.node.trace": "Trace Event",
+    "labsupport.view.cards": "Card",
+}
+
+# These are the lesson modules that notebooks import from, each with the names that a notebook may import.
+LESSON_LIBRARIES = {
+    "labsupport.lessons.l06_rabbitmq.comparison": "compare_brokers",
+    "labsupport.lessons.l08_stores.etcd": "put delete read changes compact Compacted",
+    "labsupport.lessons.l09_leader_election.leases": "grant keep_alive revoke create get put delete put_if_leader",
+    "labsupport.lessons.l09_leader_election.frozen": "Leaders",
+    "labsupport.lessons.l10_raft.raft": (
+        "Raft WithoutElections WithoutReplication WithoutPersistence WithoutSnapshots WithoutClients Log "
+        "RequestVoteResponse ReadKey WriteKey CompareAndSet Peek"
+    ),
+    "labsupport.lessons.l10_raft.yours": "your_raft",
+    "labsupport.lessons.l10_raft.figure_8": "Hasty Scribe SameEntries STAGES",
+    "labsupport.lessons.l11_paxos_zab.two_phase_commit": "Prepare Prepared Aborted Commit Abort",
+    "labsupport.lessons.l11_paxos_zab.nodes": "Propose Chosen Member QuorumNode",
+    "labsupport.lessons.l13_task_frameworks.map_reduce": "Count Counted Free Task Done Leave",
+    "labsupport.lessons.l14_order_system.fault_injection": "run_with_faults",
+    "labsupport.lessons.l14_order_system.pieces": "write_new lead",
+    "labsupport.lessons.l14_order_system.shop": "API_CRASHES",
+    "labsupport.lessons.l15_transactions.process": "run_in_process",
+    "labsupport.lessons.l16_overload.prices": "GetPrice PriceQuery Price UNAVAILABLE NOT_FOUND",
+    "labsupport.lessons.l16_overload.simulation": "simulate Phase",
+    "labsupport.lessons.l16_overload.report": "LoadReport",
+    "labsupport.lessons.l16_overload.telemetry": "install_opentelemetry waterfall",
+    "labsupport.lessons.l15_transactions.shop": (
+        "SubmitOrder OrderResult ReserveStock ReleaseStock ChargeAccount RefundAccount ShipOrder StepResult GetFunds "
+        "Funds"
+    ),
+    "labsupport.lessons.l17_raft_project.contract": (
+        "StateMachine KeyValueStore ClientRequest ClientResponse NotLeader AddServer RemoveServer MembershipChanged "
+        "RequestVote RequestVoteResponse AppendEntries AppendEntriesResponse InstallSnapshot as_client_request "
+        "result_response not_leader_response"
+    ),
+    "labsupport.lessons.l17_raft_project.scores": "score_card",
+    "labsupport.lessons.l18_sharded_store.contract": (
+        "NUM_SHARDS CONTROLLER shard_of group_of replicas_of StoreRequest StoreResponse"
+    ),
+    "labsupport.lessons.l18_sharded_store.groups": "GroupMember GroupClient",
+    "labsupport.lessons.l18_sharded_store.supplied_raft": "SuppliedRaft",
+    "labsupport.lessons.l18_sharded_store.deployment": "Deployment",
+    "labsupport.lessons.l18_sharded_store.failures": "StoreFailed",
+}
+
+# These members are left out of the reference. Their names are public only because other modules of the package call
+# them.
+INTERNAL_MEMBERS = {
+    "Proxy": "listen call poke announce change until post let_go",
+    "ClusterClient": "receive lose",
+    "Exploration": "add",
+}

@@ -1,0 +1,196 @@
+"""Write the API reference as Markdown: an index, one page per topic, and one page per lesson that has a library."""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import re
+import textwrap
+from collections.abc import Iterator
+from pathlib import Path
+
+from labsupport.lessons import catalogue
+from labsupport.publish.api_reference.contents import LESSON_LIBRARIES, SUPPORTING_TYPES, TOPICS
+from labsupport.publish.api_reference.entries import Entry, describe
+
+INDEX = "api.md"
+FOLDER = "api"
+COMMAND = "python3 -m labsupport.publish.api_reference"
+
+INTRODUCTION = f"""\
+# API reference
+
+The test suite runs every example in this reference. Its pages are generated from the docstrings by
+`{COMMAND}`, so edit the docstrings instead of the pages."""
+
+SUPPORTING_TOPIC = "Supporting types"
+NAMES_BY_TOPIC = {**TOPICS, SUPPORTING_TOPIC: " ".join(SUPPORTING_TYPES.values())}
+SECTION_TITLES = {"Args:": "Arguments", "Attributes:": "Attributes", "Returns:": "Returns", "Raises:": "Raises"}
+MAX_SIGNATURE_WIDTH = 100
+
+
+def render() -> dict[str, str]:
+    """Return the text of each page, by its path within the docs folder."""
+    pages = {INDEX: _index()}
+    for topic in TOPICS:
+        pages[f"{FOLDER}/{_topic_file(topic)}"] = _topic_page(topic)
+    pages[f"{FOLDER}/{_topic_file(SUPPORTING_TOPIC)}"] = _supporting_types_page()
+    for number, modules in _modules_by_lesson().items():
+        pages[f"{FOLDER}/{_lesson_file(number)}"] = _lesson_page(number, modules)
+    return {path: "\n\n".join(blocks) + "\n" for path, blocks in pages.items()}
+
+
+def write(docs: Path) -> None:
+    """Write the pages to the folder `docs`, and delete the pages of topics that no longer exist."""
+    pages = {docs / path: text for path, text in render().items()}
+    (docs / FOLDER).mkdir(exist_ok=True)
+    for outdated in set((docs / FOLDER).glob("*.md")) - set(pages):
+        outdated.unlink()
+    for path, text in pages.items():
+        path.write_text(text, encoding="utf-8")
+
+
+# The pages. Each function yields the Markdown blocks of one page.
+
+
+def _index() -> Iterator[str]:
+    yield INTRODUCTION
+
+    yield "## General-purpose names"
+    yield "Import these from the package root, for example `from labsupport import Node, World`."
+    rows = ["| Topic | Names |", "|---|---|"]
+    for topic, names in NAMES_BY_TOPIC.items():
+        page = f"{FOLDER}/{_topic_file(topic)}"
+        links = [f"[`{name}`]({page}#{_anchor(_heading(name))})" for name in names.split()]
+        rows.append(f"| [{topic}]({page}) | {', '.join(links)} |")
+    yield "\n".join(rows)
+
+    yield "## Lesson libraries"
+    yield "Import these from the module that is named in their heading."
+    rows = ["| Lesson | Modules |", "|---|---|"]
+    for number, modules in _modules_by_lesson().items():
+        page = f"{FOLDER}/{_lesson_file(number)}"
+        links = [f"[`{module.rpartition('.')[2]}`]({page}#{_anchor(module)})" for module in modules]
+        rows.append(f"| [{number} {catalogue.lesson(number).title}]({page}) | {', '.join(links)} |")
+    yield "\n".join(rows)
+
+
+def _topic_page(topic: str) -> Iterator[str]:
+    yield f"# {topic}"
+    yield f"This page is part of the [API reference](../{INDEX}). Import these names from `labsupport`."
+    for name in TOPICS[topic].split():
+        yield f"## {_heading(name)}"
+        yield from _entry_blocks(describe("labsupport", name), member_level=3)
+
+
+def _supporting_types_page() -> Iterator[str]:
+    yield f"# {SUPPORTING_TOPIC}"
+    yield (
+        f"The functions and classes of the [API reference](../{INDEX}) return, accept or inherit from these types. "
+        "You do not need to import them."
+    )
+    for module, names in SUPPORTING_TYPES.items():
+        for name in names.split():
+            yield f"## {_heading(name)}"
+            yield f"Defined in `{module}`."
+            yield from _entry_blocks(describe(module, name), member_level=3, show_signature=False)
+
+
+def _lesson_page(number: str, modules: list[str]) -> Iterator[str]:
+    yield f"# The library of lesson {number}"
+    yield f"This page is part of the [API reference](../{INDEX}). Import each name from the module in its heading."
+    for module in modules:
+        summary, _, _ = inspect.cleandoc(importlib.import_module(module).__doc__ or "").partition("\n\n")
+        yield f"## `{module}`"
+        yield summary
+        for name in LESSON_LIBRARIES[module].split():
+            yield f"### `{module.rpartition('.')[2]}.{name}`"
+            yield from _entry_blocks(describe(module, name), member_level=4)
+
+
+# File names and anchors
+
+
+def _modules_by_lesson() -> dict[str, list[str]]:
+    """Return the modules of the lesson libraries, by the number of their lesson."""
+    modules: dict[str, list[str]] = {}
+    for module in LESSON_LIBRARIES:
+        number, _, _ = module.removeprefix("labsupport.lessons.l").partition("_")
+        modules.setdefault(number, []).append(module)
+    return modules
+
+
+def _topic_file(topic: str) -> str:
+    return f"{_anchor(topic)}.md"
+
+
+def _lesson_file(number: str) -> str:
+    return f"lesson-{number}.md"
+
+
+def _anchor(heading: str) -> str:
+    """Return the anchor that GitHub generates for a heading."""
+    return re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+
+
+def _heading(name: str) -> str:
+    """Return the Markdown heading for a top-level name.
+
+    A class gets the prefix "class", so that `linearizable` and `Linearizable` have different anchors.
+    """
+    return f"class `{name}`" if name[0].isupper() else f"`{name}`"
+
+
+def _link_to_class(name: str) -> str:
+    """Return a link from a page in `FOLDER` to a general-purpose class."""
+    topic = next(topic for topic, names in NAMES_BY_TOPIC.items() if name in names.split())
+    return f"[`{name}`]({_topic_file(topic)}#{_anchor(_heading(name))})"
+
+
+# Entries and docstrings
+
+
+def _entry_blocks(entry: Entry, *, member_level: int, show_signature: bool = True) -> Iterator[str]:
+    """Yield the Markdown blocks below an entry's heading. Its members get headings of level `member_level`."""
+    if show_signature and entry.parameters is not None:
+        lines = textwrap.wrap(_signature(entry), MAX_SIGNATURE_WIDTH, subsequent_indent="    ", break_on_hyphens=False)
+        yield "\n".join(["```python", *lines, "```"])
+    yield to_markdown(entry.docstring)
+    if entry.bases:
+        yield f"Inherits from {', '.join(_link_to_class(base) for base in entry.bases)}."
+    for member in entry.members:
+        yield f"{'#' * member_level} `{entry.name}.{_signature(member)}`"
+        yield to_markdown(member.docstring)
+
+
+def _signature(entry: Entry) -> str:
+    if entry.parameters is None:
+        return entry.name
+    return f"{entry.name}({', '.join(entry.parameters)})"
+
+
+def to_markdown(docstring: str) -> str:
+    """Convert a Google-style docstring with doctest examples to Markdown."""
+    blocks = []
+    for block in re.split(r"\n{2,}", docstring):
+        first_line, *rest = block.split("\n")
+        if first_line.startswith(">>>"):
+            blocks.append(f"```pycon\n{block}\n```")
+        elif first_line in SECTION_TITLES:
+            blocks.append(_section(SECTION_TITLES[first_line], rest))
+        else:
+            blocks.append(block)
+    return "\n\n".join(blocks)
+
+
+def _section(title: str, lines: list[str]) -> str:
+    """Convert the lines of a section such as "Args:" to Markdown."""
+    body = textwrap.dedent("\n".join(lines))
+    if title == "Returns":
+        return f"**Returns:** {' '.join(body.split())}"
+    items = []
+    for item in re.split(r"\n(?=\S)", body):
+        names, _, description = " ".join(item.split()).partition(": ")
+        quoted_names = ", ".join(f"`{name}`" for name in names.split(", "))
+        items.append(f"- {quoted_names}: {description}")
+    return "\n".join([f"**{title}**", "", *items])
