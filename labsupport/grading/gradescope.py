@@ -29,7 +29,7 @@ from labsupport.grading.intake import advice
 from labsupport.grading.intake.names import printable
 from labsupport.grading.reports import tables
 from labsupport.lessons import catalogue
-from labsupport.publish import release
+from labsupport.publish import edition, release
 
 # This maps each script's name in the autograder to its template in this folder.
 SCRIPTS = {"setup.sh": "gradescope_setup.sh", "run_autograder": "gradescope_run.sh"}
@@ -54,12 +54,12 @@ def export(arguments: argparse.Namespace) -> int:
             "This copy of the course has no solutions, and the autograder needs them to test itself.",
             do="run `python3 -m labsupport export` in a clone of the course",
         )
-    course = {**release.given_out(), solved: (release.ROOT / solved).read_bytes()}
+    course = {**edition.given_out(), solved: (release.ROOT / solved).read_bytes()}
     files = {f"course/{name}": data for name, data in course.items()}
     for name, here in SCRIPTS.items():
         script = Path(__file__).with_name(here).read_text("utf-8")
         files[name] = script.format(number=lesson.number, seed=seed).encode()
-    release.pack(folder, files)
+    edition.pack(folder, files)
     print(
         (
             f"Upload {folder}.zip as the autograder of a programming assignment worth {lesson.points} points. "

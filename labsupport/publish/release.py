@@ -30,17 +30,8 @@ from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
 from labsupport.publish import glossary
 
-# These names are also imported from this module, so the ones that it does not use stay available too.
-from labsupport.publish.edition import (  # noqa: F401
-    FOR_LEARNERS,
-    NOT_FOR_LEARNERS,
-    NOT_GIVEN_OUT,
-    WITHHELD_LINK,
-    ZIP_EPOCH,
-    for_learners,
-    given_out,
-    pack,
-)
+# Earlier releases defined the three constants in this module, so they can still be imported from here.
+from labsupport.publish.edition import FOR_LEARNERS, NOT_FOR_LEARNERS, NOT_GIVEN_OUT, given_out, pack  # noqa: F401
 
 ROOT = locations.COURSE
 SOLUTIONS, LESSONS = catalogue.SOLUTIONS, ROOT / "lessons"

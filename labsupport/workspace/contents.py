@@ -11,7 +11,7 @@ from importlib import metadata
 from pathlib import Path
 
 from labsupport import locations
-from labsupport.publish import release, versions
+from labsupport.publish import edition, versions
 
 TEMPLATES = Path(__file__).with_name("templates")
 TEMPLATE_OF = {
@@ -31,7 +31,7 @@ def files() -> dict[str, bytes]:
     # The course is on no package index, so the workflow installs it from the learner's repository.
     distribution = metadata.distribution("labsupport")
     found[f".github/labsupport-{distribution.version}-py3-none-any.whl"] = _wheel(distribution)
-    return {name: release.for_learners(name, data) for name, data in found.items()}
+    return {name: edition.for_learners(name, data) for name, data in found.items()}
 
 
 def _wheel(distribution: metadata.Distribution) -> bytes:
@@ -52,7 +52,7 @@ def _wheel(distribution: metadata.Distribution) -> bytes:
     wheel = io.BytesIO()
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, data in members.items():
-            entry = zipfile.ZipInfo(name, release.ZIP_EPOCH)
+            entry = zipfile.ZipInfo(name, edition.ZIP_EPOCH)
             entry.external_attr = 0o644 << 16
             archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
     return wheel.getvalue()

@@ -13,7 +13,7 @@ from bs4 import BeautifulSoup
 
 from labsupport import formats
 from labsupport.checks.exercise import Lesson
-from labsupport.publish import release
+from labsupport.publish import edition
 from labsupport.publish.site.lite import runtime
 
 RECORDED = "labsupport/browser/recorded"  # `labsupport.browser.recordings` reads this folder.
@@ -23,7 +23,7 @@ SAW = re.compile(r'^saw\("([^"]+)"', re.MULTILINE)
 
 def write(folder: Path, recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]]) -> None:
     """Write the wheel of `labsupport` to `folder`. It has the files of the package that learners receive."""
-    files = {name: data for name, data in release.given_out().items() if name.startswith("labsupport/")}
+    files = {name: data for name, data in edition.given_out().items() if name.startswith("labsupport/")}
     sources = {}
     for lesson, notebook in recordings:
         cells = [cell for cell in notebook.cells if cell.cell_type == "code"]

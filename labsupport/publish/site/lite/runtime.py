@@ -23,7 +23,7 @@ from pathlib import Path
 
 from labsupport.environment import packages, pip_settings, uv_download
 from labsupport.errors import SetupError
-from labsupport.publish.release import ZIP_EPOCH
+from labsupport.publish.edition import ZIP_EPOCH
 
 # This must be the version of Pyodide for which the kernel in kernel.txt was built.
 VERSION = "314.0.6"
