@@ -26,7 +26,7 @@ class PersistenceCheck(RaftTrial):
         )
 
     @situation("a deposed leader contacts a restarted node", formerly="a node that knew a later term has crashed")
-    def restart_keeps_term(self) -> None:
+    def deposed_leader_contacts_restarted_node(self) -> None:
         script = [(0.1, "n2", AppendEntries(5, 0, 0, [], 0)), (0.3, "n3", AppendEntries(4, 0, 0, [], 0))]
         self.run_script(script, *TWO_CRASHES)
         self.reject_if(

@@ -35,7 +35,7 @@ class SnapshotCheck(RaftTrial):
     passed = "the logs stayed short, and no node lost an entry or a snapshot that it had acknowledged"
 
     @situation("a node applies 30 entries", formerly="thirty entries are carried out")
-    def log_is_compacted(self) -> None:
+    def log_outgrows_threshold(self) -> None:
         self.run_script([*thirty_entries(), (0.3, "ann", Peek("x"))])
         self.expect_value(30, sentence="n1's state is wrong after 30 committed entries, the last of which sets x to 30")
         length = len(self.log_on_disk())

@@ -71,7 +71,7 @@ class Invoices(QueueConsumer):
     # ---------------------------------------------------------------- test cases
 
     @situation("one invoice is processed without faults")
-    def no_fault(self) -> None:
+    def no_faults(self) -> None:
         self.next_worker()
         job = self.next_job()
         self.publish(job)

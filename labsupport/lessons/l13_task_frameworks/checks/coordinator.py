@@ -53,7 +53,7 @@ class Coordinating(Trial):
     before_errors = EVIDENCE_LABELS
 
     @situation("three workers run without faults", formerly="three workers, and nothing goes wrong")
-    def no_fault(self) -> None:
+    def no_faults(self) -> None:
         self.run_job([0.5, 0.5, 0.5], texts=9)
         held: set[int] = set()
         most = 0

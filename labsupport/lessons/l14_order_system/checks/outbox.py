@@ -29,7 +29,7 @@ class Outbox(shop.Shop):
     passed = "every paid order was charged once and packed once despite crashes, retries and broken connections"
 
     @situation("two orders are paid without faults")
-    def no_fault(self) -> None:
+    def no_faults(self) -> None:
         name = self.new_order()
         for self.order in (f"{name}0", name):  # The second ID is a prefix of the first.
             self.request_payment()
@@ -87,7 +87,7 @@ class Outbox(shop.Shop):
             expected="a publisher confirm or a committed AMQP transaction",
         )
 
-    @starts_lane(setup=no_fault)
+    @starts_lane(setup=no_faults)
     @situation("the broker restarts while it holds an event")
     def broker_restarts_with_event(self) -> None:
         self.broker_restarts()

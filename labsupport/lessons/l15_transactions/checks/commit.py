@@ -18,7 +18,7 @@ from labsupport.checks.run import situation
 from labsupport.lessons.l15_transactions.checks.scripted import (
     CLIENT,
     CLIENT_LINK,
-    MOMENT_S,
+    FAULT_DELAY_S,
     NODE_LINK,
     QUERY_TIMEOUT_S,
     Request,
@@ -94,7 +94,7 @@ class CommitCheck(ScriptedTrial):
     # Test cases
 
     @situation("all items are free")
-    def free_items(self) -> None:
+    def no_faults(self) -> None:
         bookings = [self.trip("t1"), Booking("t2", {"hotel": "suite"}, retry=False), self.trip("t3", at_s=0.2)]
         self.simulate(bookings, link=dataclasses.replace(NODE_LINK, delay_ms=45))
         for booking in bookings:
@@ -107,7 +107,7 @@ class CommitCheck(ScriptedTrial):
             )
 
     @situation("one participant's item is already booked")
-    def item_taken(self) -> None:
+    def item_already_booked(self) -> None:
         trip = self.trip("t2", at_s=1.0)
         room = {"hotel": trip.items["hotel"]}
         seat = Booking("t3", {"airline": trip.items["airline"]}, at_s=2 + DEADLINE_S)
@@ -128,7 +128,7 @@ class CommitCheck(ScriptedTrial):
         self.simulate([first, second])
 
     @situation("every message is duplicated")
-    def duplicates(self) -> None:
+    def duplicated_messages(self) -> None:
         link = dataclasses.replace(NODE_LINK, duplicate=1.0)
         trip = self.trip("t1")
         # The hotel is a little slower, so that the coordinator sees both of the others' votes before it decides.
@@ -143,7 +143,7 @@ class CommitCheck(ScriptedTrial):
         self.simulate(bookings, Pause("hotel", at_s=trip.at_s, for_s=0.2), link=link)
 
     @situation("the client repeats a request that is still waiting")
-    def repeated_request(self) -> None:
+    def pending_request_repeated(self) -> None:
         trip = dataclasses.replace(self.trip("t1"), retry=False, repeat_at_s=0.105)
         self.simulate([trip])
         self.require_commit(trip, because="its items were free and nothing failed")
@@ -186,13 +186,13 @@ class CommitCheck(ScriptedTrial):
             self.simulate([trip], links=links, until_s=until_s, calm_s=until_s + delay_s, probe_at_s=probe_at_s)
 
     @situation("an abort overtakes its Prepare")
-    def late_prepare(self) -> None:
+    def abort_overtakes_prepare(self) -> None:
         trip = self.trip("t1")
         self.makes = delaying_world("prepare", ["hotel"], delays_s=[DEADLINE_S + 2], until_s=DEADLINE_S)
         self.simulate([trip], calm_s=2 * DEADLINE_S + 2)
 
     @situation("a participant misses the decision")
-    def missed_decision(self) -> None:
+    def participant_misses_decision(self) -> None:
         trip = self.trip("t2", at_s=1.0)
         rival = Booking("t1", {"rental": trip.items["rental"]})
         # The trip commits in the first run and aborts in the second, so a participant that guesses is wrong once.
@@ -203,7 +203,7 @@ class CommitCheck(ScriptedTrial):
             self.simulate(bookings, outage, calm_s=calm_s, probe_at_s=calm_s - 1)
 
     @situation("a participant crashes after it has voted")
-    def participant_crash(self) -> None:
+    def participant_crashes_after_voting(self) -> None:
         trip = self.trip("t1")
         voted_s = self.time_of_vote([trip], trip)
         crash = Crash("hotel", at_s=voted_s, restart_after_s=0.05)
@@ -213,15 +213,15 @@ class CommitCheck(ScriptedTrial):
         self.simulate([trip, rival], crash)
 
     @situation("a node crashes, and the client does not retry")
-    def crash_without_retry(self) -> None:
+    def crash_without_client_retry(self) -> None:
         trip = dataclasses.replace(self.trip("t1"), retry=False)
         self.simulate([trip])
         sends = [event for event in self.world.trace.of_kind("send") if event.at_s < trip.at_s + 0.2]
         for node, at_s in itertools.product((COORDINATOR, "hotel"), sorted({event.at_s for event in sends})[:8]):
-            self.simulate([trip], Crash(node, at_s=at_s + MOMENT_S, restart_after_s=0.5), calm_s=1.0)
+            self.simulate([trip], Crash(node, at_s=at_s + FAULT_DELAY_S, restart_after_s=0.5), calm_s=1.0)
 
     @situation("a node crashes while it saves its state")
-    def crash_during_save(self) -> None:
+    def crash_while_saving(self) -> None:
         trip = self.trip("t1")
         rival = Booking("t2", {"hotel": trip.items["hotel"]}, at_s=3.0)
         play = functools.partial(self.simulate, [trip, rival], calm_s=4.0)
@@ -231,7 +231,7 @@ class CommitCheck(ScriptedTrial):
         self.crash_at_each_save(play)
 
     @situation("the client retries while a presumed abort is in transit")
-    def retry_after_presumed_abort(self) -> None:
+    def retry_during_presumed_abort(self) -> None:
         trip = dataclasses.replace(self.trip("t1"), retry=False, repeat_at_s=3.0)
         crash = Crash(COORDINATOR, at_s=trip.at_s + 0.005, restart_after_s=0.05)
         self.makes = delaying_world("decision", PARTICIPANTS, delays_s=[4.0], until_s=7.0)
@@ -239,7 +239,7 @@ class CommitCheck(ScriptedTrial):
         self.simulate([trip], crash, calm_s=11.0, probe_at_s=6.9)
 
     @situation("the coordinator crashes while one participant lacks the decision")
-    def crash_during_second_phase(self) -> None:
+    def coordinator_crashes_in_second_phase(self) -> None:
         trip = self.trip("t1")
         voted_s = self.time_of_vote([trip], trip)
         outage = drop_incoming("hotel", NODES, at_s=voted_s, for_s=DEADLINE_S + 2)
@@ -288,7 +288,7 @@ class CommitCheck(ScriptedTrial):
             sentence=f"transaction {booking.txid} committed, but the hotel never sent a Vote message",
             show=self.about(booking),
         )
-        return (votes[0].at_s if votes else booking.at_s) + MOMENT_S
+        return (votes[0].at_s if votes else booking.at_s) + FAULT_DELAY_S
 
     def simulate(
         self,

@@ -118,7 +118,7 @@ class RecoveryCheck(Stage):
         self.recover_completely()
 
     @situation("the coordinator crashed after it had logged its decisions")
-    def logged_decisions(self) -> None:
+    def coordinator_crashed_after_deciding(self) -> None:
         self.prepare("commit")
         self.prepare("abort")
         self.prepare("commit", txid_prefix="web:order")
@@ -127,7 +127,7 @@ class RecoveryCheck(Stage):
         self.recover_completely()
 
     @situation("the coordinator crashed before it had decided")
-    def no_decision(self) -> None:
+    def coordinator_crashed_before_deciding(self) -> None:
         self.prepare(None)
         self.prepare(None, on=["bank"])
         self.prepare(None, on=["depot"])
@@ -135,7 +135,7 @@ class RecoveryCheck(Stage):
         self.recover_completely()
 
     @situation("another application also has prepared transactions")
-    def foreign_transactions(self) -> None:
+    def transactions_of_another_application(self) -> None:
         ours = self.prepare("commit")
         foreign = [self.prepare(None, gid=f"{prefix}:{ours.txid}") for prefix in ("billing", "shopfloor", "old-shop")]
         self.require_result(self.start_recovery(), unreachable=[])
@@ -150,7 +150,7 @@ class RecoveryCheck(Stage):
         self.require_resolved(ours)
 
     @situation("the procedure is killed and run again")
-    def killed_and_rerun(self) -> None:
+    def recovery_killed_and_rerun(self) -> None:
         for child, statement in self.each_statement(["commit", None], wanted=_may_write):
             self.kill(child, statement, "the last statement never reaches its server")
             for transaction in self.transactions:
@@ -158,7 +158,7 @@ class RecoveryCheck(Stage):
             self.recover_completely()
 
     @situation("a slow coordinator tries to commit during recovery")
-    def slow_coordinator(self) -> None:
+    def coordinator_commits_during_recovery(self) -> None:
         for child, statement in self.each_statement([None], wanted=_is_statement):
             [transaction] = self.transactions
             has_won = self.try_to_log_commit(transaction)
@@ -170,7 +170,7 @@ class RecoveryCheck(Stage):
                 break  # The coordinator would also be too late at every later statement.
 
     @situation("the coordinator's insert is still in progress during recovery")
-    def insert_in_progress(self) -> None:
+    def decision_insert_in_progress(self) -> None:
         transaction = self.prepare(None)
         with self.connect("bank") as coordinator, coordinator.transaction():
             coordinator.execute("INSERT INTO decisions VALUES (%s, 'commit')", [transaction.txid])
@@ -185,7 +185,7 @@ class RecoveryCheck(Stage):
         self.require_resolved(transaction)
 
     @situation("another process finishes a transaction during recovery")
-    def finished_concurrently(self) -> None:
+    def transaction_finished_concurrently(self) -> None:
         for child, statement in self.each_statement(["commit", "abort"], wanted=_finishes_transaction):
             for transaction, command in zip(self.transactions, ("COMMIT", "ROLLBACK"), strict=True):
                 if statement.event.concerns([transaction.gid]):

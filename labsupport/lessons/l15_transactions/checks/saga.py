@@ -16,7 +16,7 @@ from labsupport.lessons.l15_transactions import shop
 from labsupport.lessons.l15_transactions.checks.scripted import (
     CLIENT,
     CLIENT_LINK,
-    MOMENT_S,
+    FAULT_DELAY_S,
     NODE_LINK,
     QUERY_TIMEOUT_S,
     Request,
@@ -42,7 +42,7 @@ REQUEST_TYPES = {
     "ship": "ship_order",
 }
 COMPENSATIONS = {"reserve": "release", "charge": "refund"}
-START_S = 0.1
+SUBMIT_AT_S = 0.1
 DEADLINE_S = 15.0  # The statement allows this long to finish an order once there are no more faults.
 # By the end of an outage of this length, the orchestrator must have given up on a reservation or a charge.
 TIMEOUT_OUTAGE_S = 12.0
@@ -79,7 +79,7 @@ class SagaCheck(ScriptedTrial):
     # Test cases for the payment service
 
     @situation("a charge and a refund are each sent twice")
-    def repeated_requests(self) -> None:
+    def duplicated_charge_and_refund(self) -> None:
         amount = self.random.randint(11, 30)
         charge = ChargeAccount("o1", "ann", amount)
         self.run_payments(
@@ -103,7 +103,7 @@ class SagaCheck(ScriptedTrial):
         )
 
     @situation("a charge arrives after its refund")
-    def late_charge(self) -> None:
+    def charge_arrives_after_refund(self) -> None:
         amount = self.random.randint(11, 60)
         self.run_payments(
             Exchange(RefundAccount("o1"), True, OPENING_BALANCE),
@@ -114,7 +114,7 @@ class SagaCheck(ScriptedTrial):
         )
 
     @situation("the payment service crashes")
-    def payments_crash(self) -> None:
+    def payment_service_crashes(self) -> None:
         charge = ChargeAccount("o1", "ann", 60)
         declined = ChargeAccount("o2", "ann", 50)
         steps: list[tuple[ChargeAccount | RefundAccount, bool, int]] = [
@@ -165,7 +165,7 @@ class SagaCheck(ScriptedTrial):
         self.simulate([self.order("o3", address=shop.UNSERVED_ADDRESS)])
 
     @situation("every message is duplicated")
-    def duplicates(self) -> None:
+    def duplicated_messages(self) -> None:
         link = dataclasses.replace(NODE_LINK, duplicate=1.0)
         order = self.order("o1")
         self.simulate([order], link=link, diagnose=False)
@@ -175,9 +175,9 @@ class SagaCheck(ScriptedTrial):
         self.simulate([self.order("o2", address=shop.UNSERVED_ADDRESS)], link=link, diagnose=False)
 
     @situation("the client repeats a request that is still waiting")
-    def repeated_submission(self) -> None:
+    def pending_request_repeated(self) -> None:
         order = self.order("o1")
-        self.simulate([order], retry=False, repeat_at_s=START_S + 0.005)
+        self.simulate([order], retry=False, repeat_at_s=SUBMIT_AT_S + 0.005)
         self.require_completed(order, because="every service would have accepted it")
 
     @situation("a request is lost")
@@ -192,7 +192,7 @@ class SagaCheck(ScriptedTrial):
             )
 
     @situation("a step succeeds, but its responses are lost for a long time")
-    def unknown_outcome(self) -> None:
+    def step_responses_lost(self) -> None:
         order = self.order("o1")
         for service in ("inventory", "payments"):
             outage = drop_outgoing(service, at_s=0.0, for_s=TIMEOUT_OUTAGE_S)
@@ -207,7 +207,7 @@ class SagaCheck(ScriptedTrial):
             )
 
     @situation("the order is shipped, but the responses are lost for a long time")
-    def unknown_outcome_of_pivot(self) -> None:
+    def shipping_responses_lost(self) -> None:
         outage = drop_outgoing("shipping", at_s=0.0, for_s=LONG_OUTAGE_S)
         self.simulate([self.order("o1")], outage, calm_s=LONG_OUTAGE_S)
         self.simulate([self.order("o2", address=shop.UNSERVED_ADDRESS)], outage, calm_s=LONG_OUTAGE_S, retry=False)
@@ -218,7 +218,7 @@ class SagaCheck(ScriptedTrial):
         self.simulate([order])
         shipments = self.sent("ship", order)
         self.must(shipments, misconception="", sentence="the saga never sent ShipOrder for o1", show=self.about(order))
-        at_s = shipments[0].at_s + MOMENT_S
+        at_s = shipments[0].at_s + FAULT_DELAY_S
         for service in ("payments", "inventory"):
             outage = drop_incoming(service, NODES, at_s=at_s, for_s=LONG_OUTAGE_S)
             self.simulate([order], outage, calm_s=at_s + LONG_OUTAGE_S, retry=False)
@@ -232,16 +232,16 @@ class SagaCheck(ScriptedTrial):
             )
 
     @situation("the orchestrator crashes")
-    def orchestrator_crash(self) -> None:
+    def orchestrator_crashes(self) -> None:
         for order in (self.order("o1"), self.order("o2", address=shop.UNSERVED_ADDRESS)):
             self.simulate([order])
             sends = [event for event in self.trace.of_kind("send") if event.node == "orders" and event.at_s < 1.0]
             for at_s in sorted({event.at_s for event in sends})[:8]:
-                self.simulate([order], Crash("orders", at_s=at_s + MOMENT_S), calm_s=1.2, retry=False)
+                self.simulate([order], Crash("orders", at_s=at_s + FAULT_DELAY_S), calm_s=1.2, retry=False)
             self.crash_at_each_save(functools.partial(self.simulate, [order], calm_s=1.0, retry=False))
 
     @situation("the orchestrator crashes during an outage")
-    def crash_during_outage(self) -> None:
+    def orchestrator_crashes_during_outage(self) -> None:
         order = self.order("o1")
         # After its restart, the orchestrator must neither continue a canceled order nor cancel a shipped one.
         for outage in (
@@ -360,8 +360,8 @@ class SagaCheck(ScriptedTrial):
             repeat_at_s: A time at which the client submits each order once more, and then requires a result.
             diagnose: Whether to name mistakes. With many faults at once, the evidence is ambiguous.
         """
-        deadline_s = max(calm_s, START_S) + DEADLINE_S + 0.2
-        submissions = [Request(START_S, "orders", order, retry=retry) for order in orders]
+        deadline_s = max(calm_s, SUBMIT_AT_S) + DEADLINE_S + 0.2
+        submissions = [Request(SUBMIT_AT_S, "orders", order, retry=retry) for order in orders]
         queries = [
             Request(deadline_s, "payments", shop.GetFunds(order.customer), retry=True, timeout_s=QUERY_TIMEOUT_S)
             for order in orders

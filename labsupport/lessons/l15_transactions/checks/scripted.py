@@ -20,7 +20,7 @@ CLIENT = "client"
 # With constant delays, a run repeats the timing of an earlier run up to its first fault.
 NODE_LINK = Link(delay_ms=10, least_ms=0, distribution="constant")
 CLIENT_LINK = Link(delay_ms=1, least_ms=0, distribution="constant")
-MOMENT_S = 0.001  # A fault that should follow an event directly begins this much later.
+FAULT_DELAY_S = 0.001  # A fault that should follow an event directly begins this much later.
 QUERY_TIMEOUT_S = 0.05  # The client retries its queries, because a handler that saves can be made to crash.
 MAX_CRASH_POINTS = 80  # This bounds the work for an answer that saves on every tick of a timer.
 

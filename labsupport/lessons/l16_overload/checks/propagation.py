@@ -80,7 +80,7 @@ class PropagationCheck(QueueStage):
     # ---------------------------------------------------------------- test cases
 
     @situation("the relay publishes several orders in one batch, one of which is not sampled")
-    def relay_publishes_a_batch(self) -> None:
+    def batch_with_unsampled_order(self) -> None:
         orders = [self.new_order(), self.new_order(), self.new_order(sampled=False), self.new_order()]
         stored = self.call("api", run_api, calls=[(order.name, order.headers) for order in orders])
         for order, api in zip(orders, stored, strict=True):
@@ -109,7 +109,7 @@ class PropagationCheck(QueueStage):
             self.require_traced_message(order, api, relay, properties.headers or {})
 
     @situation("the packer receives messages from several traces, one of which is not sampled")
-    def packer_continues_traces(self) -> None:
+    def messages_from_several_traces(self) -> None:
         orders = [self.new_order(), self.new_order(sampled=False), self.new_order()]
         results = self.deliver([(order, order.headers) for order in orders])
         for order, packer in zip(orders, results, strict=True):

@@ -24,7 +24,7 @@ CAPACITY = 400  # The database is never overloaded, so only the injected faults 
 ISOLATED_FAILURE_INTERVAL = 25
 MIN_RESCUED_SHARE = 0.9
 MAX_ATTEMPTS = 3
-FAILING_REQUEST = 100
+FAILING_REQUEST_NUMBER = 100
 # A client that gives up exactly at the deadline passes, although its error still has to cross the network.
 DEADLINE_TOLERANCE_S = 0.01
 BUDGET_PERIOD_S = 10
@@ -34,10 +34,10 @@ BUDGET_RATIO = 0.2
 BUDGET_TOLERANCE = 5
 # A budget that keeps up with the isolated failures gains at least 1.3 tokens per second. Without a cap, it saves up
 # more in this time than the 105 retries that one period allows.
-CALM_S = 85
+HEALTHY_PERIOD_S = 85
 LONGEST_CASE = "40% of the first attempts are refused after a long healthy period"
-OPENING_S = 2
-CLOSING_S = 3
+MAX_TIME_TO_OPEN_S = 2
+MAX_TIME_TO_CLOSE_S = 3
 MAX_PROBES_PER_S = 5
 FAST_FAILURE_S = 0.1
 MIN_FAST_SHARE = 0.8
@@ -61,7 +61,7 @@ def is_frequent_failure(query: Query) -> bool:
 
 def one_item_fails(fault: Fault) -> FaultPlan:
     """Return a plan in which every query of one request fails, after the client has had time to fill its budget."""
-    return lambda query: fault if query.request and query.request.number == FAILING_REQUEST else None
+    return lambda query: fault if query.request and query.request.number == FAILING_REQUEST_NUMBER else None
 
 
 def outages(fault: Fault, *periods: tuple[float, float]) -> FaultPlan:
@@ -95,28 +95,28 @@ class RetriesCheck(LoadTrial):
         return cls.sample(passed_trials(), run.seed)
 
     @situation("the database is healthy")
-    def healthy(self) -> None:
+    def no_faults(self) -> None:
         self.run_load(steady(2))
         self.require_success("although the database was healthy", misconception="")
 
     @situation("an occasional query is refused")
-    def isolated_errors(self) -> None:
+    def occasional_query_refused(self) -> None:
         self.run_load(steady(7), faults=lambda query: Fault.REFUSED if is_isolated_failure(query) else None)
         self.require_rescue(0, misconception={"never_retries": not self.retries()})
 
     @situation("an occasional query is lost")
-    def isolated_losses(self) -> None:
+    def occasional_query_lost(self) -> None:
         self.run_load(steady(7), faults=lambda query: Fault.LOST if is_isolated_failure(query) else None)
         self.require_rescue(0, misconception={"timeouts_not_retried": not self.retries()})
 
     @situation("every query for one item is refused")
-    def persistent_error(self) -> None:
+    def one_item_always_refused(self) -> None:
         self.run_load(steady(3), faults=one_item_fails(Fault.REFUSED))
         self.require_attempt_limit()
         self.require_deadlines()
 
     @situation("every query for one item is lost")
-    def persistent_loss(self) -> None:
+    def one_item_always_lost(self) -> None:
         self.run_load(steady(3), faults=one_item_fails(Fault.LOST))
         self.require_attempt_limit()
         self.require_deadlines()
@@ -154,7 +154,7 @@ class RetriesCheck(LoadTrial):
         self.require_rescue(3, misconception="")
 
     @situation("40% of the first attempts are refused, and later only an occasional one")
-    def frequent_errors(self) -> None:
+    def many_queries_refused(self) -> None:
         def faults(query: Query) -> Fault | None:
             # The isolated failures start at once, so that a slow refill cannot save up tokens for the measured period.
             is_selected = is_frequent_failure if query.received_s < 10 else is_isolated_failure
@@ -169,7 +169,7 @@ class RetriesCheck(LoadTrial):
         self.require_rescue(20, misconception=diagnoses)
 
     @situation("40% of the first attempts are lost")
-    def frequent_losses(self) -> None:
+    def many_queries_lost(self) -> None:
         self.run_load(steady(10), faults=lambda query: Fault.LOST if is_frequent_failure(query) else None)
         was_retried = [len(request.queries) > 1 for request in self.affected(0)]
         self.require_budget(misconception={"no_retry_budget": share(was_retried) >= NEARLY_ALL})
@@ -191,7 +191,7 @@ class RetriesCheck(LoadTrial):
     @situation("after an outage, users first ask for items that do not exist")
     def unknown_items_after_outage(self) -> None:
         recovered_s = 3
-        closed_s = recovered_s + CLOSING_S
+        closed_s = recovered_s + MAX_TIME_TO_CLOSE_S
         outage = outages(Fault.REFUSED, (1, recovered_s))
 
         def is_unknown(query: Query) -> bool:
@@ -205,11 +205,11 @@ class RetriesCheck(LoadTrial):
 
     # This case comes last because it is the longest, so most wrong answers are rejected without waiting for it.
     @situation(LONGEST_CASE)
-    def frequent_errors_after_calm(self) -> None:
+    def many_queries_refused_after_healthy_period(self) -> None:
         def faults(query: Query) -> Fault | None:
-            return Fault.REFUSED if query.received_s >= CALM_S and is_frequent_failure(query) else None
+            return Fault.REFUSED if query.received_s >= HEALTHY_PERIOD_S and is_frequent_failure(query) else None
 
-        self.run_load(steady(CALM_S + BUDGET_PERIOD_S), faults=faults)
+        self.run_load(steady(HEALTHY_PERIOD_S + BUDGET_PERIOD_S), faults=faults)
         self.require_budget(misconception="budget_without_cap")
 
     # ---------------------------------------------------------------- requirements
@@ -299,8 +299,8 @@ class RetriesCheck(LoadTrial):
             if_never_open: The mistake to name if nearly all requests reached the database.
             if_reopened: The mistake to name if many queries were sent although the breaker had already opened.
         """
-        requests = self.report.sent_between(start_s + OPENING_S, end_s)
-        queries = [query for query in self.report.queries if start_s + OPENING_S <= query.received_s < end_s]
+        requests = self.report.sent_between(start_s + MAX_TIME_TO_OPEN_S, end_s)
+        queries = [query for query in self.report.queries if start_s + MAX_TIME_TO_OPEN_S <= query.received_s < end_s]
         busiest = busiest_period(queries, 1.0)
         shed_s = [request.sent_s for request in self.report.sent_between(start_s, end_s) if request.was_shed]
         # One deadline after the first rejection, no request from before the breaker opened can still be retrying.
@@ -312,7 +312,7 @@ class RetriesCheck(LoadTrial):
                 if_reopened: len(busiest_period(probes, 1.0)) > MAX_PROBES_PER_S,
             },
             sentence=f"the client sent {len(busiest)} queries within one second, although the database had been "
-            f"failing for more than {OPENING_S} s",
+            f"failing for more than {MAX_TIME_TO_OPEN_S} s",
             expected=f"at most {MAX_PROBES_PER_S} queries in any second",
             got=f"{len(busiest)} queries",
             examples=[query.request for query in busiest if query.request],
@@ -333,10 +333,10 @@ class RetriesCheck(LoadTrial):
         self, recovered_s: float, end_s: float, *, if_open: Misconception = "breaker_stays_open"
     ) -> None:
         """Require normal service soon after the database has recovered. Name `if_open` if requests are still shed."""
-        was_shed = [request.was_shed for request in self.failures(recovered_s + CLOSING_S, end_s)]
+        was_shed = [request.was_shed for request in self.failures(recovered_s + MAX_TIME_TO_CLOSE_S, end_s)]
         self.require_success(
-            f"more than {CLOSING_S} s after the database had recovered",
+            f"more than {MAX_TIME_TO_CLOSE_S} s after the database had recovered",
             misconception={if_open: most(was_shed)},
-            start_s=recovered_s + CLOSING_S,
+            start_s=recovered_s + MAX_TIME_TO_CLOSE_S,
             end_s=end_s,
         )

@@ -9,8 +9,8 @@ from labsupport.lessons.l16_overload.simulation import DEADLINE_S, NETWORK_DELAY
 NORMAL_RATE = 30
 SLOW_CAPACITY = 10
 OVERLOAD_FACTOR = 3
-BURST = 15
-LARGE_BURST = 90
+BURST_SIZE = 15
+LARGE_BURST_SIZE = 90
 LARGE_BURST_RATE = 60
 MIN_GOODPUT_SHARE = 0.7
 MIN_ON_TIME_SHARE = 0.9
@@ -28,17 +28,17 @@ class SheddingCheck(LoadTrial):
         self.require_success("although the database had spare capacity", misconception="")
 
     @situation("the load rises to three times the capacity, and then returns to normal")
-    def overload(self) -> None:
+    def temporary_overload(self) -> None:
         self.run_load(Phase(1, NORMAL_RATE), Phase(7, OVERLOAD_FACTOR * NORMAL_CAPACITY), Phase(5, NORMAL_RATE))
         self.require_goodput(NORMAL_CAPACITY, 1 + SETTLING_S, 8, if_backlog="queue_in_the_database")
         self.require_recovery(8 + SETTLING_S, 13)
 
     @situation("requests arrive in bursts")
-    def bursts(self) -> None:
+    def bursty_load(self) -> None:
         # The gap between two bursts is at least 0.5 s, in which the database can work off the first.
-        self.run_load(Phase(8, rate=BURST, burst=BURST))
+        self.run_load(Phase(8, rate=BURST_SIZE, burst=BURST_SIZE))
         self.require_success(
-            f"when they arrived in bursts of {BURST}",
+            f"when they arrived in bursts of {BURST_SIZE}",
             misconception={"rejects_bursts": most([request.was_shed for request in self.failures()])},
         )
 
@@ -48,16 +48,16 @@ class SheddingCheck(LoadTrial):
             Phase(2, NORMAL_RATE),
             Phase(10, NORMAL_RATE, capacity=SLOW_CAPACITY),
             Phase(5, NORMAL_RATE),
-            Phase(4, rate=BURST, burst=BURST),
+            Phase(4, rate=BURST_SIZE, burst=BURST_SIZE),
         )
         self.require_goodput(SLOW_CAPACITY, 2 + SETTLING_S, 12, if_backlog="assumes_fixed_capacity")
         self.require_recovery(12 + SETTLING_S, 17)
-        self.require_recovery(17, 21, load=f"in bursts of {BURST}")
+        self.require_recovery(17, 21, load=f"in bursts of {BURST_SIZE}")
 
     @situation("the server is overloaded by very large bursts, and then the load returns to normal")
-    def large_bursts(self) -> None:
+    def overload_in_large_bursts(self) -> None:
         # Unlike a steady overload, each of these bursts ends with rejections that leave the server's queue empty.
-        self.run_load(Phase(7, rate=LARGE_BURST_RATE, burst=LARGE_BURST), Phase(5, NORMAL_RATE))
+        self.run_load(Phase(7, rate=LARGE_BURST_RATE, burst=LARGE_BURST_SIZE), Phase(5, NORMAL_RATE))
         self.require_recovery(7 + SETTLING_S, 12)
 
     def require_goodput(self, capacity: float, start_s: float, end_s: float, *, if_backlog: Misconception) -> None:

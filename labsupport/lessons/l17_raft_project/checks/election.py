@@ -28,7 +28,7 @@ class ElectionCheck(Milestone):
     }
 
     @situation("three servers start, and nothing fails")
-    def stable_leader(self) -> None:
+    def no_faults(self) -> None:
         group = self.start(3, "Default")
         with self.blaming("identical_timeouts", Rule.PROGRESS, given=lambda: _campaign_in_lockstep(group)):
             group.elect()
@@ -56,7 +56,7 @@ class ElectionCheck(Milestone):
         )
 
     @situation("two leaders in a row crash in a group of five")
-    def leaders_crash(self) -> None:
+    def two_leaders_crash_in_turn(self) -> None:
         group = self.start(5, "Default")
         survivors = group.elect()
         for _ in range(2):
@@ -64,7 +64,7 @@ class ElectionCheck(Milestone):
             survivors = group.elect(survivors[1:])
 
     @situation("an isolated leader is replaced and then reconnects")
-    def leader_reconnects(self) -> None:
+    def isolated_leader_reconnects(self) -> None:
         group = self.start(3, "Default")
         old_leader, *followers = group.elect()
         old_term = max(group.monitor.leaderships)
@@ -84,7 +84,7 @@ class ElectionCheck(Milestone):
         group.elect()
 
     @situation("a leader learns of a later term only from a response")
-    def deposed_by_response(self) -> None:
+    def later_term_only_in_response(self) -> None:
         group = self.start(3, "Default")
         group.elect()
         # An election timer that the leader set as a candidate expires in this time.
@@ -123,7 +123,7 @@ class ElectionCheck(Milestone):
         )
 
     @situation("four servers are split into two pairs")
-    def even_split(self) -> None:
+    def partition_without_majority(self) -> None:
         group = self.start(4, "Default")
         self.world.partition(["n1", "n2"], ["n3", "n4"])
         group.wait(2 * ELECTION_WINDOW_S)
@@ -131,7 +131,7 @@ class ElectionCheck(Milestone):
         group.elect()
 
     @situation("two groups share a network")
-    def two_groups(self) -> None:
+    def two_groups_share_network(self) -> None:
         kinds = dict.fromkeys(FIRST_GROUP, self.kinds["FirstGroup"])
         self.start_world(kinds | dict.fromkeys(SECOND_GROUP, self.kinds["SecondGroup"]))
         groups = [Group(self.world, members, members) for members in (FIRST_GROUP, SECOND_GROUP)]
@@ -150,7 +150,7 @@ class ElectionCheck(Milestone):
             )
 
     @situation("two candidates request a vote in the same term")
-    def two_candidates(self) -> None:
+    def two_candidates_in_one_term(self) -> None:
         group = self.start_alone(3)
         term = self.random.randint(20, 30)
         self.world.send("n2", "n1", RequestVote(term, last_log_term=0, last_log_index=0))
@@ -158,7 +158,7 @@ class ElectionCheck(Milestone):
         self._request_vote_repeatedly(group, "n3", term)
 
     @situation("a voter hears from the leader, and then from another candidate of that term")
-    def heartbeat_between_requests(self) -> None:
+    def rival_vote_request_after_heartbeat(self) -> None:
         group = self.start_alone(5)
         term = self.random.randint(20, 30)
         self.world.send("n2", "n1", RequestVote(term, last_log_term=0, last_log_index=0))
@@ -167,7 +167,7 @@ class ElectionCheck(Milestone):
         self._request_vote_repeatedly(group, "n3", term)
 
     @situation("a candidate loses, and then hears from another candidate of that term")
-    def candidate_steps_down(self) -> None:
+    def rival_vote_request_after_lost_election(self) -> None:
         group = self.start_alone(5)
         # A server that uses pre-vote never becomes a candidate here.
         if group.wait_until(lambda: group.sent("request_vote"), ELECTION_WINDOW_S):
@@ -182,7 +182,7 @@ class ElectionCheck(Milestone):
             self.world.send(candidate, "n1", RequestVote(term, last_log_term=0, last_log_index=0))
 
     @situation("messages from an earlier term arrive late")
-    def stale_requests(self) -> None:
+    def messages_from_earlier_term(self) -> None:
         group = self.start_alone(3)
         term = self.random.randint(20, 30)
         self.world.send("n2", "n1", _heartbeat(term))
@@ -197,7 +197,7 @@ class ElectionCheck(Milestone):
             )
 
     @situation("a voter receives its candidate's request from an earlier term")
-    def stale_request_of_same_candidate(self) -> None:
+    def stale_vote_request_from_same_candidate(self) -> None:
         group = self.start_alone(3)
         term = self.random.randint(20, 30)
         self.world.send("n2", "n1", RequestVote(term, last_log_term=0, last_log_index=0))
@@ -224,7 +224,7 @@ class ElectionCheck(Milestone):
         group.elect()
 
     @situation("votes arrive after the candidate has started its next election")
-    def late_votes(self) -> None:
+    def votes_from_earlier_election(self) -> None:
         group = self.start(3, "Default")
         self.world.drop("all votes", _is_vote)
         for _ in range(6):

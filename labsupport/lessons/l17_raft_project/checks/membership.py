@@ -43,7 +43,7 @@ class MembershipCheck(Milestone):
         group.members = members
 
     @situation("two servers wait outside the group")
-    def outsiders_wait(self) -> None:
+    def servers_outside_group(self) -> None:
         group = self.start(5, "FirstGroup")
         group.wait(ELECTION_WINDOW_S)
         for server in ("n4", "n5"):
@@ -55,7 +55,7 @@ class MembershipCheck(Milestone):
             )
 
     @situation("two servers are added, and then two of the first three crash")
-    def grow(self) -> None:
+    def original_servers_crash_after_additions(self) -> None:
         group = self.start(5, "FirstGroup")
         group.append()
         for server in ("n4", "n4", "n5"):
@@ -67,7 +67,7 @@ class MembershipCheck(Milestone):
         group.append(group.others(*crashed))
 
     @situation("a group grows from a single server")
-    def bootstrap(self) -> None:
+    def servers_added_to_single_server(self) -> None:
         group = self.start(3, "SingleServer")
         group.append()
         for server in ("n2", "n3"):
@@ -77,7 +77,7 @@ class MembershipCheck(Milestone):
         group.append(["n2", "n3"])
 
     @situation("a server is removed without learning of it, and keeps running")
-    def removed_server_disrupts(self) -> None:
+    def removed_server_keeps_running(self) -> None:
         group = self.start(3, "FirstGroup")
         leader, follower, removed = group.elect()
         self.world.partition([leader, follower])
@@ -101,7 +101,7 @@ class MembershipCheck(Milestone):
         group.append()
 
     @situation("the leader removes itself")
-    def leader_leaves(self) -> None:
+    def leader_removes_itself(self) -> None:
         group = self.start(3, "FirstGroup")
         group.append()
         leader, follower, _ = group.elect()
@@ -137,7 +137,7 @@ class MembershipCheck(Milestone):
         group.append(self.world.servers)
 
     @situation("a new leader is asked for a change before it has committed an entry")
-    def change_at_new_leader(self) -> None:
+    def change_before_first_commit(self) -> None:
         group = self.start(4, "FirstGroup")
         group.append()
         old_leader, *followers = group.elect()
@@ -154,11 +154,11 @@ class MembershipCheck(Milestone):
         self._change(group, AddServer("n4"), [*followers, "n4"])
 
     @situation("all servers restart after two additions")
-    def configuration_survives(self) -> None:
+    def restart_after_additions(self) -> None:
         self._restart_after_additions("FirstGroup", appends=1, misconception="configuration_not_restored")
 
     @situation("all servers restart after the configuration entries were compacted")
-    def configuration_in_snapshot(self) -> None:
+    def restart_after_configuration_is_compacted(self) -> None:
         appends = 2 * SMALL_THRESHOLD + 2
         self._restart_after_additions("CompactingGroup", appends, misconception="configuration_not_in_snapshot")
 
@@ -178,7 +178,7 @@ class MembershipCheck(Milestone):
         group.append(["n3", "n4", "n5"])
 
     @situation("two servers restart with an uncommitted configuration")
-    def uncommitted_configuration_survives(self) -> None:
+    def restart_with_uncommitted_configuration(self) -> None:
         group = self.start(4, "FirstGroup")
         group.append()
         leader, follower, _ = group.elect()
@@ -194,11 +194,11 @@ class MembershipCheck(Milestone):
         group.append(self.world.servers)
 
     @situation("an uncommitted configuration entry is overwritten")
-    def configuration_rolls_back(self) -> None:
+    def uncommitted_configuration_overwritten(self) -> None:
         self._overwrite_configuration("FirstGroup", misconception="configuration_not_rolled_back")
 
     @situation("a server takes a snapshot while its configuration entry is uncommitted")
-    def uncommitted_configuration_in_snapshot(self) -> None:
+    def snapshot_with_uncommitted_configuration(self) -> None:
         self._overwrite_configuration("CompactingGroup", misconception="")
 
     def _overwrite_configuration(self, variant: str, misconception: str) -> None:
@@ -238,7 +238,7 @@ class MembershipCheck(Milestone):
             group.append(group.hand_over(leader))
 
     @situation("a server that missed an addition must vote for the new member")
-    def vote_for_unknown_server(self) -> None:
+    def vote_request_from_unknown_member(self) -> None:
         group = self.start(4, "FirstGroup")
         group.append()
         leader, follower, laggard = group.elect()

@@ -36,12 +36,12 @@ class Position(NamedTuple):
         return f"index {self.log_index} (term {self.term})"
 
 
-START = Position(0, 0)
+LOG_START = Position(0, 0)
 
 
 def position_of(term: int, index: int) -> Position:
     """Return the position that a message names. The term of an empty log is arbitrary, so it is ignored."""
-    return Position(term, index) if index > 0 else START
+    return Position(term, index) if index > 0 else LOG_START
 
 
 def is_majority(servers: Iterable[str], members: Collection[str]) -> bool:
@@ -57,7 +57,7 @@ class SeenEntries:
         self.previous: dict[Position, Position] = {}
 
     def path(self, end: Position) -> Iterator[Position]:
-        """Yield the positions of the log that ends at `end`, backward, until `START` or a gap."""
+        """Yield the positions of the log that ends at `end`, backward, until `LOG_START` or a gap."""
         position: Position | None = end
         while position is not None:
             yield position
@@ -70,12 +70,12 @@ class SeenEntries:
     def common_prefix(self, one: Position, other: Position) -> Position:
         """Return the last position that two logs are known to share."""
         positions = set(self.path(one))
-        return next((position for position in self.path(other) if position in positions), START)
+        return next((position for position in self.path(other) if position in positions), LOG_START)
 
     def configuration(self, end: Position) -> Position | None:
-        """Return the position of a log's last configuration entry, `START` if it has none, or None after a gap."""
+        """Return the position of a log's last configuration entry, `LOG_START` if it has none, or None after a gap."""
         for position in self.path(end):
-            if position == START or "members" in self.entries.get(position, ()):
+            if position == LOG_START or "members" in self.entries.get(position, ()):
                 return position
         return None
 
@@ -118,7 +118,7 @@ class Monitor:
         self.seen = SeenEntries()
         self.leaderships: dict[int, Leadership] = {}
         self.campaigned_at_s: dict[str, float] = {}
-        self.committed = START
+        self.committed = LOG_START
         self._committed_in_term = 0
         # No correct leader can have committed more than this index, given the acknowledgements so far.
         self._committable = 0
@@ -129,7 +129,7 @@ class Monitor:
         self._received: dict[str, set[Position]] = collections.defaultdict(set)
         self._snapshot_index: dict[str, int] = collections.defaultdict(int)
         # This is the end of the log prefix that each server has acknowledged and that no later leader has contradicted.
-        self._promised: dict[str, Position] = collections.defaultdict(lambda: START)
+        self._promised: dict[str, Position] = collections.defaultdict(lambda: LOG_START)
         self._promised_in_term: dict[str, int] = collections.defaultdict(int)
         self._requested_changes: dict[str, set[str]] = collections.defaultdict(set)
 
@@ -145,7 +145,7 @@ class Monitor:
         position = self.seen.configuration(end)
         if position is None:
             return None
-        return self.initial_members if position == START else frozenset(self.seen.entries[position]["members"])
+        return self.initial_members if position == LOG_START else frozenset(self.seen.entries[position]["members"])
 
     # Events
 
@@ -253,7 +253,7 @@ class Monitor:
         server = packet.sender
         term = packet.fields["term"]
         if term not in self.leaderships:
-            self.leaderships[term] = Leadership(server, term, self._candidate_ends.get((server, term), START))
+            self.leaderships[term] = Leadership(server, term, self._candidate_ends.get((server, term), LOG_START))
             self._check_election(self.leaderships[term])
         leadership = self.leaderships[term]
         if leadership.server != server:
@@ -332,7 +332,7 @@ class Monitor:
                 sentence = f"{claim}, but it has never received the entry at {position}"
                 raise Violation(Rule.TRUE_ACKNOWLEDGEMENT, sentence, [follower])
         leadership.match_index[follower] = index
-        self._promised[follower] = max(self._promised[follower], self.seen.at(leadership.end, index) or START)
+        self._promised[follower] = max(self._promised[follower], self.seen.at(leadership.end, index) or LOG_START)
         self._promised_in_term[follower] = leadership.term
         self._update_committable(leadership)
 
@@ -354,7 +354,7 @@ class Monitor:
             return
         # The leader may already be using a requested configuration that it has not sent yet.
         unsent = [members ^ {server} for server in self._requested_changes.get(leadership.server, ())]
-        last_change = self.seen.configuration(leadership.end) or START
+        last_change = self.seen.configuration(leadership.end) or LOG_START
         configurations = [members, *(unsent if last_change.log_index <= self._committable else ())]
         for position in self.seen.path(leadership.end):
             if position.log_index <= self._committable:

@@ -14,7 +14,7 @@ from labsupport.lessons.l17_raft_project.contract import AppendEntries, RequestV
 from labsupport.node.faults import Link
 
 BUSY_REQUESTS = 40
-LOST_ENTRIES = (Rule.KEEP_ACKNOWLEDGED, Rule.ELECTION_RESTRICTION, Rule.LEADER_COMPLETENESS)
+DURABILITY_RULES = (Rule.KEEP_ACKNOWLEDGED, Rule.ELECTION_RESTRICTION, Rule.LEADER_COMPLETENESS)
 
 
 class PersistenceCheck(Milestone):
@@ -23,7 +23,7 @@ class PersistenceCheck(Milestone):
     passed = "terms, votes and acknowledged entries survived every crash, including crashes at a save"
 
     @situation("a follower restarts, and then hears from an earlier term")
-    def term_survives(self) -> None:
+    def earlier_term_after_restart(self) -> None:
         group = self.start_alone(3)
         term = self.random.randint(20, 30)
         self.world.send("n2", "n1", AppendEntries(term, 0, 0, [], 0))
@@ -34,12 +34,12 @@ class PersistenceCheck(Milestone):
             group.wait(0.05)
 
     @situation("a server votes, restarts, and is asked by another candidate")
-    def vote_survives(self) -> None:
+    def restart_after_voting(self) -> None:
         with self.blaming("vote_not_durable", Rule.ONE_VOTE):
             self._vote_across_restart(self.start_alone(3))
 
     @situation("a candidate restarts, and is asked by another candidate")
-    def own_vote_survives(self) -> None:
+    def candidate_restarts(self) -> None:
         group = self.start_alone(3)
         # A server that uses pre-vote never becomes a candidate here.
         if group.wait_until(lambda: group.sent("request_vote"), ELECTION_WINDOW_S):
@@ -63,11 +63,11 @@ class PersistenceCheck(Milestone):
                 return
 
     @situation("the only follower with a committed entry restarts")
-    def follower_log_survives(self) -> None:
+    def only_follower_with_entry_restarts(self) -> None:
         self._restart_one_holder(is_leader=False)
 
     @situation("the leader restarts, and the only follower with its entry is partitioned")
-    def leader_log_survives(self) -> None:
+    def leader_restarts_while_follower_is_partitioned(self) -> None:
         self._restart_one_holder(is_leader=True)
 
     def _restart_one_holder(self, is_leader: bool) -> None:
@@ -80,13 +80,13 @@ class PersistenceCheck(Milestone):
         holder = leader if is_leader else follower
         self.world.partition([holder, laggard])
         group.reboot([holder])
-        with self.blaming("log_not_durable", *LOST_ENTRIES):
+        with self.blaming("log_not_durable", *DURABILITY_RULES):
             group.elect([holder, laggard])
         with self.blaming("state_not_rebuilt", Rule.FRESH_READ, Rule.AT_MOST_ONCE):
             group.read([holder, laggard])
 
     @situation("all servers restart, twice")
-    def all_restart(self) -> None:
+    def all_servers_restart_twice(self) -> None:
         group = self.start()
         for _ in range(2):
             group.append(count=2)
@@ -97,7 +97,7 @@ class PersistenceCheck(Milestone):
         group.append()
 
     @situation("a server restarts after its uncommitted entries were replaced")
-    def truncation_survives(self) -> None:
+    def restart_after_truncating(self) -> None:
         group = self.start()
         group.append()
         old_leader, *followers = group.elect()
@@ -147,7 +147,7 @@ class PersistenceCheck(Milestone):
         group.append([victim, laggard])
 
     @situation("a busy leader crashes right after it has responded")
-    def crash_after_response(self) -> None:
+    def leader_crashes_after_responding(self) -> None:
         for _ in range(3):
             self._crash_busy_leader()
 
@@ -186,7 +186,7 @@ class PersistenceCheck(Milestone):
         self.run_random_plans(3, "Journaled", REQUESTS | NETWORK_FAULTS | CRASHES, self.recover_and_fail_over)
 
     @situation("five servers under random crashes and network faults")
-    def random_faults_with_five(self) -> None:
+    def random_faults_with_five_servers(self) -> None:
         self.run_random_plans(5, "Journaled", REQUESTS | NETWORK_FAULTS | CRASHES, self.recover_and_fail_over)
 
 

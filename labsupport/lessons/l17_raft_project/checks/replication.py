@@ -35,7 +35,7 @@ class ReplicationCheck(Milestone):
     }
 
     @situation("a client uses the default key-value store")
-    def key_value_store(self) -> None:
+    def default_state_machine(self) -> None:
         group = self.start(3, "Default")
         value = self.random.randint(10, 99)
         exchanges: list[tuple[Any, str, dict[str, Any]]] = [
@@ -90,7 +90,7 @@ class ReplicationCheck(Milestone):
         group.read()
 
     @situation("two groups share a network")
-    def two_groups(self) -> None:
+    def two_groups_share_network(self) -> None:
         kinds = dict.fromkeys(FIRST_GROUP, self.kinds["FirstGroup"])
         self.start_world(kinds | dict.fromkeys(SECOND_GROUP, self.kinds["SecondGroup"]))
         first = Group(self.world, FIRST_GROUP, FIRST_GROUP)
@@ -99,7 +99,7 @@ class ReplicationCheck(Milestone):
             group.append()
 
     @situation("an isolated leader receives requests")
-    def isolated_leader(self) -> None:
+    def requests_to_isolated_leader(self) -> None:
         group = self.start()
         group.append()
         leader, *followers = group.elect()
@@ -143,7 +143,7 @@ class ReplicationCheck(Milestone):
             group.append([follower, laggard])
 
     @situation("a request with a high commit index ends before a follower's uncommitted entries")
-    def short_request(self) -> None:
+    def commit_index_beyond_end_of_request(self) -> None:
         group = self.start()
         old_leader, *majority = self._diverge(group, uncommitted=3, committed=3)
         group.wait(COMMIT_ANNOUNCED_S)
@@ -175,7 +175,7 @@ class ReplicationCheck(Milestone):
             group.append(group.hand_over(old_leader))
 
     @situation("a server with a longer but older log campaigns first")
-    def longer_older_log(self) -> None:
+    def candidate_log_longer_but_older(self) -> None:
         group = self.start()
         old_leader, new_leader, follower = self._diverge(group, uncommitted=5, committed=1)
         self.world.partition([old_leader, follower])
@@ -186,7 +186,7 @@ class ReplicationCheck(Milestone):
         group.catch_up(new_leader)
 
     @situation("a server with uncommitted entries rejoins an idle leader")
-    def rejoin_idle_leader(self) -> None:
+    def diverged_server_rejoins_idle_leader(self) -> None:
         group = self.start()
         group.append()
         old_leader, *followers = group.elect()
@@ -198,7 +198,7 @@ class ReplicationCheck(Milestone):
         group.catch_up(old_leader)
 
     @situation("a server's uncommitted entries are replaced, and it becomes the leader")
-    def conflicting_entries(self) -> None:
+    def elected_after_entries_are_replaced(self) -> None:
         for uncommitted, committed in ((6, 1), (2, 4), (3, LONG_BACKLOG)):
             group = self.start()
             old_leader, *majority = self._diverge(group, uncommitted, committed)
@@ -249,7 +249,7 @@ class ReplicationCheck(Milestone):
         group.catch_up(leader)
 
     @situation("an entry is overwritten on its leader, and then committed from a follower's log")
-    def overwritten_entry_commits(self) -> None:
+    def overwritten_entry_survives_on_follower(self) -> None:
         group = self.start(5)
         group.append()
         leader, witness, *majority = group.elect()
@@ -300,7 +300,7 @@ class ReplicationCheck(Milestone):
         group.read(followers)
 
     @situation("a re-elected leader replicates entries of its earlier term (figure 8)")
-    def figure_8(self) -> None:
+    def reelected_leader_with_entries_of_earlier_term(self) -> None:
         for backlog in (1, LONG_BACKLOG):
             self._play_figure_8(backlog)
 
@@ -355,7 +355,7 @@ class ReplicationCheck(Milestone):
         self.run_random_plans(3, "Journaled", REQUESTS | NETWORK_FAULTS, self.recover_and_fail_over)
 
     @situation("five servers under random requests and network faults")
-    def random_faults_with_five(self) -> None:
+    def random_faults_with_five_servers(self) -> None:
         self.run_random_plans(5, "Journaled", REQUESTS | NETWORK_FAULTS, self.recover_and_fail_over)
 
 

@@ -23,7 +23,7 @@ class SessionCheck(Milestone):
         return operation
 
     @situation("two clients use the same sequence numbers")
-    def independent_sessions(self) -> None:
+    def clients_share_sequence_numbers(self) -> None:
         group = self.start()
         for _ in range(2):
             self._complete(group, "c1")
@@ -42,7 +42,7 @@ class SessionCheck(Milestone):
             group.retry(operation)
 
     @situation("a client retries a command whose result is None")
-    def result_is_none(self) -> None:
+    def retry_of_command_without_result(self) -> None:
         group = self.start(3, "Default")
         write = ClientRequest(["write", "x", 1], client_id="c1", sequence=1)
         group.call(write)
@@ -57,7 +57,7 @@ class SessionCheck(Milestone):
         )
 
     @situation("a client retries before its first attempt has committed")
-    def retry_in_flight(self) -> None:
+    def retry_before_commit(self) -> None:
         group = self.start()
         group.append()
         leader, *_ = group.elect()
@@ -84,7 +84,7 @@ class SessionCheck(Milestone):
             group.read(followers)
 
     @situation("a client retries at a new leader that has not yet applied the first attempt")
-    def retry_at_unprepared_leader(self) -> None:
+    def retry_before_new_leader_applies(self) -> None:
         group = self.start()
         group.append()
         leader, *followers = group.elect()
@@ -125,7 +125,7 @@ class SessionCheck(Milestone):
         group.read()
 
     @situation("an old request arrives after the client's next one")
-    def delayed_request(self) -> None:
+    def old_request_after_newer_one(self) -> None:
         group = self.start()
         applied = self._complete(group, "c1")
         abandoned = group.clients.operation("c1", has_session=True)

@@ -14,9 +14,9 @@ from labsupport.lessons.l17_raft_project.checks.variants import SMALL_THRESHOLD
 from labsupport.lessons.l17_raft_project.checks.violations import Rule
 
 MAX_STORED_COMMANDS = 2 * SMALL_THRESHOLD
-BEYOND_THE_LOG = MAX_STORED_COMMANDS + 2  # A server that misses this many entries needs a snapshot.
-LOST_ENTRIES = (Rule.KEEP_ACKNOWLEDGED, Rule.ELECTION_RESTRICTION)
-WRONG_STATE = (Rule.ONE_ORDER, Rule.FRESH_READ)
+ENTRIES_TO_FORCE_SNAPSHOT = MAX_STORED_COMMANDS + 2  # A server that misses this many entries needs a snapshot.
+DURABILITY_RULES = (Rule.KEEP_ACKNOWLEDGED, Rule.ELECTION_RESTRICTION)
+CONSISTENCY_RULES = (Rule.ONE_ORDER, Rule.FRESH_READ)
 
 
 class SnapshotCheck(Milestone):
@@ -25,7 +25,7 @@ class SnapshotCheck(Milestone):
     passed = "the logs stayed short, and snapshots preserved the state and the sessions through restarts and transfers"
 
     @situation("the log grows beyond the threshold")
-    def log_is_compacted(self) -> None:
+    def log_outgrows_threshold(self) -> None:
         group = self.start(3, "Compacting")
         group.append(count=4 * SMALL_THRESHOLD)
         group.wait(1.0)
@@ -44,7 +44,7 @@ class SnapshotCheck(Milestone):
         return set(re.findall(r"append \d+", json.dumps(self.world.hosts[server].disk)))
 
     @situation("a follower needs entries that the leader has discarded")
-    def follower_installs_snapshot(self) -> None:
+    def follower_needs_discarded_entries(self) -> None:
         group = self.start(3, "Compacting")
         _, _, laggard = self._leave_behind(group)
         self.world.heal()
@@ -57,14 +57,14 @@ class SnapshotCheck(Milestone):
         group.append()
         leader, follower, laggard = group.elect()
         self.world.partition([leader, follower])
-        for _ in range(BEYOND_THE_LOG):
+        for _ in range(ENTRIES_TO_FORCE_SNAPSHOT):
             group.append([leader, follower])
             group.wait(COMMIT_ANNOUNCED_S)
             if not self._stored_commands(follower):
                 break
         is_log_empty = not self._stored_commands(follower)
         self.world.partition([follower, laggard])
-        with self.blaming("log_end_forgotten", *LOST_ENTRIES, given=lambda: is_log_empty):
+        with self.blaming("log_end_forgotten", *DURABILITY_RULES, given=lambda: is_log_empty):
             group.favor(laggard)
             group.append([follower, laggard])
 
@@ -80,7 +80,7 @@ class SnapshotCheck(Milestone):
         group.read()
 
     @situation("a follower becomes the leader after it has installed a snapshot")
-    def installed_state_is_served(self) -> None:
+    def elected_after_installing_snapshot(self) -> None:
         group = self.start(3, "Compacting")
         _, _, laggard = self._leave_behind(group)
         self.world.heal()
@@ -90,11 +90,11 @@ class SnapshotCheck(Milestone):
         """Partition one follower while the others compact their logs. Return the leader and both followers."""
         leader, follower, laggard = group.elect()
         self.world.partition([leader, follower])
-        group.append([leader, follower], count=BEYOND_THE_LOG)
+        group.append([leader, follower], count=ENTRIES_TO_FORCE_SNAPSHOT)
         return [leader, follower, laggard]
 
     @situation("a follower restarts after it has installed a snapshot")
-    def installed_snapshot_survives(self) -> None:
+    def restart_after_installing_snapshot(self) -> None:
         group = self.start(3, "Compacting")
         _, _, laggard = self._leave_behind(group)
         self._transfer_only_a_snapshot(group, laggard)
@@ -138,7 +138,7 @@ class SnapshotCheck(Milestone):
             group.append(group.hand_over(laggard))
 
     @situation("a client retries a request that is only in a snapshot")
-    def sessions_in_snapshot(self) -> None:
+    def retry_of_compacted_request(self) -> None:
         for is_transferred in (False, True):
             group = self.start(3, "Compacting")
             leader, follower, laggard = group.elect()
@@ -146,7 +146,7 @@ class SnapshotCheck(Milestone):
             self.world.partition(majority)
             operation = group.clients.operation("c2", has_session=True)
             group.retry(operation, majority)
-            group.append(majority, count=BEYOND_THE_LOG)
+            group.append(majority, count=ENTRIES_TO_FORCE_SNAPSHOT)
             if is_transferred:
                 self.world.heal()
                 majority = group.hand_over(laggard)
@@ -159,7 +159,7 @@ class SnapshotCheck(Milestone):
 
     @situation("an old InstallSnapshot message arrives again")
     def delayed_snapshot(self) -> None:
-        for newer_entries in (1, 2, BEYOND_THE_LOG):
+        for newer_entries in (1, 2, ENTRIES_TO_FORCE_SNAPSHOT):
             group = self.start(3, "Compacting")
             _, _, laggard = self._leave_behind(group)
             self.world.heal()
@@ -167,11 +167,11 @@ class SnapshotCheck(Milestone):
             snapshots = group.sent("install_snapshot", to=laggard)[-1:]
             survivors = self._isolate_leader_after(group, laggard, newer_entries)
             self.world.redeliver(f"install_snapshot to {laggard}", snapshots)
-            with self.blaming("installs_stale_snapshot", *LOST_ENTRIES, *WRONG_STATE):
+            with self.blaming("installs_stale_snapshot", *DURABILITY_RULES, *CONSISTENCY_RULES):
                 group.append(survivors)
 
     @situation("a follower receives a snapshot that covers only a part of its log")
-    def snapshot_of_a_prefix(self) -> None:
+    def snapshot_covers_log_prefix(self) -> None:
         group = self.start(3, "Compacting")
         group.append()
         leader, follower, _ = group.elect()
@@ -188,7 +188,7 @@ class SnapshotCheck(Milestone):
 
     @situation("an old AppendEntries message refers to entries that the follower has discarded")
     def delayed_append_entries(self) -> None:
-        for newer_entries in (BEYOND_THE_LOG, BEYOND_THE_LOG + 1):
+        for newer_entries in (ENTRIES_TO_FORCE_SNAPSHOT, ENTRIES_TO_FORCE_SNAPSHOT + 1):
             group = self.start(3, "Compacting")
             group.append(count=2)
             leader, follower, _ = group.elect()
@@ -208,13 +208,13 @@ class SnapshotCheck(Milestone):
         return followers
 
     @situation("a snapshot replaces a long log of uncommitted entries")
-    def snapshot_replaces_conflicts(self) -> None:
+    def snapshot_conflicts_with_long_log(self) -> None:
         group = self.start(3, "Compacting")
         group.append()
         old_leader, *followers = group.elect()
         self.world.partition(followers)
-        group.submit(old_leader, 2 * BEYOND_THE_LOG)
-        group.append(followers, count=BEYOND_THE_LOG)
+        group.submit(old_leader, 2 * ENTRIES_TO_FORCE_SNAPSHOT)
+        group.append(followers, count=ENTRIES_TO_FORCE_SNAPSHOT)
         self._transfer_only_a_snapshot(group, old_leader)
         self._campaign_and_take_over(group, old_leader)
 

@@ -151,14 +151,14 @@ class ControllerCheck(StoreTrial):
     passed = "every configuration was balanced with the fewest moves, and survived retries, restarts and leader changes"
 
     @situation("groups join and leave one at a time")
-    def one_at_a_time(self) -> None:
+    def groups_join_and_leave(self) -> None:
         groups = self.random.sample(["g1", "g2", "g3", "g4"], 4)
         joins = [["join", [group]] for group in groups]
         leaves = [["leave", [group]] for group in self.random.sample(groups, 3)]
         self.require_correct([["query", None], *_with_ids([*joins, *leaves]), ["query", None], ["query", 99]])
 
     @situation("a group joins after shards were moved by hand")
-    def after_moves(self) -> None:
+    def join_after_manual_moves(self) -> None:
         for favorite in ("g1", "g2"):
             moves = [["move", shard, favorite] for shard in self.random.sample(range(NUM_SHARDS), 6)]
             self.require_correct(_with_ids([["join", ["g1", "g2"]], *moves, ["join", ["g3"]]]))
@@ -175,7 +175,7 @@ class ControllerCheck(StoreTrial):
         self.require_correct(_with_ids([*changes, ["leave", groups[2:10]]]))
 
     @situation("old configurations are queried")
-    def old_configurations(self) -> None:
+    def queries_for_old_configurations(self) -> None:
         changes = [["join", ["g1"]], ["join", ["g2", "g3"]], ["move", 0, "g2"], ["move", 0, "g3"], ["leave", ["g2"]]]
         self.require_correct([*_with_ids(changes), *(["query", number] for number in range(7))])
 
@@ -192,7 +192,7 @@ class ControllerCheck(StoreTrial):
         self.require_correct([*_with_ids([["join", ["g1", "g2"]], *invalid]), ["query", None]])
 
     @situation("commands are retried after later ones")
-    def retries(self) -> None:
+    def retries_after_later_commands(self) -> None:
         changes = [["join", ["g1"]], ["leave", ["g2"]], ["join", ["g2", "g3"]], ["move", 0, "g2"], ["leave", ["g3"]]]
         commands = _with_ids(changes)
         self.require_correct([*commands, *reversed(commands), ["query", None]])
@@ -202,7 +202,7 @@ class ControllerCheck(StoreTrial):
         self.require_correct(self.random_script(40))
 
     @situation("the same commands run twice, with other group names in the same order")
-    def determinism(self) -> None:
+    def same_commands_with_other_group_names(self) -> None:
         # Two sets of names can happen to have a similar hash order, so one comparison is not enough.
         for _ in range(4):
             self.require_same_results_after_renaming()

@@ -24,7 +24,7 @@ class MigrationCheck(StoreTrial):
     passed = "shards moved with their data and sessions, and every history was linearizable"
 
     @situation("a group joins, and the first group leaves and is shut down")
-    def join_and_leave(self) -> None:
+    def first_group_replaced_and_shut_down(self) -> None:
         store = self.deploy("g1", spare=["g2"])
         for _ in range(3):
             store.execute(self.append(self.key_on("g1")))
@@ -37,7 +37,7 @@ class MigrationCheck(StoreTrial):
             store.verify()
 
     @situation("the new owner receives a read before the shard has arrived")
-    def data_has_not_arrived(self) -> None:
+    def read_before_shard_arrives(self) -> None:
         store = self.deploy("g1", "g2")
         key = self.written_key("g1")
         store.cut("g1", "g2", "r2")
@@ -114,7 +114,7 @@ class MigrationCheck(StoreTrial):
             store.verify()
 
     @situation("a shard brings an older session to a group that has a newer one")
-    def sessions_meet(self) -> None:
+    def shard_brings_older_session(self) -> None:
         store = self.deploy("g1", "g2")
         moving = self.written_key("g1")
         call = store.execute_and_lose_response(self.append(self.key_on("g2")))
@@ -125,7 +125,7 @@ class MigrationCheck(StoreTrial):
             store.verify()
 
     @situation("a migration waits for a group that is down, while clients use other shards")
-    def other_shards_stay_available(self) -> None:
+    def group_down_during_migration(self) -> None:
         for down, running in (("g1", "g2"), ("g2", "g1")):
             store = self.deploy("g1", "g2")
             moving = self.written_key("g1")
@@ -235,7 +235,7 @@ class MigrationCheck(StoreTrial):
             store.verify()
 
     @situation("the old owner deletes a shard that it has handed over")
-    def garbage_collection(self) -> None:
+    def old_owner_has_obsolete_shard(self) -> None:
         store = self.deploy("g1", "g2")
         key = self.written_key("g1")
         marker = self.append_marker(key)
@@ -245,7 +245,7 @@ class MigrationCheck(StoreTrial):
         store.verify()
 
     @situation("the new owner's messages are lost until the configuration has changed again")
-    def confirmation_lost(self) -> None:
+    def confirmation_lost_until_next_configuration(self) -> None:
         store = self.deploy("g1", "g2")
         key = self.written_key("g1")
         marker = self.append_marker(key)

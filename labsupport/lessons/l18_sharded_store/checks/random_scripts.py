@@ -19,7 +19,7 @@ from labsupport.node.faults import Link
 GROUPS = ("g1", "g2", "g3")
 DURATION_S = 3.0
 FAULT_DURATION_S = (0.1, 1.2)
-KEYS = 3  # Few keys make conflicts likely.
+NUM_KEYS = 3  # Few keys make conflicts likely.
 LINK_FAULTS = {
     "are lost": BROKEN,
     "are delayed": None,
@@ -57,7 +57,7 @@ class Mix:
 
 def generate(mix: Mix, generator: random.Random) -> list[Step]:
     """Return a random script. Steps of the same kind are adjacent, so that shrinking can remove them together."""
-    keys = [key_in(shard) for shard in generator.sample(range(NUM_SHARDS), KEYS)]
+    keys = [key_in(shard) for shard in generator.sample(range(NUM_SHARDS), NUM_KEYS)]
     values = itertools.count(1)
 
     def in_order(count: int, create: Callable[[], Step]) -> list[Step]:

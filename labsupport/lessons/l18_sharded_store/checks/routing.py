@@ -28,7 +28,7 @@ class RoutingCheck(StoreTrial):
         store.verify()
 
     @situation("a request arrives before any group has joined")
-    def before_first_join(self) -> None:
+    def request_before_first_join(self) -> None:
         store = self.create(["g1"])
         store.start(self.append(key_in(0)))
         store.sleep(0.3)
@@ -122,7 +122,7 @@ class RoutingCheck(StoreTrial):
             store.verify()
 
     @situation("a router with a stale configuration reads after an append at the new owner")
-    def stale_read(self) -> None:
+    def read_through_stale_router(self) -> None:
         store = self.deploy("g1", "g2")
         key = self.key_on("g1")
         store.cut("r1", CONTROLLER)
@@ -136,7 +136,7 @@ class RoutingCheck(StoreTrial):
             store.verify()
 
     @situation("a stale router's group has left and is shut down")
-    def group_shut_down(self) -> None:
+    def previous_owner_shut_down(self) -> None:
         store = self.deploy("g1", "g2")
         key = self.key_on("g1")
         store.cut("r1", CONTROLLER)

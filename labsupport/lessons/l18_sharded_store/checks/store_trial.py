@@ -22,7 +22,7 @@ from labsupport.sim.delta_debugging import Shrinker
 Step = TypeVar("Step")
 
 SETTLE_S = 2.0  # Without faults, the groups must complete a change of the configuration within this time.
-MAX_POINTS = 10  # A protocol is interrupted at each of its first messages, up to this number.
+MAX_INTERRUPTION_POINTS = 10  # A protocol is interrupted at each of its first messages, up to this number.
 # Shrinking is limited by simulated events instead of time, so that a replay ends with the same script.
 SHRINK_EVENTS = 25_000
 EVENTS_PER_DEPLOYMENT = 100  # Starting the nodes costs about as much as this many events.
@@ -137,7 +137,7 @@ class StoreTrial(Trial):
         Every iteration makes the same random choices, so that it repeats the previous run up to the interruption.
         """
         random_state = self.random.getstate()
-        for point in range(first, MAX_POINTS + 1):
+        for point in range(first, MAX_INTERRUPTION_POINTS + 1):
             self.random.setstate(random_state)
             yield point
 

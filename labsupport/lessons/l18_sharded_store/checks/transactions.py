@@ -27,11 +27,11 @@ from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, NOT_ATOM
 from labsupport.lessons.l18_sharded_store.network import Tripwire
 
 LONG_DELAY_S = 3.0
-WINDOW_S = 0.3  # Other requests get this much time to run while a transaction is interrupted.
+BRIEF_WAIT_S = 0.3  # Other requests get this much time to run while a transaction is interrupted.
 RECOVERY_STEP_S = 0.05  # A recovery that has just begun gets this much time to record its decision.
 # Groups that have left get the time for the slowest recovery of a transaction, and then for handing over their shards.
 DEPARTURE_S = DEADLINE_S + SETTLE_S
-AFTER_A_DELAY = {"outcomes_disagree": NOT_ATOMIC, "orphaned_locks": [Symptom.STUCK]}
+DIAGNOSES_AFTER_DELAY = {"outcomes_disagree": NOT_ATOMIC, "orphaned_locks": [Symptom.STUCK]}
 NOT_ISOLATED = (Symptom.ANOMALY, Symptom.STALE)
 
 
@@ -64,7 +64,7 @@ class Interruption:
             keys = [key for key, call in calls.items() if call.is_done]
 
     def _wait_briefly(self, calls: Collection[Call]) -> None:
-        self.store.run_until(lambda: all(call.is_done for call in calls), WINDOW_S)
+        self.store.run_until(lambda: all(call.is_done for call in calls), BRIEF_WAIT_S)
 
     def resume(self) -> None:
         """End the network faults, and verify the history."""
@@ -104,7 +104,7 @@ def _runs_into(tripwire: Tripwire, call: Call, store: Deployment) -> bool:
     """Run a transaction until it triggers `tripwire`. Return False if it finishes with fewer messages."""
     store.run_until(lambda: tripwire.has_fired() or call.is_done, store.deadline_s)
     # A protocol may respond to the client before it has informed all participants.
-    if store.run_until(tripwire.has_fired, WINDOW_S):
+    if store.run_until(tripwire.has_fired, BRIEF_WAIT_S):
         return True
     store.world.tripwire = None
     return False
@@ -132,21 +132,21 @@ class TransactionCheck(StoreTrial):
         x = self.key_on("g1")
         y = self.key_on("g2")
         store.execute(self.append(x), self.append(y))
-        store.sleep(WINDOW_S)
+        store.sleep(BRIEF_WAIT_S)
         earlier = store.world.sent_messages()
         with self.diagnosing_transactions(misconception={"locks_after_outcome": [Symptom.STUCK]}):
             # In reverse order, a request for a lock arrives after the message that released that lock.
             for duplicates, client in ((earlier, "c2"), (earlier[::-1], "c3")):
                 store.world.redeliver(duplicates)
-                store.sleep(WINDOW_S)
+                store.sleep(BRIEF_WAIT_S)
                 store.execute(self.append(y), self.append(x), client=client)
             store.verify()
 
     @situation("the router's messages are delayed for three seconds at each step")
-    def slow_coordinator(self) -> None:
+    def router_messages_delayed(self) -> None:
         # The client waits for its first attempt, so that a retry cannot make up for a false acknowledgement.
         for scene in self.interruptions(_delay_router, timeout_s=LONG_DELAY_S + 2.0):
-            with self.diagnosing_transactions(misconception=AFTER_A_DELAY):
+            with self.diagnosing_transactions(misconception=DIAGNOSES_AFTER_DELAY):
                 scene.store.sleep(LONG_DELAY_S)
                 scene.resume()
 
@@ -155,30 +155,30 @@ class TransactionCheck(StoreTrial):
         # After a delay of three seconds, most routers have given up. This one still receives its responses.
         for scene in self.interruptions(_delay_router, timeout_s=LONG_DELAY_S + 2.0):
             recovery = scene.store.world.tripwire = Tripwire(["g1", "g2"], remaining=1, action=lambda: None)
-            with self.diagnosing_transactions(misconception=AFTER_A_DELAY):
+            with self.diagnosing_transactions(misconception=DIAGNOSES_AFTER_DELAY):
                 scene.store.run_until(recovery.has_fired, SETTLE_S)
                 scene.store.sleep(RECOVERY_STEP_S)
                 scene.resume()
 
     @situation("all messages are delayed for three seconds at each step, and the router's arrive first")
-    def slow_network(self) -> None:
+    def all_messages_delayed(self) -> None:
         for scene in self.interruptions(_delay_protocol):
-            with self.diagnosing_transactions(misconception=AFTER_A_DELAY):
+            with self.diagnosing_transactions(misconception=DIAGNOSES_AFTER_DELAY):
                 scene.store.sleep(LONG_DELAY_S)
                 router_rule, _ = scene.store.world.rules
                 scene.store.world.remove_rule(router_rule)
-                scene.store.sleep(WINDOW_S)
+                scene.store.sleep(BRIEF_WAIT_S)
                 scene.resume()
 
     @situation("a participant is partitioned for three seconds at each step")
     def partitioned_participant(self) -> None:
         for scene in self.interruptions(_isolate_participant):
-            with self.diagnosing_transactions(misconception=AFTER_A_DELAY):
+            with self.diagnosing_transactions(misconception=DIAGNOSES_AFTER_DELAY):
                 scene.store.sleep(LONG_DELAY_S)
                 scene.resume()
 
     @situation("the router crashes at each step, and the client never retries")
-    def abandoned(self) -> None:
+    def router_crashes_without_client_retry(self) -> None:
         for scene in self.interruptions(_isolate_router):
             scene.call.is_abandoned = True
             scene.store.crash("r1")
@@ -189,7 +189,7 @@ class TransactionCheck(StoreTrial):
                 scene.store.verify()
 
     @situation("the router crashes at each step, and the client retries at the other router")
-    def retried(self) -> None:
+    def router_crashes_and_client_retries(self) -> None:
         for scene in self.interruptions(_isolate_router, self.read_and_append, routers=["r1", "r2"]):
             scene.store.crash("r1")
             with self.diagnosing_transactions(misconception={}):
@@ -207,7 +207,7 @@ class TransactionCheck(StoreTrial):
             store.verify()
 
     @situation("two transactions append to the same keys in opposite orders")
-    def opposite_orders(self) -> None:
+    def appends_in_opposite_orders(self) -> None:
         for scene in self.interruptions(_delay_protocol):
             diagnoses = {"not_isolated": [Symptom.ANOMALY], "conflict_never_resolves": [Symptom.STUCK]}
             with self.diagnosing_transactions(misconception=diagnoses):
@@ -215,7 +215,7 @@ class TransactionCheck(StoreTrial):
                 scene.resume()
 
     @situation("single-key reads run at each step of a commit")
-    def single_key_reads(self) -> None:
+    def single_key_reads_during_commit(self) -> None:
         for scene in self.interruptions(_delay_protocol):
             with self.diagnosing_transactions(misconception={"read_ignores_locks": NOT_ISOLATED}):
                 for _ in range(2):
@@ -223,7 +223,7 @@ class TransactionCheck(StoreTrial):
                 scene.resume()
 
     @situation("single-key reads and then appends run at each step of a commit")
-    def single_key_appends(self) -> None:
+    def single_key_appends_during_commit(self) -> None:
         for scene in self.interruptions(_delay_protocol, self.read_and_append):
             with self.diagnosing_transactions(misconception={}):
                 scene.meanwhile([["read", scene.x]], [["read", scene.y]])
@@ -231,7 +231,7 @@ class TransactionCheck(StoreTrial):
                 scene.resume()
 
     @situation("a read-only transaction runs at each step of a commit")
-    def read_only_transaction(self) -> None:
+    def read_only_transaction_during_commit(self) -> None:
         for scene in self.interruptions(_delay_protocol):
             with self.diagnosing_transactions(misconception={"read_ignores_locks": NOT_ISOLATED}):
                 scene.meanwhile([["read", scene.x], ["read", scene.y]])
@@ -263,7 +263,7 @@ class TransactionCheck(StoreTrial):
                 scene.resume()
 
     @situation("the router crashes permanently at each step, and both participants restart from snapshots")
-    def everything_restarts(self) -> None:
+    def router_crashes_and_participants_restart(self) -> None:
         for scene in self.interruptions(_cut_protocol):
             scene.call.is_abandoned = True
             scene.store.crash("r1")
@@ -297,7 +297,7 @@ class TransactionCheck(StoreTrial):
                 scene.resume()
 
     @situation("the router crashes at each step, and both participants leave and are shut down")
-    def participants_depart(self) -> None:
+    def router_crashes_and_participants_leave(self) -> None:
         for scene in self.interruptions(_cut_protocol, groups=GROUPS):
             store = scene.store
             scene.call.is_abandoned = True
@@ -314,7 +314,7 @@ class TransactionCheck(StoreTrial):
                 store.verify()
 
     @situation("other requests run at each step of a transaction on three groups")
-    def three_groups(self) -> None:
+    def requests_during_commit_on_three_groups(self) -> None:
         def keys() -> list[str]:
             return [self.key_on(group) for group in GROUPS]
 
@@ -326,7 +326,7 @@ class TransactionCheck(StoreTrial):
                 scene.resume()
 
     @situation("single-key reads run at each step of a transaction with several keys in each group")
-    def several_keys_per_group(self) -> None:
+    def reads_during_commit_of_several_keys_per_group(self) -> None:
         def keys() -> list[str]:
             x, y, z = (self.key_on(group) for group in ("g1", "g2", "g2"))
             return [x, y, z, neighbor_of(x), neighbor_of(y)]
@@ -337,7 +337,7 @@ class TransactionCheck(StoreTrial):
                 scene.resume()
 
     @situation("the controller and an uninvolved group are down")
-    def no_central_coordinator(self) -> None:
+    def controller_and_uninvolved_group_down(self) -> None:
         store = self.deploy(*GROUPS)
         keys = {group: self.key_on(group) for group in GROUPS}
         store.crash(CONTROLLER)
