@@ -57,7 +57,10 @@ def _index() -> Iterator[str]:
     yield INTRODUCTION
 
     yield "## General-purpose names"
-    yield "Import these from the package root, for example `from labsupport import Node, World`."
+    yield (
+        "Import these from the package root, for example `from labsupport import Node, World`. The supporting types "
+        "are an exception: you receive or inherit from them, and do not import them."
+    )
     rows = ["| Topic | Names |", "|---|---|"]
     for topic, names in NAMES_BY_TOPIC.items():
         page = f"{FOLDER}/{_topic_file(topic)}"
