@@ -1,4 +1,4 @@
-"""Check the source of all checks for unknown misconception IDs and for multiple inheritance.
+"""Check the source of all checks for unknown misconception IDs, positional messages and multiple inheritance.
 
 An unknown ID is also an error at run time, but only when an answer makes that particular mistake.
 """
@@ -18,6 +18,9 @@ from labsupport.lessons import catalogue
 FRAMEWORK = sorted(pathlib.Path(labsupport.checks.__file__).parent.rglob("*.py"))
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises]
 ALL_IDS = {name for exercise in EXERCISES for name in exercise.misconceptions}
+CHECK_FOLDERS = sorted(pathlib.Path(catalogue.__file__).parent.glob("*/checks"))
+# The parameters with these names take a part of a verdict: its text, its diagnosis or a side of its comparison.
+MESSAGE_PARAMETERS = {"what", "why", "when", "description", "sentence", "summary", "misconception", "expected", "got"}
 
 
 @functools.cache
@@ -124,6 +127,61 @@ def test_a_misspelled_id_is_found(statement):
 
 def test_the_framework_takes_all_misconceptions_from_its_callers():
     assert {path.name: ids for path in FRAMEWORK if (ids := ids_in(parse(path), framework_parameters()))} == {}
+
+
+def message_positions(trees):
+    """Map each function's name to the positions at which it takes a message or an expectation."""
+    positions = collections.defaultdict(set)
+    for function in (node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)):
+        # The arguments before *args cannot be passed by keyword. Only `must` has a keyword that replaces its *args.
+        if function.args.vararg is None or function.name == "must":
+            names = [one.arg for one in function.args.args if one.arg not in ("self", "cls")]
+            positions[function.name] |= {index for index, name in enumerate(names) if name in MESSAGE_PARAMETERS}
+    return positions
+
+
+def is_text(expression):
+    """Return whether an expression is a formatted string, a non-empty string literal or a choice between those."""
+    match expression:
+        case ast.IfExp(body=body, orelse=orelse):
+            return is_text(body) or is_text(orelse)
+        case ast.Constant(value=str(value)):
+            return bool(value)
+    return isinstance(expression, ast.JoinedStr)
+
+
+def calls_with_positional_messages(tree, positions):
+    """Yield the calls that pass a message by position, next to other positional arguments.
+
+    Only text counts as a message, because unrelated functions can have the same name.
+    """
+    for call in (node for node in ast.walk(tree) if isinstance(node, ast.Call) and len(node.args) > 1):
+        indexes = positions.get(ast.unparse(call.func).rpartition(".")[2], ())
+        if any(is_text(argument) for index, argument in enumerate(call.args) if index in indexes):
+            yield call
+
+
+@pytest.mark.parametrize("folder", CHECK_FOLDERS, ids=lambda folder: folder.parent.name)
+def test_a_check_passes_messages_and_expectations_by_keyword(folder):
+    paths = sorted(folder.glob("*.py"))
+    positions = message_positions(map(parse, [*FRAMEWORK, *paths]))
+    calls = [(path, call) for path in paths for call in calls_with_positional_messages(parse(path), positions)]
+    assert [f"{path.name}:{call.lineno}" for path, call in calls] == []
+
+
+@pytest.mark.parametrize(
+    ("statement", "is_found"),
+    [
+        ('self.until(is_done, "the job to finish")', True),
+        ('self.until(is_done, what="the job to finish")', False),
+        ('self.must(ok, "lost", "the job was lost")', True),
+        ('self.kill(worker, held, "the ack is lost")', True),
+        ('self.run.unknown("the machine is busy")', False),
+    ],
+)
+def test_a_positional_message_is_found(statement, is_found):
+    positions = message_positions(map(parse, FRAMEWORK))
+    assert any(calls_with_positional_messages(ast.parse(statement), positions)) == is_found
 
 
 def test_no_check_class_has_more_than_one_base():

@@ -154,7 +154,7 @@ class ShopStage(GrpcStage):
             self.wait_for_handler(self.finish(self.buy(0.9, Price=[0.8])))
             if self.calls_of("Take") and self.overrun_s() < TOLERANCE_S:
                 return
-        self.must_respect_deadline("fresh_full_deadline_per_hop", self.overrun_s())
+        self.must_respect_deadline(misconception="fresh_full_deadline_per_hop", overrun_s=self.overrun_s())
 
     @situation("errors from Price that must not be retried")
     def permanent_errors_from_price(self) -> None:
@@ -239,7 +239,7 @@ class ShopStage(GrpcStage):
             self.let_go(held)
             self.finish(urgent_call)
             # A Shop that uses the other customer's deadline overruns by 5 s, so 2 s more can be tolerated.
-            self.must_respect_deadline("state_shared_between_calls", self.overrun_s() - 2.0)
+            self.must_respect_deadline(misconception="state_shared_between_calls", overrun_s=self.overrun_s() - 2.0)
 
     @situation("a deadline that passes during a backoff delay")
     def deadline_during_backoff(self) -> None:
@@ -248,11 +248,11 @@ class ShopStage(GrpcStage):
             call, held = self.buy_and_hold_sleep(2.5)
         if held.reached:
             self.until(
-                lambda: call.status and time.monotonic() > call.deadline + 0.02, "the customer's deadline to pass"
+                lambda: call.status and time.monotonic() > call.deadline + 0.02, what="the customer's deadline to pass"
             )
             before = len(self.events)
             self.let_go(held)
-            self.until(lambda: call.handler_finished or len(self.events) > 50, "Buy to end")
+            self.until(lambda: call.handler_finished or len(self.events) > 50, what="Buy to end")
             later_calls = [event.name for event in self.events[before:] if event.name in ("Price", "Take", "sleep")]
             self.must(
                 not later_calls,
@@ -289,7 +289,7 @@ class ShopStage(GrpcStage):
         """Start a purchase during an outage, and block the shop's first sleep that exceeds `longer_than_s`."""
         held = self.wire.stop_at(self.calling("sleep", lambda seconds: seconds > longer_than_s))
         call = self.buy(timeout_s, Price=OUTAGE)
-        self.until(lambda: held.reached or call.handler_finished, "Buy to sleep or return")
+        self.until(lambda: held.reached or call.handler_finished, what="Buy to sleep or return")
         if not held.reached:
             held.release()  # Otherwise the stop would block the next customer's sleep forever.
         return call, held

@@ -175,7 +175,7 @@ class Greetings(GrpcStage):
             held = [self.wire.stop_at(self.calling("phrase", code.__eq__)) for code in request.languages]
             call = self.start_call(method, request)
             call.close_requests()
-            self.until(lambda: self.calls_of("phrase"), f"{method} to look up a language")
+            self.until(lambda: self.calls_of("phrase"), what=f"{method} to look up a language")
             self.cancel_call(call)
             before = len(self.calls_of("phrase"))
             for stop in held:

@@ -155,11 +155,11 @@ class GrpcStage(RpcStage):
     def cancel_call(self, call: Call) -> None:
         """Cancel a call and wait until the server has been notified."""
         call.cancel()
-        self.until(lambda: call.server_notified, f"the server to be notified that {call.name} was canceled")
+        self.until(lambda: call.server_notified, what=f"the server to be notified that {call.name} was canceled")
 
     def wait_for_handler(self, call: Call) -> None:
         """Wait until the server's method has ended."""
-        self.until(lambda: call.handler_finished, f"{call.name} to finish on the server")
+        self.until(lambda: call.handler_finished, what=f"{call.name} to finish on the server")
 
     def note(self, text: str) -> None:
         """Add an event of the check's client to the evidence."""

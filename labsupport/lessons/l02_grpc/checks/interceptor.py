@@ -254,7 +254,7 @@ class Gate(GrpcStage):
     @situation("two overlapping calls")
     def overlapping_calls(self) -> None:
         chat = self.call_with_authorization("Chat", "Ada")
-        self.until(lambda: chat.replies, "a response from Chat")
+        self.until(lambda: chat.replies, what="a response from Chat")
         other = self.finish(self.call_with_authorization("SayHello", "aborts"))
         self.must_be_recorded(
             other, chat, misconceptions=dict.fromkeys(ALL_RECORDED_STATUSES, "state_shared_between_calls")
@@ -292,6 +292,6 @@ class Gate(GrpcStage):
     @situation("a client that cancels a response stream")
     def client_cancels_stream(self) -> None:
         call = self.call_with_authorization("SayHelloInEach", "goes on")
-        self.until(lambda: call.replies, "the first response from SayHelloInEach")
+        self.until(lambda: call.replies, what="the first response from SayHelloInEach")
         self.cancel_call(call)
         self.must_be_recorded(call, misconceptions=dict.fromkeys(ALL_RECORDED_STATUSES, "misses_callers_who_leave"))

@@ -71,7 +71,7 @@ class CalculatorStage(RpcStage):
         self.story()
         self.wire.note(f"client -> calculate({OPERATION_NAMES.get(operation, operation)}, {left}, {right})")
         future = beside(self.client.calculate, operation, left, right)
-        self.until(future.done, "your calculate method to return")
+        self.until(future.done, what="your calculate method to return")
         got = future.exception() or future.result()
         if isinstance(got, Exception) and got.args == (None,):
             got.args = (str(got),)  # The repr of Thrift's own exceptions omits the received message.

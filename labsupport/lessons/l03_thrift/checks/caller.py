@@ -89,7 +89,7 @@ class CallerStage(RpcStage):
     def call_without_retry(self, caller: int, sku: str) -> None:
         """Make a call and require that it sends one request. Stop waiting as soon as a second request arrives."""
         future = self.peer.ask("call", caller, "find", sku)
-        self.until(lambda: future.done() or len(self.calls_of("find")) > 1, "a call to return")
+        self.until(lambda: future.done() or len(self.calls_of("find")) > 1, what="a call to return")
         self.must_not_have_retried("the server closed the connection")
 
     def must_not_have_retried(self, cause: str) -> None:
@@ -110,11 +110,11 @@ class CallerStage(RpcStage):
             with self.new_server(pair) as server:
                 caller = self.new_caller(server, pair)
                 first = self.peer.ask("call", caller, "find", "book")
-                self.until(lambda: server.detected_pairs, "your Caller to send a request")
-                must_use_pair(self, server.detected_pairs[-1], pair, "your Caller")
+                self.until(lambda: server.detected_pairs, what="your Caller to send a request")
+                must_use_pair(self, server.detected_pairs[-1], pair, who="your Caller")
                 self.within(SLOW_REPLY_S, first.done)
                 self.let_go(held)
-                self.until(first.done, "the first call to return")
+                self.until(first.done, what="the first call to return")
                 got = first.exception() or first.result()
                 sentence = (
                     f"your Caller did not return a reply that took {SLOW_REPLY_S} s, although timeout_s was "
@@ -170,7 +170,7 @@ class CallerStage(RpcStage):
                 expected="an exception",
                 got="still waiting",
             )
-            self.until(lambda: held.reached, "the request to reach the server")  # It may still be in flight.
+            self.until(lambda: held.reached, what="the request to reach the server")  # It may still be in flight.
             self.must_not_have_retried("the call timed out")
             self.must(
                 future.exception(),
@@ -181,9 +181,9 @@ class CallerStage(RpcStage):
             )
             next_call = self.peer.ask("call", caller, "find", "next")
             # A Caller that reuses the connection leaves its request unread behind the held call.
-            self.until(lambda: next_call.done() or server.has_unread_data, "the next call")
+            self.until(lambda: next_call.done() or server.has_unread_data, what="the next call")
             self.let_go(held)
-            self.until(next_call.done, "the next call to return")
+            self.until(next_call.done, what="the next call to return")
             sentence = "a call after the timeout did not return the item that it requested"
             misconception = "keeps_a_broken_connection"
             self.must_return_item(next_call, ["next", 1], sentence=sentence, misconception=misconception)

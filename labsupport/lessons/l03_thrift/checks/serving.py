@@ -97,7 +97,7 @@ class ServerStage(RpcStage):
                     got="it returned",
                 )
                 if not served:
-                    must_use_pair(self, next(iter(self.run_clients(port, *PAIRS)), None), pair, "your server")
+                    must_use_pair(self, next(iter(self.run_clients(port, *PAIRS)), None), pair, who="your server")
                 self.must(
                     self.run_clients(port, pair, calls=2),
                     misconception="",

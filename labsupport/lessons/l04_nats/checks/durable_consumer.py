@@ -208,7 +208,9 @@ class Billing(StreamConsumer):
     def must_be_right(self, misconception: str, what: str) -> None:
         """Require the right total, and do not blame double billing when the total is too low."""
         is_too_low = self.store.total() < sum(map(_price, self.jobs))
-        super().must_be_right("" if is_too_low and misconception in BOOKED_TWICE else misconception, what)
+        super().must_be_right(
+            misconception="" if is_too_low and misconception in BOOKED_TWICE else misconception, what=what
+        )
 
 
 def _price(job: Job) -> int:

@@ -149,7 +149,7 @@ class Listening(NatsStage):
         self.command(self.worker, "flush")
         held = self.wire.stop_at(lambda event: event.kind == "deliver")
         in_flight = self._publish(f"{self.prefix}.under-way", FINAL_BATCH_SIZE)
-        self.until(lambda: held.reached, "the server to send the messages")
+        self.until(lambda: held.reached, what="the server to send the messages")
         self.wire.note("check: sets stop")
         sent_before = len(self.said(self.worker, *CLIENT_EVENT_KINDS))
         self.command(self.worker, "stop")
@@ -158,10 +158,10 @@ class Listening(NatsStage):
         # A subscriber that drains its subscription now sends a command to the server. Any other subscriber returns.
         self.until(
             lambda: len(self.said(self.worker, *CLIENT_EVENT_KINDS)) > sent_before or self.worker.returned,
-            "your function to start shutting down after stop was set",
+            what="your function to start shutting down after stop was set",
         )
         held.release()
-        self.until(lambda: self.worker.returned, "your function to return after stop was set")
+        self.until(lambda: self.worker.returned, what="your function to return after stop was set")
         lost = {text for text in buffered + in_flight if not self._reported("handled", [text])}
         received = {*buffered, *self._reported("begun", in_flight)}
         misconception = "drops_backlog_on_exit" if lost & received else "empties_only_its_own_queue"
@@ -180,7 +180,7 @@ class Listening(NatsStage):
             "your client on a slow network", held_back=("SUB",), misconception="trusts_one_flush"
         )
         self.command(subscriber, "stop")
-        self.until(lambda: subscriber.returned, "your idle subscriber to return after stop was set", by=subscriber)
+        self.until(lambda: subscriber.returned, what="your idle subscriber to return after stop was set", by=subscriber)
 
     # ---------------------------------------------------------------- helpers
 
@@ -212,7 +212,7 @@ class Listening(NatsStage):
             expected="ready() after the PONG for a PING that followed the SUB",
         )
         held.release()
-        self.until(lambda: actor.heard("ready", "returned"), "your function to call ready()", by=actor)
+        self.until(lambda: actor.heard("ready", "returned"), what="your function to call ready()", by=actor)
         return actor
 
     def _must_be_running(self) -> None:

@@ -85,7 +85,7 @@ class Jobs(NatsStage):
             got="still waiting",
         )
         self._must_return_outcome(short_call, "unknown", failed="timeout_means_failed", nobody="timeout_means_failed")
-        count = len(self.until(lambda: self._requests_of(short_call), 'a request {"numbers": […]} on the subject'))
+        count = len(self.until(lambda: self._requests_of(short_call), what='a request {"numbers": […]} on the subject'))
         self.must(
             count == 1,
             misconception="asks_again",
@@ -131,7 +131,9 @@ class Jobs(NatsStage):
         self.story("{")
         numbers, inbox = self._send_request()
         reply = self.until(
-            lambda: self.said(self.second_worker, "publish"), "your worker to reply to a request", by=self.second_worker
+            lambda: self.said(self.second_worker, "publish"),
+            what="your worker to reply to a request",
+            by=self.second_worker,
         )[0]
         self.must(
             reply.words == (inbox,),
@@ -147,7 +149,7 @@ class Jobs(NatsStage):
             got=reply,
         )
         _, inbox = self._send_request()
-        self.until(lambda: self.answers(inbox), "your worker to reply to a second request", by=self.second_worker)
+        self.until(lambda: self.answers(inbox), what="your worker to reply to a second request", by=self.second_worker)
         inboxes = {defect: self.request(self.serve_subject, body) for defect, body in INVALID_REQUESTS.items()}
         _, last = self._send_request(7, -7)
         self.happens(lambda: all(map(self.answers, [*inboxes.values(), last])), by=self.second_worker)
@@ -180,7 +182,7 @@ class Jobs(NatsStage):
         self._serve(self.worker)
         self.story("{")
         inboxes = [self._send_request()[1] for _ in range(REQUESTS)]
-        self.until(lambda: all(map(self.answers, inboxes)), "a reply to each request", by=self.second_worker)
+        self.until(lambda: all(map(self.answers, inboxes)), what="a reply to each request", by=self.second_worker)
         for worker in (self.worker, self.second_worker):
             self.command(worker, "flush")
         deliveries = [event.words for event in self.events if event.kind == "deliver"].count((self.serve_subject,))
@@ -218,7 +220,7 @@ class Jobs(NatsStage):
 
     def _reply(self, call: PendingAsk, reply: dict[str, Any]) -> None:
         """Wait for the request of this call, and send `reply` to its reply subject."""
-        request = self.until(lambda: self._requests_of(call), 'a request {"numbers": […]} on the subject')[0]
+        request = self.until(lambda: self._requests_of(call), what='a request {"numbers": […]} on the subject')[0]
         self.must(
             request.reply,
             misconception="",
@@ -235,7 +237,7 @@ class Jobs(NatsStage):
         Each keyword argument names a wrong status and the misconception to report for it.
         """
         expected = f'("{status}", {"…" if value is None else json.dumps(value)})'
-        self.until(lambda: is_obeyed(call.outcome), f"ask() to return {expected}")
+        self.until(lambda: is_obeyed(call.outcome), what=f"ask() to return {expected}")
         got = call.outcome.result()
         got_status, got_value = got if isinstance(got, list) and len(got) == 2 else (got, None)
         is_correct = got_status == status and value in (None, got_value)
@@ -250,7 +252,7 @@ class Jobs(NatsStage):
     def _serve(self, worker: Child) -> None:
         """Call the learner's serve() in `worker`, and wait until the server has its subscription."""
         served = self.order(worker, "serve", self.serve_subject)
-        self.until(lambda: is_obeyed(served), "serve() to return its subscription", by=worker)
+        self.until(lambda: is_obeyed(served), what="serve() to return its subscription", by=worker)
         self.must(
             served.result() == "Subscription",
             misconception="",

@@ -59,7 +59,7 @@ class Applying(RpcStage):
             if not self.held.reached:
                 self.publish(1)
                 self.within(AUTO_COMMIT_INTERVAL_S, lambda: self.held.reached)
-        self.until(lambda: self.held.reached, "a job to be applied")
+        self.until(lambda: self.held.reached, what="a job to be applied")
         what = f"your consumer started with {self.current_job}, but the oldest job in the topic is {self.jobs[0]}"
         later = self.current_job in self.jobs[3:]
         self.must(
@@ -120,7 +120,7 @@ class Applying(RpcStage):
         self.worker.kill()
         self.topic.take_out()
         self.next_consumer()
-        self.until(lambda: self.held.reached, f"{job} to be applied after the restart")
+        self.until(lambda: self.held.reached, what=f"{job} to be applied after the restart")
         groups = self.topic.groups()
         what = f"after the restart, your consumer joined a different group and started with {self.current_job}"
         self.must(
@@ -168,7 +168,7 @@ class Applying(RpcStage):
         self.hears_nothing(self.worker, 10.5, misconception="silence_ends_it")
         self.topic.leave_a_gap()
         self.publish(1)
-        self.until(lambda: self.topic.committed > len(self.jobs), "the job after the gap to be committed")
+        self.until(lambda: self.topic.committed > len(self.jobs), what="the job after the gap to be committed")
 
     # ---------------------------------------------------------------- controlling the consumer
 
@@ -197,7 +197,7 @@ class Applying(RpcStage):
         before = self.held
         self.held = self.wire.stop_at(self.calling("apply"))
         before.release()
-        self.until(lambda: self.held.reached, "the next job to be applied")
+        self.until(lambda: self.held.reached, what="the next job to be applied")
 
     @property
     def current_job(self) -> str:
@@ -209,7 +209,7 @@ class Applying(RpcStage):
     def final_lag(self) -> int:
         """Wait until all jobs are applied and commits have stopped, then return the group's lag."""
         for job in self.jobs:  # Each job gets its own timeout.
-            self.until(functools.partial(self.ledger.issuperset, [job]), "all jobs to be in the ledger")
+            self.until(functools.partial(self.ledger.issuperset, [job]), what="all jobs to be in the ledger")
         self.happens(lambda: self.topic.committed == len(self.jobs))
         return len(self.jobs) - self.topic.committed
 
@@ -220,4 +220,4 @@ class Applying(RpcStage):
         return [f"consumer group {group or '(none)'}: {state}"]
 
     def round_trip(self) -> None:
-        self.settles(self.topic.is_settled, "the consumer group to assign its partition")
+        self.settles(self.topic.is_settled, what="the consumer group to assign its partition")

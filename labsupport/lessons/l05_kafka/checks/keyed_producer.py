@@ -58,7 +58,7 @@ class Sending(RpcStage):
         self.topic.publish([("", "are you there?")])
         if any(event.name == JOINS for event in self.events):  # The learner's code may be waiting for a rebalance.
             self.topic.wait_for_groups()
-            self.settles(self.topic.is_settled, "the consumer group to assign its partitions")
+            self.settles(self.topic.is_settled, what="the consumer group to assign its partitions")
 
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None) -> T:
         """Wait like `Stage.until`, but restart the timeout at each broker response.
@@ -66,8 +66,8 @@ class Sending(RpcStage):
         A correct producer that sends its events one by one could otherwise time out on a busy machine.
         """
         for responses in range(MAX_RESPONSES):
-            super().until(functools.partial(self._has_progressed, condition, responses), what, by)
-        return super().until(condition, what, by)
+            super().until(functools.partial(self._has_progressed, condition, responses), what=what, by=by)
+        return super().until(condition, what=what, by=by)
 
     def _has_progressed(self, condition: Callable[[], object], responses: int) -> object:
         return condition() or sum(event.name == ANSWER for event in self.events) > responses
@@ -147,7 +147,7 @@ class Sending(RpcStage):
         events = self._events(2)
         response = self.wire.stop_at(lambda event: event.name == ANSWER)
         result = self.peer.ask("send_events", events)
-        self.until(lambda: response.reached, "your events to be sent")
+        self.until(lambda: response.reached, what="your events to be sent")
         self.wire.note("check: the broker has stored the events, but its response is dropped")
         response.cut()
         self._must_match_log(events, self.value_of(result, "send_events"))

@@ -151,7 +151,7 @@ class Orders(QueueStage):
             for order, stop in held.items():
                 self.happens(functools.partial(self.is_held, stop, child), by=child)
                 if child.returned and not stop.reached:  # Its last order may still be in flight.
-                    self.settles(functools.partial(self.is_held_or_closed, stop, child), "the last order")
+                    self.settles(functools.partial(self.is_held_or_closed, stop, child), what="the last order")
                 if stop.reached:
                     self.wire.note(f"check: breaks the connection while {order} is in flight")
                     with self.queues.down() if order == last else contextlib.nullcontext():
@@ -245,7 +245,7 @@ class Orders(QueueStage):
             expected="a list",
             got="None",
         )
-        self.settles(lambda: self.wire.is_over(self._names[child]), "the broker to receive all published orders")
+        self.settles(lambda: self.wire.is_over(self._names[child]), what="the broker to receive all published orders")
         self.round_trip()
         return result["sure"]
 

@@ -88,10 +88,11 @@ class Departments(QueueStage):
     @situation("events arrive while no worker is connected")
     def no_worker_connected(self) -> None:
         for process in self.processes:
-            self.kill(process, None, "the next events arrive while no worker is connected")
+            self.kill(process, None, why="the next events arrive while no worker is connected")
         queues = set(self.worker_queues)
         self.settles(
-            lambda: all(map(self.queues.take_back, queues)), "the broker to notice that the workers have disconnected"
+            lambda: all(map(self.queues.take_back, queues)),
+            what="the broker to notice that the workers have disconnected",
         )
         self.worker_queues.clear()
         events = self.publish(*["eu.payment.error"] * BACKLOG_SIZE)
@@ -113,7 +114,9 @@ class Departments(QueueStage):
         since = len(self.wire.events)
         urls = [(name, self.wire.relay(self.queues.url, name)) for name in SUBSCRIPTIONS]
         process = self.launch("a department", run_workers, urls=urls)
-        self.until(lambda: process.heard("listening"), "the workers of all departments to start consuming", by=process)
+        self.until(
+            lambda: process.heard("listening"), what="the workers of all departments to start consuming", by=process
+        )
         self.processes.append(process)
         self.worker_queues += [event.words[0] for event in self.wire.events[since:] if event.name == "Basic.Consume"]
 
@@ -142,7 +145,7 @@ class Departments(QueueStage):
         with self.queues.channel() as channel:
             for queue in self.worker_queues:  # Deliveries are round-robin, so each worker receives one end marker.
                 channel.basic_publish("", queue, b"the end")
-        self.settles(lambda: self.count_deliveries()["the end"] == len(self.worker_queues), "all events to arrive")
+        self.settles(lambda: self.count_deliveries()["the end"] == len(self.worker_queues), what="all events to arrive")
         deliveries = {name: self.count_deliveries(name) for name in SUBSCRIPTIONS}
         for (body, key), (name, needs) in itertools.product(events.items(), SUBSCRIPTIONS.items()):
             expected = int(needs(*key.split(".")))

@@ -53,7 +53,7 @@ class RingCheck(Stage):
     def look_up_owners(self, nodes: list[str]) -> tuple[OwnersByKey, OwnersByKey]:
         """Build the learner's ring in a new process, and return each key's five owners and its primary owner."""
         with self.answer.start(run_ring, nodes=nodes) as child:
-            return child.result(LOOKUP_TIMEOUT_S, "your ring to return the owners of all keys")
+            return child.result(LOOKUP_TIMEOUT_S, what="your ring to return the owners of all keys")
 
     @situation("each key has five distinct owners")
     def five_distinct_owners(self) -> None:
@@ -167,7 +167,7 @@ class RingCheck(Stage):
     def similar_names_in_reverse_order(self) -> None:
         keys = KEYS[:200]  # Colliding tokens affect about one key in ten, so a sample is enough.
         with self.answer.start(run_both_orders, nodes=SIMILAR_NAMES, keys=keys) as child:
-            forward, backward = child.result(LOOKUP_TIMEOUT_S, "your ring to return the owners of all keys")
+            forward, backward = child.result(LOOKUP_TIMEOUT_S, what="your ring to return the owners of all keys")
         for key in keys:
             self.must(
                 forward[key] == backward[key],

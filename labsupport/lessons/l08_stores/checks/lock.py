@@ -87,7 +87,7 @@ class LockCheck(Stage):
     @situation("the lock holder is killed")
     def holder_killed(self) -> None:
         for ann, held in self.each_held("command", functools.partial(self.start_first_update, SHORT_TTL_MS)):
-            self.kill(ann, held, "the process can no longer release the lock")
+            self.kill(ann, held, why="the process can no longer release the lock")
             misconception = "expires_in_a_second_step" if "EXPIRE" in held.event.name else "never_expires"
             remaining_ms = self.store.pttl("lock")  # The value -1 means that the key exists and has no TTL.
             self.must(

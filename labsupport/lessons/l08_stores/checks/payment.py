@@ -132,7 +132,7 @@ class TransferCheck(Stage):
     @situation("the process is killed and the transfer is retried")
     def killed_and_retried(self) -> None:
         for child, request in self.each_held("command", self.start_transfer):
-            self.kill(child, request, f"its {request.event.name} never reaches the store")
+            self.kill(child, request, why=f"its {request.event.name} never reaches the store")
             scenario = "a process was killed during a transfer of 30 and another process retried it"
             self.must_settle(
                 self.start_transfer(self.transfer), moved=30, misconception="moves_in_two_steps", after=scenario

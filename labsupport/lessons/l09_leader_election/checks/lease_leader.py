@@ -80,7 +80,7 @@ class LeaseLeaderCheck(Stage):
         self.ann = self.start_ann(MANY_SCHEDULES)
         # Polling may miss the third schedule itself, so wait for any value that is not an earlier one.
         earlier_schedules = (None, BOB_SCHEDULE, "", "ann's schedule 1")
-        self.until(lambda: self.schedule() not in earlier_schedules, "ann to write a third schedule", by=self.ann)
+        self.until(lambda: self.schedule() not in earlier_schedules, what="ann to write a third schedule", by=self.ann)
 
     # Test cases
 
@@ -157,7 +157,7 @@ class LeaseLeaderCheck(Stage):
                 expected=repr(BOB_SCHEDULE),
                 got=repr(schedule),
             )
-            self.kill(ann, None, "ann is restarted for the next scenario")
+            self.kill(ann, None, why="ann is restarted for the next scenario")
 
     @starts_lane()
     @situation("a healthy leader runs for longer than the TTL")
@@ -197,7 +197,7 @@ class LeaseLeaderCheck(Stage):
     def successor_crashes(self) -> None:
         """Crash Bob immediately after one of Ann's attempts to campaign, if she polls."""
         held = self.wire.stop_at(lambda event: event.kind == "command" and "key=schedule" in event.words)
-        self.until(lambda: held.reached, "ann to write the schedule", by=self.ann)
+        self.until(lambda: held.reached, what="ann to write the schedule", by=self.ann)
         self.let_bob_take_over(self.ann)
         held.release()
         self.must(
@@ -298,7 +298,9 @@ class LeaseLeaderCheck(Stage):
         def changed_or_done() -> bool:
             return self.leader_and_lease() != initial or next(remaining_polls, None) is None
 
-        self.run.wait_until(changed_or_done, "etcd's replies", timeout_s=REQUEST_TIMEOUT_S, every_s=POLL_INTERVAL_S)
+        self.run.wait_until(
+            changed_or_done, what="etcd's replies", timeout_s=REQUEST_TIMEOUT_S, every_s=POLL_INTERVAL_S
+        )
         return self.leader_and_lease() == initial
 
     def schedule(self) -> str | None:

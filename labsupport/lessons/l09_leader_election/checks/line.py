@@ -78,9 +78,9 @@ class ElectionQueueCheck(Stage):
         for candidate in ("ann", "cid", "dot"):
             self.join(candidate)
         self.proxy.reset()
-        self.until(lambda: self.proxy.links, "cid to reconnect", by=self.candidates["cid"])
+        self.until(lambda: self.proxy.links, what="cid to reconnect", by=self.candidates["cid"])
         self.resign("ann")
-        self.until(lambda: self.work_calls("cid"), "cid to call work()", by=self.candidates["cid"])
+        self.until(lambda: self.work_calls("cid"), what="cid to call work()", by=self.candidates["cid"])
 
     # Test cases
 
@@ -96,20 +96,20 @@ class ElectionQueueCheck(Stage):
     def waiting_candidate_disconnected(self) -> None:
         self.wire.note("check: cid's connection breaks")
         self.proxy.reset()
-        self.until(lambda: self.proxy.links, "cid to reconnect", by=self.candidates["cid"])
+        self.until(lambda: self.proxy.links, what="cid to reconnect", by=self.candidates["cid"])
         self.must_be_sole_leader("ann", misconception="takes_waking_for_its_turn")
 
     @situation("a waiting candidate crashes")
     def waiting_candidate_crashes(self) -> None:
         znode = self.znodes()[1]
         is_persistent = not self.admin.exists(f"{QUEUE_PATH}/{znode}").ephemeralOwner
-        self.kill(self.candidates["bob"], None, "bob's session will expire soon")
+        self.kill(self.candidates["bob"], None, why="bob's session will expire soon")
         self.must(
             not is_persistent,
             misconception="outlives_its_owner",
             sentence="bob crashed, but his znode is not ephemeral and will never be deleted",
         )
-        self.settles(lambda: znode not in self.znodes(), "bob's session to expire")
+        self.settles(lambda: znode not in self.znodes(), what="bob's session to expire")
         self.must_be_sole_leader("ann", misconception="takes_waking_for_its_turn")
         requests = len(self.said(self.candidates["dot"], "command"))
         self.must(
@@ -145,10 +145,10 @@ class ElectionQueueCheck(Stage):
         znode = self.znodes()[0]
         self.wire.note("check: cid is partitioned from ZooKeeper")
         self.proxy.blackhole()
-        self.settles(lambda: znode not in self.znodes(), "cid's session to expire")
-        self.until(lambda: self.work_calls("dot") > 1, "dot to take over and call work()", by=dot)
+        self.settles(lambda: znode not in self.znodes(), what="cid's session to expire")
+        self.until(lambda: self.work_calls("dot") > 1, what="dot to take over and call work()", by=dot)
         before = self.work_calls("cid")
-        self.until(lambda: self.work_calls("dot") > 10, "dot to keep calling work()", by=dot)
+        self.until(lambda: self.work_calls("dot") > 10, what="dot to keep calling work()", by=dot)
         late_calls = self.work_calls("cid") - before
         self.must(
             late_calls <= 2,
@@ -159,7 +159,7 @@ class ElectionQueueCheck(Stage):
         self.before_each()
         self.wire.note("check: the partition heals")
         self.proxy.heal()
-        self.until(lambda: len(self.znodes()) > 1 or self.work_calls("cid"), "cid to rejoin the queue", by=cid)
+        self.until(lambda: len(self.znodes()) > 1 or self.work_calls("cid"), what="cid to rejoin the queue", by=cid)
         self.must_be_sole_leader("dot", misconception="works_without_a_word" if self.work_calls("cid") else "")
         self.resign("dot", lose_response=True)
         self.must_be_sole_leader("cid")
@@ -170,13 +170,13 @@ class ElectionQueueCheck(Stage):
         response = self.wire.stop_at(lambda event: (event.who, event.name, event.kind) == ("eve", "create", "reply"))
         delete_request = self.wire.stop_at(lambda event: (event.who, event.name) == ("cid", "delete"))
         self.join("eve")
-        self.until(lambda: response.reached, "eve to create a znode", by=self.candidates["eve"])
+        self.until(lambda: response.reached, what="eve to create a znode", by=self.candidates["eve"])
         self.wire.note("check: eve's znode is created, but her connection breaks before the response arrives")
         response.cut()
         self.candidates["cid"].terminate()
         self.until(
             lambda: self.is_held(delete_request, self.candidates["cid"]),
-            "cid to delete his znode",
+            what="cid to delete his znode",
             by=self.candidates["cid"],
         )
         self.wire.note("check: cid's connection breaks before his delete request reaches ZooKeeper")
@@ -206,7 +206,7 @@ class ElectionQueueCheck(Stage):
             lambda event: (event.who, event.kind) == ("fay", "command") and event.concerns([gus_znode])
         )
         self.join("fay")
-        self.until(lambda: watch_request.reached, "fay to set a watch on gus's znode", by=self.candidates["fay"])
+        self.until(lambda: watch_request.reached, what="fay to set a watch on gus's znode", by=self.candidates["fay"])
         self.wire.note("check: delays that request until gus's znode is deleted, and then deletes eve's znode")
         # The check deletes the znode itself, because Fay's client would time out before Gus had resigned.
         self.admin.delete(f"{QUEUE_PATH}/{gus_znode}")
@@ -231,7 +231,9 @@ class ElectionQueueCheck(Stage):
         tapped_hosts = self.wire.relay(f"zookeeper://{hosts}", candidate).rpartition("@")[2]
         self.candidates[candidate] = self.launch(candidate, run_line, hosts=tapped_hosts)
         self.until(
-            lambda: set(self.znodes()) - set(before), f"{candidate} to create a znode", by=self.candidates[candidate]
+            lambda: set(self.znodes()) - set(before),
+            what=f"{candidate} to create a znode",
+            by=self.candidates[candidate],
         )
 
     def resign(self, candidate: str, *, lose_response: bool = False) -> None:
@@ -249,7 +251,7 @@ class ElectionQueueCheck(Stage):
         self.candidates[candidate].terminate()
         self.until(
             lambda: self.is_held(response, self.candidates[candidate]),
-            f"{candidate}'s znode to be deleted",
+            what=f"{candidate}'s znode to be deleted",
             by=self.candidates[candidate],
         )
         response.cut()
@@ -278,7 +280,7 @@ class ElectionQueueCheck(Stage):
         target_calls = sum(before.values()) + OBSERVED_CALLS
         self.until(
             lambda: sum(map(self.work_calls, self.candidates)) >= target_calls,
-            f"{candidate} to call work()",
+            what=f"{candidate} to call work()",
             by=self.candidates[candidate],
         )
         working = [name for name, child in self.candidates.items() if self.work_calls(name) and not child.returned]

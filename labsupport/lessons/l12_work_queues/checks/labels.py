@@ -114,7 +114,7 @@ class Labels(Stage):
             expected="it waits for the result",
         )
         self.supervise()
-        self.until(self.attempts, "the worker to call label()", by=self.workers[0])
+        self.until(self.attempts, what="the worker to call label()", by=self.workers[0])
         (sent,) = self.sent
         got = self.workers[0].heard("try")[0]["text"]
         self.must(
@@ -157,7 +157,7 @@ class Labels(Stage):
         last = self.workers[-1]
         self.until(
             lambda: client.returned or (self.attempts(self.sent[0]) and not last.running),
-            "the first attempt",
+            what="the first attempt",
             by=client,
         )
         self.wait_until_queued(client)
@@ -192,7 +192,7 @@ class Labels(Stage):
         def has_queued_job() -> bool:
             return any(counts.jobs and not counts.running for counts in self.server.queues().values())
 
-        self.until(lambda: has_queued_job() or client.returned, "the client to submit a job", by=client)
+        self.until(lambda: has_queued_job() or client.returned, what="the client to submit a job", by=client)
 
     def attempts(self, text: str = "") -> int:
         """Return how often label() was called with this text, or with any text if none is given."""
@@ -210,7 +210,9 @@ class Labels(Stage):
                 expected=f"at most {MAX_ATTEMPTS} attempts",
             )
             self.until(
-                functools.partial(self._has_progressed, client, self.attempts()), "send_labels to return", by=client
+                functools.partial(self._has_progressed, client, self.attempts()),
+                what="send_labels to return",
+                by=client,
             )
         return returned[-1]["given_up"]
 

@@ -113,7 +113,7 @@ class Retries(QueueConsumer):
         self.publish(job)
         self.happens(lambda: held.reached or self.source.waiting(self.dead))
         if held.reached:
-            self.kill(self.worker, held, f"the copy of {job} never reaches the broker")
+            self.kill(self.worker, held, why=f"the copy of {job} never reaches the broker")
             what = f"{job} was lost: the worker was killed after removing the original but before publishing the copy"
             self.must(
                 self._copies(),
@@ -137,7 +137,7 @@ class Retries(QueueConsumer):
         self.wait_for(job)
         # An acknowledgement takes effect when the broker receives it, or at the commit if it is in a transaction.
         self.happens(lambda: self.delivered(job) > 1 or not self.source.in_hand(self.queue))
-        self.kill(self.worker, held, f"{job} is waiting for its next attempt")
+        self.kill(self.worker, held, why=f"{job} is waiting for its next attempt")
         self.next_worker()
 
         def attempts() -> int:
@@ -173,7 +173,7 @@ class Retries(QueueConsumer):
         held.release()
         with contextlib.suppress(ChildEnded):  # The worker may exit or wait, as long as the job is not lost.
             self.happens(lambda: self.settled(job) or self.delivered(job) > 1)
-        self.kill(self.worker, None, "the broker requeues all unacknowledged messages")
+        self.kill(self.worker, None, why="the broker requeues all unacknowledged messages")
         self.must(
             self._copies(),
             misconception="trusts_the_publish",
@@ -219,7 +219,7 @@ class Retries(QueueConsumer):
 
     @situation("the broker restarts while jobs are waiting for a retry")
     def broker_restarts_during_delay(self) -> None:
-        self.kill(self.worker, None, "two jobs are waiting for their next attempt")
+        self.kill(self.worker, None, why="two jobs are waiting for their next attempt")
         self.wire.note("check: restarts the broker")
         with self.source.down():
             pass

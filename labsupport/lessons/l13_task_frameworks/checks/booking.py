@@ -75,22 +75,22 @@ class Invoices(QueueConsumer):
         self.next_worker()
         job = self.next_job()
         self.publish(job)
-        self.until(lambda: self.has(job), f"{job} to be recorded")
+        self.until(lambda: self.has(job), what=f"{job} to be recorded")
         self.wait_for(job)
-        self.must_be_right("", "the ledger is wrong after a single invoice")
+        self.must_be_right(misconception="", what="the ledger is wrong after a single invoice")
 
     @situation("the whole worker is killed while it reads an invoice")
     def worker_killed_while_reading(self) -> None:
         job, held = self.publish_and_hold_read()
         self.within(EARLY_ACK_S, lambda: self.settled(job))
-        self.kill(self.worker, held, f"{job} was being read")
+        self.kill(self.worker, held, why=f"{job} was being read")
         self.must(
             self.invoices_in_broker(),
             misconception="acks_early",
             sentence=f"{job} was lost: it had already been acknowledged when the worker was killed while reading it",
         )
         self.next_worker()
-        self.until(lambda: self.has(job), f"{job} to be recorded by the next worker")
+        self.until(lambda: self.has(job), what=f"{job} to be recorded by the next worker")
 
     @situation("the child process is killed twice while it reads an invoice")
     def child_killed_while_reading(self) -> None:
@@ -104,7 +104,7 @@ class Invoices(QueueConsumer):
                 sentence=f"{job} was not read again in time after its child process was killed",
             )
         held.release()
-        self.until(lambda: self.has(job), f"{job} to be recorded")
+        self.until(lambda: self.has(job), what=f"{job} to be recorded")
 
     @situation("an invoice crashes every process that reads it")
     def invoice_crashes_every_child(self) -> None:
@@ -122,7 +122,7 @@ class Invoices(QueueConsumer):
         )
         (valid,) = self.more()
         self.publish(valid)
-        self.until(lambda: self.has(valid), f"{valid} to be recorded after the failing invoice")
+        self.until(lambda: self.has(valid), what=f"{valid} to be recorded after the failing invoice")
 
     @situation("the whole worker is killed after a write, before its acknowledgement arrives")
     def worker_killed_before_ack(self) -> None:
@@ -158,7 +158,7 @@ class Invoices(QueueConsumer):
         job = self.next_job()
         held = self.wire.stop_at(functools.partial(self.is_reading, job))
         self.publish(job)
-        self.until(lambda: held.reached, f"{job} to be read")
+        self.until(lambda: held.reached, what=f"{job} to be read")
         return job, held
 
     def is_reading(self, job: Job, event: WireEvent) -> bool:
@@ -191,16 +191,18 @@ class Invoices(QueueConsumer):
         rabbit_url = self.wire.relay(self.source.url, who)
         store_url = self.wire.relay(self.store.url, who)
         child = self.launch(who, run_celery, rabbit_url=rabbit_url, store_url=store_url, queue=queue)
-        has_task = child.expect("made", LOAD_TIMEOUT_S, "your application to load")["book"]
+        has_task = child.expect("made", LOAD_TIMEOUT_S, what="your application to load")["book"]
         self.must(has_task, misconception="", sentence="the application has no task whose name is exactly 'book'")
         self.until(
-            lambda: any(event.who == who for event in self.wire.events), "the worker to contact the broker", by=child
+            lambda: any(event.who == who for event in self.wire.events),
+            what="the worker to contact the broker",
+            by=child,
         )
 
         def is_consuming() -> bool:
             return any(event.who == who and event.name == "Basic.ConsumeOk" for event in self.wire.events)
 
-        self.settles(lambda: is_consuming() or not child.running, "Celery to start consuming")
+        self.settles(lambda: is_consuming() or not child.running, what="Celery to start consuming")
         return child
 
     def draw(self) -> Job:

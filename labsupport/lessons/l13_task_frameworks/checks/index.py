@@ -126,7 +126,8 @@ class Indexes(Stage):
     def results(self) -> list[IndexResult]:
         """Wait for the child process, and return the result for each dataset."""
         try:
-            return [IndexResult(**fields) for fields in self.child.result(SPARK_TIMEOUT_S, "Spark to build the index")]
+            results = self.child.result(SPARK_TIMEOUT_S, what="Spark to build the index")
+            return [IndexResult(**fields) for fields in results]
         except ChildEnded:
             if (failure := self.child.failure) and failure.kind == ServiceError.__name__:
                 self.run.unknown(failure.message)

@@ -42,43 +42,45 @@ class Outbox(shop.Shop):
             names = {shop.PACKED: "publishes_after_the_commit", shop.PAID: "publishes_before_the_commit"}
             if not self.said(self.processes[shop.API], "publish"):
                 names = dict.fromkeys(names, "outbox_in_a_second_step")
-            self.must_hold("after the API service crashed during the payment", names)
+            self.must_hold(what="after the API service crashed during the payment", names=names)
 
     @situation("the connection to etcd breaks during a payment, and the customer retries")
     def etcd_connection_breaks(self) -> None:
         names = {shop.TOLD: "takes_silence_for_done", shop.CHARGED_ONCE: "charges_again"}
         for place in (1, 2):  # First the request is lost, and then the response.
             self.inject_fault(shop.STORE_BREAKS, place)
-            self.must_hold("after the API service lost its connection to etcd", names)
+            self.must_hold(what="after the API service lost its connection to etcd", names=names)
         self.inject_fault(shop.STORE_BREAKS, times=5)
-        self.must_hold("after the API service repeatedly lost its connection to etcd", names)
+        self.must_hold(what="after the API service repeatedly lost its connection to etcd", names=names)
         self.wire.note("check: the customer repeats the payment request after the order has been packed")
-        self.until(self.request_payment().done, "the API service to respond to the repeated request")
-        self.must_hold("after the customer repeated a completed payment", names)
+        self.until(self.request_payment().done, what="the API service to respond to the repeated request")
+        self.must_hold(what="after the customer repeated a completed payment", names=names)
 
     @situation("new orders are paid while the relay is publishing")
     def orders_paid_during_relay(self) -> None:
         first = self.new_order()
         held = self.wire.stop_at(lambda event: event.kind == "publish" and event.concerns([first]))
         self.request_payment()
-        self.until(lambda: held.reached, "the order's event to be published")
+        self.until(lambda: held.reached, what="the order's event to be published")
         # The standby scheduler is held back too, because it would otherwise take over.
         idle = self.wire.stop_at(lambda event: event.who in {*shop.SCHEDULERS} - {held.event.who})
         others = {
             self.new_order(): self.request_payment() for _ in range(3)
         }  # These orders arrive almost simultaneously.
         self.about = (*others,)  # The evidence for one order may be in a message about another.
-        self.until(lambda: all(answer.done() for answer in others.values()), "the API service to respond")
+        self.until(lambda: all(answer.done() for answer in others.values()), what="the API service to respond")
         self.wire.note(f"check: {len(others)} orders were paid while the event for {first} was in flight")
         held.release()
         for self.order in others:
-            self.must_hold("after it was placed during a call to relay", {shop.PACKED: "strikes_off_unsent"})
+            self.must_hold(what="after it was placed during a call to relay", names={shop.PACKED: "strikes_off_unsent"})
         idle.release()
 
     @situation("the connection to the broker breaks while an event is in flight")
     def broker_connection_breaks(self) -> None:
         self.inject_fault(shop.LINE_BREAKS)
-        self.must_hold("after its event was lost on the way to the broker", {shop.PACKED: "marked_before_confirmed"})
+        self.must_hold(
+            what="after its event was lost on the way to the broker", names={shop.PACKED: "marked_before_confirmed"}
+        )
         promised = {"Basic.Ack", "Tx.CommitOk"} & {event.name for event in self.events if not event.sent}
         self.must(
             promised,
@@ -91,7 +93,7 @@ class Outbox(shop.Shop):
     @situation("the broker restarts while it holds an event")
     def broker_restarts_with_event(self) -> None:
         self.broker_restarts()
-        self.must_hold("after the broker restarted", {shop.PACKED: "forgets_persistence"})
+        self.must_hold(what="after the broker restarted", names={shop.PACKED: "forgets_persistence"})
 
     @situation("the leading scheduler crashes at each step of the relay")
     def scheduler_crashes_during_relay(self) -> None:

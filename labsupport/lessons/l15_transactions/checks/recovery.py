@@ -152,7 +152,7 @@ class RecoveryCheck(Stage):
     @situation("the procedure is killed and run again")
     def recovery_killed_and_rerun(self) -> None:
         for child, statement in self.each_statement(["commit", None], wanted=_may_write):
-            self.kill(child, statement, "the last statement never reaches its server")
+            self.kill(child, statement, why="the last statement never reaches its server")
             for transaction in self.transactions:
                 self.require_safe(transaction)
             self.recover_completely()
@@ -177,7 +177,7 @@ class RecoveryCheck(Stage):
             self.wire.note(f"check: inserts commit for {transaction.txid}, and does not commit that insert yet")
             child = self.start_recovery()
             has_met_insert = functools.partial(self.has_met_lock, child, coordinator.info.backend_pid)
-            self.until(has_met_insert, "an attempt to log a decision", by=child)
+            self.until(has_met_insert, what="an attempt to log a decision", by=child)
             self.wire.note("check: commits its insert")
         transaction.decision = "commit"
         self.require_result(child, unreachable=[])
@@ -307,7 +307,7 @@ class RecoveryCheck(Stage):
                 self.prepare(decision)
             statement = self.wire.stop_at(_nth(position, wanted))
             child = self.start_recovery()
-            self.until(functools.partial(self.is_held, statement, child), "the next SQL statement", by=child)
+            self.until(functools.partial(self.is_held, statement, child), what="the next SQL statement", by=child)
             if not statement.reached:
                 statement.release()
                 self.end(child)
@@ -317,7 +317,7 @@ class RecoveryCheck(Stage):
     def end(self, child: Child) -> None:
         """End a process that has returned, and wait until the servers have discarded its uncommitted work."""
         child.kill()
-        self.settles(functools.partial(self.wire.is_over, self._names[child]), "the connections to close")
+        self.settles(functools.partial(self.wire.is_over, self._names[child]), what="the connections to close")
 
     def recover_completely(self) -> None:
         self.require_result(self.start_recovery(), unreachable=[])

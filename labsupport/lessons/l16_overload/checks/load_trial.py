@@ -85,7 +85,14 @@ class LoadTrial(Trial):
         lines = table.text().splitlines()
         example = examples[len(examples) // 2] if examples else self.report.requests[-1]
         lines += ["", f"The messages of one request, whose deadline was at {example.deadline_s:.3f} s:"]
-        self._reject(proved(misconception), sentence, expected, got, self._story(self._concerns(example)), lines)
+        self._reject(
+            misconception=proved(misconception),
+            sentence=sentence,
+            expected=expected,
+            got=got,
+            story=self._story(self._concerns(example)),
+            more=lines,
+        )
 
     def _concerns(self, request: Request) -> Callable[[Event], bool]:
         """Return a predicate that selects the messages about a request's item, and the responses to them."""

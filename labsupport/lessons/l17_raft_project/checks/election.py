@@ -40,18 +40,18 @@ class ElectionCheck(Milestone):
         candidates = {packet.sender for packet in group.sent("request_vote", since_s=began_s)}
         self.expect(
             not candidates,
-            f"{listed(candidates)} started an election although {leader} was leading and nothing had failed",
+            sentence=f"{listed(candidates)} started an election although {leader} was leading and nothing had failed",
             misconception="needless_elections",
         )
         heartbeats = len(group.sent("append_entries", by=leader, to=follower, since_s=began_s))
         self.expect(
             heartbeats <= 2 * MAX_HEARTBEATS_PER_S + 1,
-            f"the idle leader {leader} sent {follower} {heartbeats} heartbeats in 2 s, "
+            sentence=f"the idle leader {leader} sent {follower} {heartbeats} heartbeats in 2 s, "
             f"but at most {MAX_HEARTBEATS_PER_S} per second are allowed",
         )
         self.expect(
             heartbeats >= 2 * MIN_HEARTBEATS_PER_S,
-            f"the idle leader {leader} sent {follower} only {heartbeats} heartbeats in 2 s, "
+            sentence=f"the idle leader {leader} sent {follower} only {heartbeats} heartbeats in 2 s, "
             "but it must send one at least every 100 ms",
         )
 
@@ -77,7 +77,8 @@ class ElectionCheck(Milestone):
         heartbeats = group.sent("append_entries", by=old_leader, since_s=began_s)
         self.expect(
             all(packet.fields["term"] > old_term for packet in heartbeats),
-            f"{old_leader} still acted as the leader of term {old_term} a second after it had rejoined a later term",
+            sentence=f"{old_leader} still acted as the leader of term {old_term} a second after it had "
+            "rejoined a later term",
             misconception="never_steps_down",
             nodes=[old_leader],
         )
@@ -94,8 +95,8 @@ class ElectionCheck(Milestone):
         self.world.partition(followers)
         group.elect(followers)
         self.world.drop(
-            f"the messages to {old_leader}, except for append_entries_response",
-            lambda packet: packet.receiver == old_leader and packet.type != "append_entries_response",
+            what=f"the messages to {old_leader}, except for append_entries_response",
+            selects=lambda packet: packet.receiver == old_leader and packet.type != "append_entries_response",
         )
         self.world.heal()
         healed_s = self.world.now_s
@@ -109,14 +110,15 @@ class ElectionCheck(Milestone):
         group.wait(2 * ELECTION_WINDOW_S)
         self.expect(
             not group.sent("append_entries", by=old_leader, since_s=began_s),
-            f"{old_leader} still acted as the leader of term {old_term} after a response had shown it a later term",
+            sentence=f"{old_leader} still acted as the leader of term {old_term} after a response had shown it "
+            "a later term",
             misconception="never_steps_down",
             nodes=[old_leader],
         )
         # Any message counts, because an election may begin with a pre-vote.
         self.expect(
             any(packet.sender == old_leader and packet.at_s >= began_s for packet in self.world.packets.values()),
-            f"{old_leader} stepped down and then heard from no leader for {2 * ELECTION_WINDOW_S:g} s, "
+            sentence=f"{old_leader} stepped down and then heard from no leader for {2 * ELECTION_WINDOW_S:g} s, "
             "but it started no election",
             misconception="election_timer_stopped",
             nodes=[old_leader],
@@ -145,7 +147,8 @@ class ElectionCheck(Milestone):
         for packet in self.world.packets.values():
             self.expect(
                 (packet.sender in FIRST_GROUP) == (packet.receiver in FIRST_GROUP),
-                f"{packet.sender} sent {packet.type} to {packet.receiver}, which is not in its initial_members",
+                sentence=f"{packet.sender} sent {packet.type} to {packet.receiver}, "
+                "which is not in its initial_members",
                 misconception="ignores_initial_members",
             )
 
@@ -192,7 +195,7 @@ class ElectionCheck(Milestone):
         for wire_type, field in (("append_entries_response", "success"), ("request_vote_response", "vote_granted")):
             self.expect(
                 not any(packet.fields[field] for packet in group.sent(wire_type, to="n3")),
-                f"n1 was in term {term}, but it answered a request of term {term - 1} with {field}=True",
+                sentence=f"n1 was in term {term}, but it answered a request of term {term - 1} with {field}=True",
                 misconception="accepts_stale_term",
             )
 
@@ -210,15 +213,19 @@ class ElectionCheck(Milestone):
         _, *later_responses = group.sent("request_vote_response")
         self.expect(
             first_response.fields["term"] < term or not any(one.fields["vote_granted"] for one in later_responses),
-            f"n1 was in term {term}, but it answered a request of term {term - 1} with vote_granted=True",
+            sentence=f"n1 was in term {term}, but it answered a request of term {term - 1} with vote_granted=True",
             misconception="accepts_stale_term",
         )
 
     @situation("only one server's votes arrive, and each arrives three times")
     def duplicated_votes(self) -> None:
         group = self.start(5, "Default")
-        self.world.drop("the votes of all servers but n1", lambda packet: _is_vote(packet) and packet.sender != "n1")
-        self.world.interfere("triplicates the votes of n1", _is_vote, lambda: [0.0, 0.001, 0.002])
+        self.world.drop(
+            what="the votes of all servers but n1", selects=lambda packet: _is_vote(packet) and packet.sender != "n1"
+        )
+        self.world.interfere(
+            description="triplicates the votes of n1", selects=_is_vote, delays_s=lambda: [0.0, 0.001, 0.002]
+        )
         group.wait(2 * ELECTION_WINDOW_S)
         self.world.end_faults()
         group.elect()
@@ -226,7 +233,7 @@ class ElectionCheck(Milestone):
     @situation("votes arrive after the candidate has started its next election")
     def votes_from_earlier_election(self) -> None:
         group = self.start(3, "Default")
-        self.world.drop("all votes", _is_vote)
+        self.world.drop(what="all votes", selects=_is_vote)
         for _ in range(6):
             self._deliver_old_votes_in_next_election(group)
         self.world.end_faults()
@@ -237,7 +244,7 @@ class ElectionCheck(Milestone):
         began_s = self.world.now_s
         group.wait_until(lambda: group.sent("request_vote", since_s=began_s), ELECTION_WINDOW_S)
         if old_votes:
-            self.world.redeliver("the votes of earlier elections", old_votes)
+            self.world.redeliver(what="the votes of earlier elections", packets=old_votes)
         group.wait(0.02)
 
     @situation("random partitions, pauses and network faults")

@@ -151,8 +151,8 @@ class Group:
     def favor(self, candidate: str) -> None:
         """Give one server the first chance to be elected, by dropping the other servers' requests for votes."""
         fault = self.world.drop(
-            f"request_vote unless it is from {candidate}",
-            lambda packet: packet.type == "request_vote" and packet.sender != candidate,
+            what=f"request_vote unless it is from {candidate}",
+            selects=lambda packet: packet.type == "request_vote" and packet.sender != candidate,
         )
         terms_before = len(self.monitor.leaderships)
         began_s = self.world.now_s
@@ -220,20 +220,23 @@ class Group:
     def append(self, among: Sequence[str] = (), count: int = 1) -> None:
         """Complete appends without a session, one after the other. Each attempt appends a new number."""
         for _ in range(count):
-            self.complete(lambda server: self.submit(server)[0], "an append", among)
+            self.complete(lambda server: self.submit(server)[0], what="an append", among=among)
 
     def read(self, among: Sequence[str] = ()) -> list[int]:
         """Complete a read, and return its result."""
-        return self.complete(lambda server: self.submit(server, is_read=True)[0], "a read", among).fields["result"]
+        response = self.complete(lambda server: self.submit(server, is_read=True)[0], what="a read", among=among)
+        return response.fields["result"]
 
     def retry(self, operation: Operation, among: Sequence[str] = ()) -> None:
         """Send an operation of a session until a new attempt succeeds."""
         what = f"request {operation.request.sequence} of {operation.client}"
-        self.complete(lambda server: self.clients.attempt(operation, server), what, among)
+        self.complete(lambda server: self.clients.attempt(operation, server), what=what, among=among)
 
     def call(self, message: Any, among: Sequence[str] = ()) -> Packet:
         """Send any request until it succeeds, and return the response."""
-        return self.complete(lambda server: self.clients.request("c1", server, message), repr(message), among)
+        return self.complete(
+            lambda server: self.clients.request("c1", server, message), what=repr(message), among=among
+        )
 
     def catch_up(self, follower: str, among: Sequence[str] = ()) -> None:
         """Complete an append, and wait until a connected follower has acknowledged the leader's whole log."""

@@ -36,7 +36,7 @@ class MembershipCheck(Milestone):
         response = group.call(request, among)
         self.expect(
             response.type == "membership_changed" and sorted(response.fields["members"]) == sorted(members),
-            f"{response.sender} answered {request!r} with {response.type} {response.fields}, "
+            sentence=f"{response.sender} answered {request!r} with {response.type} {response.fields}, "
             f"but the members should be {listed(members)}",
             nodes=[response.sender],
         )
@@ -49,7 +49,7 @@ class MembershipCheck(Milestone):
         for server in ("n4", "n5"):
             self.expect(
                 not group.sent("request_vote", by=server),
-                f"{server} started an election, although it has never been a member of the group",
+                sentence=f"{server} started an election, although it has never been a member of the group",
                 misconception="outsider_campaigns",
                 nodes=[server],
             )
@@ -95,7 +95,8 @@ class MembershipCheck(Milestone):
         campaigns = [packet for packet in group.sent("request_vote", since_s=began_s) if packet.sender != removed]
         self.expect(
             not campaigns and set(group.monitor.leaderships) == terms_before,
-            f"{listed(group.members)} held a new election after {removed} was removed, although neither had failed",
+            sentence=f"{listed(group.members)} held a new election after {removed} was removed, "
+            "although neither had failed",
             misconception={"removed_server_disrupts": group.sent("request_vote", by=removed, since_s=began_s)},
         )
         group.append()
@@ -117,7 +118,7 @@ class MembershipCheck(Milestone):
         group.wait(0.3)
         self.expect(
             not group.sent("append_entries", by=leader, since_s=began_s),
-            f"{leader} was still sending append_entries a second after its own removal had been committed",
+            sentence=f"{leader} was still sending append_entries a second after its own removal had been committed",
             misconception="removed_leader_stays",
             nodes=[leader],
         )
@@ -143,8 +144,8 @@ class MembershipCheck(Milestone):
         old_leader, *followers = group.elect()
         self.world.crash(old_leader)
         fault = self.world.drop(
-            f"append_entries to {listed(followers)}",
-            lambda packet: packet.type == "append_entries" and packet.receiver in followers,
+            what=f"append_entries to {listed(followers)}",
+            selects=lambda packet: packet.type == "append_entries" and packet.receiver in followers,
         )
         group.wait_until(lambda: group.leader(followers), 3 * ELECTION_WINDOW_S)
         group.clients.request("c1", group.leader(followers) or followers[0], AddServer("n4"))
@@ -183,7 +184,7 @@ class MembershipCheck(Milestone):
         group.append()
         leader, follower, _ = group.elect()
         self.world.partition([leader, follower, "n4"])
-        self.world.drop(f"the messages from {follower}", lambda packet: packet.sender == follower)
+        self.world.drop(what=f"the messages from {follower}", selects=lambda packet: packet.sender == follower)
         group.clients.request("c1", leader, AddServer("n4"))
         group.wait(0.12)
         self.world.end_faults()
@@ -207,22 +208,22 @@ class MembershipCheck(Milestone):
         leader, *followers = group.elect()
         # The followers store some entries, but the leader commits them only after it has appended the configuration.
         began_s = self.world.now_s
-        fault = self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        fault = self.world.drop(what=f"the messages to {leader}", selects=lambda packet: packet.receiver == leader)
         group.submit(leader, SMALL_THRESHOLD - 1)
         group.wait(0.06)
         self.world.lift(fault)
         # The old leader still receives messages, so it truncates its log before a snapshot could replace it.
         term = max(group.monitor.leaderships)
         fault = self.world.drop(
-            f"the requests of {leader} to {listed(followers)}",
-            lambda packet: (
+            what=f"the requests of {leader} to {listed(followers)}",
+            selects=lambda packet: (
                 packet.sender == leader and packet.receiver in followers and packet.fields.get("term") == term
             ),
         )
         group.clients.request("c1", leader, AddServer("n4"))
         group.wait(0.04)
         acknowledgements = group.sent("append_entries_response", to=leader, since_s=began_s)
-        self.world.redeliver(f"the acknowledgements to {leader}", acknowledgements)
+        self.world.redeliver(what=f"the acknowledgements to {leader}", packets=acknowledgements)
         group.wait_until(lambda: group.leader(followers), 3 * ELECTION_WINDOW_S)
         self.world.partition(group.members)
         self.world.lift(fault)

@@ -85,8 +85,15 @@ class Milestone(Trial):
                 super().play_case()
         except Violation as violation:
             misconception = violation.misconception or self.diagnoses.get(violation.rule, "")
-            self.world.stop(violation.rule.name, violation.sentence)
-            self._reject(misconception, violation.sentence, "", "", self._evidence(violation), self._preface)
+            self.world.stop(violation.rule.name, sentence=violation.sentence)
+            self._reject(
+                misconception=misconception,
+                sentence=violation.sentence,
+                expected="",
+                got="",
+                story=self._evidence(violation),
+                more=self._preface,
+            )
         except Violated as violated:
             self._reject_violation(violated)
 

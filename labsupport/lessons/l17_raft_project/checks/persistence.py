@@ -139,7 +139,9 @@ class PersistenceCheck(Milestone):
         self.world.partition([leader, follower])
         if not is_leader:
             # A follower that delays its saves finds the duplicate's entries in its log, but not yet on its disk.
-            self.world.interfere("duplicates append_entries", _carries_entries, lambda: [0.0, 0.0005])
+            self.world.interfere(
+                description="duplicates append_entries", selects=_carries_entries, delays_s=lambda: [0.0, 0.0005]
+            )
         self.world.crash_at_save(victim, point)
         group.append_until_crash(leader, victim, count=2)
         group.wait(0.02)
@@ -160,7 +162,9 @@ class PersistenceCheck(Milestone):
         # With varying delays, a follower that delays its saves sometimes finishes one before the leader does.
         delays_s = [0.0, 0.0, 0.004, 0.007]
         fault = self.world.interfere(
-            "delays some append_entries", _carries_entries, lambda: [self.random.choice(delays_s)]
+            description="delays some append_entries",
+            selects=_carries_entries,
+            delays_s=lambda: [self.random.choice(delays_s)],
         )
         for _ in range(BUSY_REQUESTS):
             group.submit(leader)

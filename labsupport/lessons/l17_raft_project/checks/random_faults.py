@@ -149,7 +149,7 @@ class PlanRunner:
 
     def mute(self, server: str, action: Action, generator: random.Random) -> str:
         """Drop the messages to one server, which can still send."""
-        fault = self.world.drop(f"the messages to {server}", lambda packet: packet.receiver == server)
+        fault = self.world.drop(what=f"the messages to {server}", selects=lambda packet: packet.receiver == server)
         return self._lift_later(fault, action)
 
     def delay(self, server: str, action: Action, generator: random.Random) -> str:
@@ -176,7 +176,8 @@ class PlanRunner:
             return server == (packet.sender if is_outgoing else packet.receiver)
 
         description = f"{verb} the messages {'from' if is_outgoing else 'to'} {server}"
-        return self._lift_later(self.world.interfere(description, selects, delays_s), action)
+        fault = self.world.interfere(description=description, selects=selects, delays_s=delays_s)
+        return self._lift_later(fault, action)
 
     def _lift_later(self, fault: Interference, action: Action) -> str:
         self.world.later(action.duration_s, lambda: self.world.lift(fault))

@@ -50,7 +50,7 @@ class ReplicationCheck(Milestone):
             response = group.call(request)
             self.expect(
                 (response.type, response.fields) == (wire_type, fields),
-                f"{response.sender} answered {request!r} with {response.type} {response.fields} "
+                sentence=f"{response.sender} answered {request!r} with {response.type} {response.fields} "
                 f"instead of {wire_type} {fields}",
             )
 
@@ -63,7 +63,7 @@ class ReplicationCheck(Milestone):
         attempts = group.submit(leader, 8) + group.submit(leader, 2, is_read=True)
         self.expect(
             group.wait_until(lambda: all(attempt.has_result for attempt in attempts), 2 * REQUEST_TIMEOUT_S),
-            f"the leader {leader} completed only {sum(attempt.has_result for attempt in attempts)} "
+            sentence=f"the leader {leader} completed only {sum(attempt.has_result for attempt in attempts)} "
             f"of {len(attempts)} concurrent requests, although nothing had failed",
         )
 
@@ -78,7 +78,7 @@ class ReplicationCheck(Milestone):
         hint = attempt.response and attempt.response.fields.get("leader_hint")
         self.expect(
             attempt.has_result or hint == leader,
-            f"the follower {follower} did not answer a request with NotLeader(leader_hint={leader!r})",
+            sentence=f"the follower {follower} did not answer a request with NotLeader(leader_hint={leader!r})",
             nodes=["c1"],
         )
         group.read()
@@ -104,7 +104,7 @@ class ReplicationCheck(Milestone):
         group.append()
         leader, *followers = group.elect()
         # The leader is thus still waiting for the responses that arrive after its read.
-        fault = self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        fault = self.world.drop(what=f"the messages to {leader}", selects=lambda packet: packet.receiver == leader)
         group.wait(COMMIT_ANNOUNCED_S)
         self.world.partition(followers)
         self.world.lift(fault)
@@ -113,7 +113,7 @@ class ReplicationCheck(Milestone):
         group.wait(0.1)
         self.expect(
             not _any_result(attempts),
-            f"{leader} returned the result of an append that no other server had received",
+            sentence=f"{leader} returned the result of an append that no other server had received",
             misconception="commits_without_majority",
             nodes=[leader],
         )
@@ -122,7 +122,7 @@ class ReplicationCheck(Milestone):
         group.wait(0.02)
         # Responses that were sent before the read began do not prove that the leader still leads.
         old_responses = [group.sent("append_entries_response", by=follower, to=leader)[-1] for follower in followers]
-        self.world.redeliver(f"the last responses to {leader}", old_responses)
+        self.world.redeliver(what=f"the last responses to {leader}", packets=old_responses)
         with self.blaming("commits_without_majority", Rule.ONE_ORDER, given=lambda: _any_result(attempts)):
             group.wait(0.1)
         # The new leader's entries now replace the one whose client is still waiting.
@@ -165,8 +165,8 @@ class ReplicationCheck(Milestone):
         self.world.heal()
         self.world.send(leadership.server, old_leader, heartbeat)
         fault = self.world.drop(
-            f"all other messages to and from {old_leader}",
-            lambda packet: old_leader in (packet.sender, packet.receiver),
+            what=f"all other messages to and from {old_leader}",
+            selects=lambda packet: old_leader in (packet.sender, packet.receiver),
         )
         with self.blaming("commits_unverified_entries", Rule.ONE_ORDER):
             group.wait(0.05)
@@ -231,7 +231,9 @@ class ReplicationCheck(Milestone):
         group.append([leader, follower], count=2)
         self.world.partition([follower, laggard])
         with_entries = [packet for packet in old_requests if packet.fields["entries"]]
-        self.world.redeliver(f"earlier append_entries to {follower}", [*old_requests[-1:], *with_entries[-1:]])
+        self.world.redeliver(
+            what=f"earlier append_entries to {follower}", packets=[*old_requests[-1:], *with_entries[-1:]]
+        )
         with self.blaming("truncates_matching_entries", Rule.KEEP_ACKNOWLEDGED):
             group.favor(follower)
         group.read([follower, laggard])
@@ -241,7 +243,7 @@ class ReplicationCheck(Milestone):
         group = self.start()
         group.append()
         leader, *followers = group.elect()
-        self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        self.world.drop(what=f"the messages to {leader}", selects=lambda packet: packet.receiver == leader)
         group.replicate(leader, followers[0])
         self.world.partition(followers)
         group.append(followers)
@@ -255,8 +257,8 @@ class ReplicationCheck(Milestone):
         leader, witness, *majority = group.elect()
         self.world.partition([leader, witness], majority)
         fault = self.world.drop(
-            "append_entries within the majority",
-            lambda packet: packet.type == "append_entries" and packet.receiver in majority,
+            what="append_entries within the majority",
+            selects=lambda packet: packet.type == "append_entries" and packet.receiver in majority,
         )
         group.replicate(leader, witness)
         group.wait_until(lambda: group.leader(majority), 3 * ELECTION_WINDOW_S)
@@ -286,8 +288,8 @@ class ReplicationCheck(Milestone):
             group.append([leader, followers[0]])
         commit_index = group.monitor.leaderships[max(group.monitor.leaderships)].end.log_index
         self.world.drop(
-            f"the new commit index of {leader}",
-            lambda packet: packet.sender == leader and packet.fields.get("leader_commit", 0) > commit_index,
+            what=f"the new commit index of {leader}",
+            selects=lambda packet: packet.sender == leader and packet.fields.get("leader_commit", 0) > commit_index,
         )
         (attempt,) = group.submit(leader)
         group.wait_until(lambda: attempt.response, REQUEST_TIMEOUT_S)
@@ -295,7 +297,9 @@ class ReplicationCheck(Milestone):
         self.world.heal()
         # Slow acknowledgements let the read arrive before the new leader can commit an entry.
         self.world.interfere(
-            "delays append_entries_response", lambda packet: packet.type == "append_entries_response", lambda: [0.02]
+            description="delays append_entries_response",
+            selects=lambda packet: packet.type == "append_entries_response",
+            delays_s=lambda: [0.02],
         )
         group.read(followers)
 
@@ -312,7 +316,7 @@ class ReplicationCheck(Milestone):
         first_term = max(group.monitor.leaderships)
         group.submit(first, backlog)
         # The second leader appends an entry at the same index, which reaches no other server either.
-        fault = self.world.drop("all append_entries", lambda packet: packet.type == "append_entries")
+        fault = self.world.drop(what="all append_entries", selects=lambda packet: packet.type == "append_entries")
         group.wait_until(lambda: group.leader(followers), 3 * ELECTION_WINDOW_S)
         second = group.leader(followers) or followers[0]
         (third,) = group.others(first, second)
@@ -322,8 +326,10 @@ class ReplicationCheck(Milestone):
         self.world.lift(fault)
         # Only entries of the first term get through, so the first leader must not commit them.
         fault = self.world.drop(
-            "append_entries with entries of the sender's term, once a follower's log matches",
-            lambda packet: _has_entry_of_own_term(packet) and _has_matched(group, packet, after_term=first_term),
+            what="append_entries with entries of the sender's term, once a follower's log matches",
+            selects=lambda packet: (
+                _has_entry_of_own_term(packet) and _has_matched(group, packet, after_term=first_term)
+            ),
         )
         group.wait(2 * ELECTION_WINDOW_S)
         self.world.lift(fault)
@@ -345,7 +351,7 @@ class ReplicationCheck(Milestone):
         leader, follower, _ = group.hand_over(leader, [leader, *majority])
         self.world.partition([leader, follower])
         group.replicate(leader, follower)
-        self.world.redeliver(f"the old acknowledgements of {witness}", old_responses[-2:])
+        self.world.redeliver(what=f"the old acknowledgements of {witness}", packets=old_responses[-2:])
         group.wait(0.2)
         self.world.heal()
         group.append()

@@ -51,7 +51,8 @@ class SessionCheck(Milestone):
         value = group.call(ClientRequest(["read", "x"], read_only=True)).fields.get("result")
         self.expect(
             value == 2,
-            f"c1 wrote x = 1, c2 wrote x = 2, and c1 retried its request; a read then returned {value!r} instead of 2",
+            sentence="c1 wrote x = 1, c2 wrote x = 2, and c1 retried its request; "
+            f"a read then returned {value!r} instead of 2",
             misconception={"applies_retry": value == 1},
             nodes=["c1"],
         )
@@ -62,7 +63,7 @@ class SessionCheck(Milestone):
         group.append()
         leader, *_ = group.elect()
         operation = group.clients.operation("c1", has_session=True)
-        fault = self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        fault = self.world.drop(what=f"the messages to {leader}", selects=lambda packet: packet.receiver == leader)
         for _ in range(2):
             group.clients.attempt(operation, leader)
             group.wait(0.02)
@@ -89,12 +90,14 @@ class SessionCheck(Milestone):
         group.append()
         leader, *followers = group.elect()
         operation = group.clients.operation("c1", has_session=True)
-        self.world.drop(f"the messages to {leader}", lambda packet: packet.receiver == leader)
+        self.world.drop(what=f"the messages to {leader}", selects=lambda packet: packet.receiver == leader)
         group.clients.attempt(operation, leader)
         group.wait(0.11)
         self.world.crash(leader)
         self.world.interfere(
-            "delays append_entries_response", lambda packet: packet.type == "append_entries_response", lambda: [0.02]
+            description="delays append_entries_response",
+            selects=lambda packet: packet.type == "append_entries_response",
+            delays_s=lambda: [0.02],
         )
         with self.blaming("deduplicates_before_the_log", Rule.AT_MOST_ONCE):
             group.retry(operation, followers)
@@ -139,7 +142,7 @@ class SessionCheck(Milestone):
         group.wait(0.05)
         self.expect(
             abandoned.number not in group.read(),
-            f"request 2 of c1, {abandoned.request.command!r}, was applied after request 3 of the same session",
+            sentence=f"request 2 of c1, {abandoned.request.command!r}, was applied after request 3 of the same session",
             misconception="applies_old_request",
             nodes=["c1"],
         )

@@ -33,8 +33,8 @@ class SnapshotCheck(Milestone):
             commands = self._stored_commands(server)
             self.expect(
                 len(commands) <= MAX_STORED_COMMANDS,
-                f"the disk of {server} still holds {len(commands)} commands a second after the last one was committed, "
-                f"although snapshot_threshold is {SMALL_THRESHOLD}",
+                sentence=f"the disk of {server} still holds {len(commands)} commands a second after the last one "
+                f"was committed, although snapshot_threshold is {SMALL_THRESHOLD}",
                 misconception="log_not_compacted",
                 nodes=[server],
             )
@@ -116,7 +116,7 @@ class SnapshotCheck(Milestone):
             responses = group.sent("append_entries_response", by=server, since_s=healed_s)
             return any(response.fields["success"] for response in responses)
 
-        self.world.drop(f"the append_entries that follow a snapshot to {server}", follows_snapshot)
+        self.world.drop(what=f"the append_entries that follow a snapshot to {server}", selects=follows_snapshot)
         group.wait_until(has_acknowledged, 3 * ELECTION_WINDOW_S)
 
     def _campaign_and_take_over(self, group: Group, server: str) -> None:
@@ -166,7 +166,7 @@ class SnapshotCheck(Milestone):
             group.catch_up(laggard)
             snapshots = group.sent("install_snapshot", to=laggard)[-1:]
             survivors = self._isolate_leader_after(group, laggard, newer_entries)
-            self.world.redeliver(f"install_snapshot to {laggard}", snapshots)
+            self.world.redeliver(what=f"install_snapshot to {laggard}", packets=snapshots)
             with self.blaming("installs_stale_snapshot", *DURABILITY_RULES, *CONSISTENCY_RULES):
                 group.append(survivors)
 
@@ -177,7 +177,9 @@ class SnapshotCheck(Milestone):
         leader, follower, _ = group.elect()
         # The leader sends a snapshot because it does not know how much the follower has stored.
         self.world.interfere(
-            f"delays the messages from {follower}", lambda packet: packet.sender == follower, lambda: [0.3]
+            description=f"delays the messages from {follower}",
+            selects=lambda packet: packet.sender == follower,
+            delays_s=lambda: [0.3],
         )
         group.submit(leader, SMALL_THRESHOLD + 2)
         group.wait(2 * COMMIT_ANNOUNCED_S)
@@ -195,7 +197,9 @@ class SnapshotCheck(Milestone):
             requests = group.sent("append_entries", by=leader, to=follower)
             with_entries = [packet for packet in requests if packet.fields["entries"]]
             survivors = self._isolate_leader_after(group, follower, newer_entries)
-            self.world.redeliver(f"earlier append_entries to {follower}", [*requests[-1:], *with_entries[-1:]])
+            self.world.redeliver(
+                what=f"earlier append_entries to {follower}", packets=[*requests[-1:], *with_entries[-1:]]
+            )
             group.append(survivors)
 
     def _isolate_leader_after(self, group: Group, follower: str, count: int) -> list[str]:
@@ -227,10 +231,12 @@ class SnapshotCheck(Milestone):
         last_index = group.monitor.leaderships[max(group.monitor.leaderships)].end.log_index
         # The follower stores the entries now, but learns of their commit only after the leader is re-elected.
         no_commits = self.world.drop(
-            f"the new commit index of {leader}", lambda packet: packet.fields.get("leader_commit", 0) > last_index
+            what=f"the new commit index of {leader}",
+            selects=lambda packet: packet.fields.get("leader_commit", 0) > last_index,
         )
         no_votes = self.world.drop(
-            f"request_vote from {follower}", lambda packet: packet.type == "request_vote" and packet.sender == follower
+            what=f"request_vote from {follower}",
+            selects=lambda packet: packet.type == "request_vote" and packet.sender == follower,
         )
         began_s = self.world.now_s
         group.submit(leader, SMALL_THRESHOLD + 1)

@@ -151,7 +151,7 @@ class Testbed(World):
 
     def drop(self, what: str, selects: Selector) -> Interference:
         """Start dropping the selected messages, which `what` describes."""
-        return self.interfere(f"drops {what}", selects, list)
+        return self.interfere(description=f"drops {what}", selects=selects, delays_s=list)
 
     def lift(self, *interferences: Interference) -> None:
         """End network faults. Messages that they have delayed still arrive."""
@@ -220,7 +220,7 @@ class Testbed(World):
             return
         delays_s = interference.delays_s()
         if not delays_s:
-            self._lose(target, envelope, "dropped by the network")
+            self._lose(target, envelope, why="dropped by the network")
         for delay_s in delays_s:
             self._at(self.now_us + rule.draw_delay_us(stream) + int(delay_s * SECOND), self._arrive, target, envelope)
 
