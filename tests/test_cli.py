@@ -1,4 +1,4 @@
-"""Every command answers with an exit status that a script can use, and with sentences when it cannot go on."""
+"""Every command returns an exit status that a script can use, and explains why when it cannot continue."""
 
 from __future__ import annotations
 
@@ -22,29 +22,29 @@ ROOT = Path(__file__).resolve().parents[1]
 
 
 def commands() -> dict[str, argparse.ArgumentParser]:
-    """Every command's parser, by its name."""
+    """Return each command's parser by name."""
     (choices,) = [action.choices for action in cli._parser()._actions if isinstance(action.choices, dict)]
     return choices
 
 
 @pytest.fixture
 def entered(monkeypatch):
-    """The environment is taken for ready."""
+    """Skip the installation of packages and system programs."""
     monkeypatch.setattr(environment, "enter", lambda argv: None)
     monkeypatch.setattr(programs, "bring", lambda wanted, **insist: None)
 
 
-# ------------------------------------------------------------------------------------------------- before it can run
+# ------------------------------------------------------------------------------------------------------------ startup
 
 
 @pytest.mark.parametrize("file", ["__main__.py", "__init__.py"])
-def test_old_pythons_can_read_what_they_need_to_say_that_they_are_too_old(file):
+def test_the_modules_that_report_an_old_python_parse_on_python_3_6(file):
     ast.parse((ROOT / "labsupport" / file).read_text("utf-8"), feature_version=(3, 6))
     assert "from __future__ import annotations" not in (ROOT / "labsupport" / file).read_text("utf-8")
 
 
 @pytest.mark.parametrize(("platform", "install"), [("linux", "apt-get install python3"), ("darwin", "brew install")])
-def test_an_old_python_says_what_to_run_instead(platform, install, monkeypatch):
+def test_the_error_for_an_old_python_explains_what_to_run_instead(platform, install, monkeypatch):
     monkeypatch.setattr(sys, "argv", ["labsupport"])
     what, cause, do = __main__.cannot_start((3, 9, 18), "posix", platform).splitlines()
     assert what == "The course needs Python 3.10 or newer, and this is Python 3.9."
@@ -52,25 +52,25 @@ def test_an_old_python_says_what_to_run_instead(platform, install, monkeypatch):
     assert do.startswith("What to do: run `python3.13 -m labsupport lab`") and install in do
 
 
-def test_a_python_is_too_new_for_which_packages_are_missing():
+def test_the_error_for_a_too_new_python_gives_the_supported_range():
     what, *_ = __main__.cannot_start((3, 15, 1), "posix", "linux").splitlines()
     assert what == "The course needs Python 3.10 to 3.14, and this is Python 3.15."
 
 
-def test_windows_is_told_about_wsl(monkeypatch):
+def test_the_error_on_windows_recommends_wsl(monkeypatch):
     monkeypatch.setattr(sys, "argv", ["labsupport", "test"])
     said = __main__.cannot_start((3, 13), "nt", "win32")
     assert "WSL 2" in said
     assert said.endswith("run `python3 -m labsupport test` in it.")
 
 
-def test_a_python_that_will_do_is_let_through():
+def test_a_supported_python_is_accepted():
     assert __main__.cannot_start((3, 10, 0), "posix", "linux") is None
 
 
 @pytest.mark.parametrize("how", [["-m", "labsupport"], [str(ROOT / "labsupport")]], ids=["-m", "directory"])
 def test_help_needs_no_environment(how, tmp_path):
-    # -I -S: no installed package can be seen, and the module is found by the directory only.
+    # With -I and -S, no installed package is visible, so Python can find the module only by its directory.
     command = [sys.executable, *(["-S"] if how[0] == "-m" else ["-I", "-S"]), *how, "--help"]
     shown = subprocess.run(command, cwd=ROOT if how[0] == "-m" else tmp_path, capture_output=True, text=True)
     assert shown.returncode == 0
@@ -78,10 +78,10 @@ def test_help_needs_no_environment(how, tmp_path):
         assert f"\n    {name} " in shown.stdout
 
 
-# ------------------------------------------------------------------------------------------------------ the commands
+# ----------------------------------------------------------------------------------------------------------- commands
 
 
-def test_an_error_is_three_lines_and_status_2(monkeypatch, capsys):
+def test_an_error_prints_three_lines_and_exits_with_status_2(monkeypatch, capsys):
     def refuse(*_words, **_needs):
         raise SetupError("This broke.", cause="that", do="do this")
 
@@ -90,7 +90,7 @@ def test_an_error_is_three_lines_and_status_2(monkeypatch, capsys):
     assert capsys.readouterr() == ("", "This broke.\nLikely cause: that\nWhat to do: do this\n")
 
 
-def test_ctrl_c_is_one_line_and_status_130(monkeypatch, capsys):
+def test_ctrl_c_prints_one_line_and_exits_with_status_130(monkeypatch, capsys):
     def interrupt(*_words, **_needs):
         raise KeyboardInterrupt
 
@@ -100,14 +100,14 @@ def test_ctrl_c_is_one_line_and_status_130(monkeypatch, capsys):
 
 
 @pytest.mark.parametrize("words", [["lab", "--colour"], ["paint"], []])
-def test_a_command_that_does_not_exist_shows_the_usage(words, capsys):
+def test_an_unknown_or_missing_command_or_option_shows_the_usage(words, capsys):
     with pytest.raises(SystemExit, match="2"):
         cli.main(words)
     assert capsys.readouterr().err.startswith("usage: python3 -m labsupport")
 
 
 @pytest.mark.parametrize("name", commands())
-def test_the_module_that_does_a_commands_work_is_there(name):
+def test_every_command_has_an_importable_handler(name):
     parser = commands()[name]
     subcommands = [action.choices for action in parser._actions if isinstance(action.choices, dict)]
     for one in subcommands[0].values() if subcommands else [parser]:
@@ -116,11 +116,11 @@ def test_the_module_that_does_a_commands_work_is_there(name):
 
 
 @pytest.mark.parametrize("name", ["lab", "grade", "autograde"])
-def test_what_runs_checks_brings_the_programs_that_these_start(name):
+def test_commands_that_run_checks_require_the_system_programs(name):
     assert commands()[name].get_default("needs_programs")
 
 
-def test_what_needs_solutions_or_tests_is_offered_where_these_are(monkeypatch, tmp_path, capsys):
+def test_commands_that_need_solutions_or_tests_are_hidden_without_those_folders(monkeypatch, tmp_path, capsys):
     monkeypatch.setattr(cli, "ROOT", tmp_path)
     with pytest.raises(SystemExit):
         cli.main(["--help"])
@@ -128,7 +128,7 @@ def test_what_needs_solutions_or_tests_is_offered_where_these_are(monkeypatch, t
     assert offered == ["lab", "update", "doctor", "progress", "check", "up", "down", "fetch", "isolate", "maelstrom"]
 
 
-def test_a_command_that_passes_on_gets_the_words_as_they_were_typed(entered, monkeypatch):
+def test_the_maelstrom_command_receives_its_arguments_unchanged(entered, monkeypatch):
     given = []
     monkeypatch.setattr(command, "main", lambda words: given.extend(words) or 0)
     assert cli.main(["maelstrom", "run", "-w", "echo", "--", "--help"]) == 0

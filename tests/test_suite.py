@@ -1,4 +1,4 @@
-"""`python3 -m labsupport test` passes on what it is told, and its exit status is pytest's."""
+"""`python3 -m labsupport test` forwards its arguments to pytest and returns pytest's exit status."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests import suite
 
 @pytest.fixture
 def runs(monkeypatch):
-    """pytest is not started; the arguments that it gets, and the statuses that it will answer with."""
+    """Replace pytest with a stub. Return the list of its calls' arguments and the queue of its exit statuses."""
     calls, statuses = [], []
 
     def call(command, cwd, env):
@@ -25,7 +25,7 @@ def runs(monkeypatch):
     return calls, statuses
 
 
-def test_the_suite_runs_on_all_cores_and_its_status_counts(runs):
+def test_the_suite_runs_on_all_cores_and_returns_pytests_exit_status(runs):
     calls, statuses = runs
     statuses += [0, 1]
     assert [suite.main([]), suite.main([])] == [0, 1]
@@ -33,15 +33,15 @@ def test_the_suite_runs_on_all_cores_and_its_status_counts(runs):
     assert calls[0][:2] == ["-n", "auto"]
 
 
-def test_the_long_tests_run_when_they_are_asked_for(runs):
+def test_long_tests_run_when_selected_by_marker_or_path(runs):
     calls, _statuses = runs
     suite.main(["-m", "long"])
     suite.main([str(ROOT / "tests" / "services")])
-    assert calls[0][-2:] == ["-m", "long"]  # of two the last one counts
+    assert calls[0][-2:] == ["-m", "long"]  # pytest uses the last of several -m options.
     assert "-m" not in calls[1]
 
 
-def test_arguments_go_to_pytest_with_paths_from_where_they_were_typed(runs, monkeypatch):
+def test_path_arguments_are_resolved_against_the_current_directory(runs, monkeypatch):
     calls, _statuses = runs
     monkeypatch.chdir(ROOT / "tests")
     suite.main(["-k", "environment", "test_cli.py"])

@@ -1,6 +1,6 @@
-"""A JupyterLab started by the course's own command on a copy of the course, and a Chromium that opens it.
+"""Fixtures that start JupyterLab on a copy of the course, with the course's own command, and open it in Chromium.
 
-Both end with the last test of this package: while playwright's synchronous interface is open, `asyncio.run` fails.
+Both stop after this package's last test, because `asyncio.run` fails while Playwright's synchronous API is active.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from tests.suite import BROWSERS
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CHROMIUM_OPTIONS = [
-    "--no-sandbox",  # a container's root has no other way
+    "--no-sandbox",  # Chromium's sandbox does not work for root in a container.
     "--disable-gpu",
     "--disable-quic",
     "--no-first-run",
@@ -34,16 +34,16 @@ CHROMIUM_OPTIONS = [
     "--disable-component-update",
     "--disable-sync",
 ]
-# Only what makes a page observable is set here; the rest of the server is as a learner has it.
+# These settings only make the page observable. Otherwise the server is configured as it is for a learner.
 LAB_CONFIG = "c.LabApp.expose_app_in_browser = True\n"
 LAB_SETTINGS = {
-    # Render every cell, also far below the window, so that the page can be read and photographed whole.
+    # Render every cell, even far below the viewport, so that tests can read and capture the whole page.
     "@jupyterlab/notebook-extension/tracker.jupyterlab-settings": {"windowingMode": "none"},
     # No "file changed on disk" dialog in the middle of a run.
     "@jupyterlab/docmanager-extension/plugin.jupyterlab-settings": {"autosave": False},
 }
-WAIT_MS = 120_000  # for anything that is to be seen; the machine may be busy
-# anywidget gives a widget two seconds to begin, which a busy machine may need for less.
+WAIT_MS = 120_000  # The timeout for anything to appear is long because the machine may be busy.
+# anywidget gives a widget two seconds to initialize, which can be too short on a busy machine.
 PATIENT = """const timeout = AbortSignal.timeout.bind(AbortSignal);
     AbortSignal.timeout = ms => timeout(Math.max(ms, 60_000));"""
 RACE = """(promise, ms, what) => Promise.race([promise,
@@ -52,7 +52,7 @@ RACE = """(promise, ms, what) => Promise.race([promise,
 
 @pytest.fixture(scope="package")
 def lab(tmp_path_factory):
-    """Address and token of a running ``python3 -m labsupport lab --no-browser``."""
+    """Start ``python3 -m labsupport lab --no-browser`` and yield its URL, token and course directory."""
     course, own = tmp_path_factory.mktemp("course") / "course", tmp_path_factory.mktemp("jupyter")
     left_out = shutil.ignore_patterns(".venv", ".git", "__pycache__", ".*_cache", "tests", "lessons/.lab*")
     shutil.copytree(ROOT, course, ignore=left_out)
@@ -112,7 +112,7 @@ def chromium():
 
 @pytest.fixture
 def new_context(chromium):
-    """As the browser's own, with our patience for whatever its pages are asked to do."""
+    """Return a function that creates a browser context with `WAIT_MS` as its default timeout."""
 
     def make(**options):
         context = chromium.new_context(**options)
@@ -129,7 +129,7 @@ class NotebookPage:
         self.page, self.name, self._file = page, file.stem, file
 
     def ready(self) -> None:
-        """Wait until the kernel answers: a run started earlier is silently lost."""
+        """Wait until the kernel responds, because a run that starts earlier is silently lost."""
         self.page.wait_for_function("() => window.jupyterapp?.shell?.currentWidget?.sessionContext")
         self.page.evaluate(
             f"""async () => {{
@@ -141,22 +141,22 @@ class NotebookPage:
         )
 
     def run_all(self, timeout_s: float = 600) -> bool:
-        """*Run All Cells*; false when a cell ended in an error."""
+        """Run all cells, and return False if one of them raised an error."""
         command = "window.jupyterapp.commands.execute('notebook:run-all-cells')"
         return self.page.evaluate(f"async ms => ({RACE})({command}, ms, 'Run All Cells')", timeout_s * 1000)
 
     def begin_all(self) -> None:
-        """*Run All Cells*, without waiting for them."""
+        """Start running all cells without waiting for them to finish."""
         self.page.evaluate("() => { void window.jupyterapp.commands.execute('notebook:run-all-cells'); }")
 
     def saved(self) -> nbformat.NotebookNode:
-        """The notebook as *Save* writes it, once no cell runs any more."""
+        """Wait until no cell is running, save the notebook, and return the saved file's content."""
         expect(self.page.locator(".jp-InputPrompt", has_text="[*]")).to_have_count(0)
         self.page.evaluate("() => window.jupyterapp.commands.execute('docmanager:save')")
         return nbformat.read(self._file, 4)
 
     def outputs(self) -> list[dict]:
-        """Every code cell's id, prompt and outputs as JupyterLab holds them."""
+        """Return each code cell's ID, execution count and outputs from JupyterLab's model."""
         return self.page.evaluate(
             """() => [...window.jupyterapp.shell.currentWidget.content.model.cells]
                 .filter(cell => cell.type === 'code')
@@ -172,18 +172,18 @@ names = (f"a_notebook_{number}" for number in itertools.count())
 
 @pytest.fixture
 def open_notebook(lab, new_context):
-    """Open a notebook that is there by its name, or make a new one of cells, in a fresh page.
+    """Return a function that opens an existing notebook by name, or a new one with the given cells, in a new page.
 
-    Its kernel is shut down at the end, and its console must be clean.
+    At teardown, the kernels are shut down and the browser console must contain no errors.
     """
     context = new_context(viewport={"width": 1280, "height": 1000})
     context.add_init_script(PATIENT)
     opened, errors = [], []
 
     def heard(line) -> None:
-        # JupyterLab asks its server for files that may not be there, now and then; what is ours loads nothing. Its
-        # debugger, which nobody uses here, and a click complain when a kernel was restarted. It may give up a widget
-        # that comes later; what a page shows in the end is for its test to say.
+        # These errors come from JupyterLab. It sometimes requests files that do not exist, whereas our views load
+        # none. After a kernel restart, its unused debugger and any click on a widget log errors. It may also give up
+        # on a widget that arrives late, so each test asserts what its page finally shows.
         theirs = "Failed to load resource", "Could not restore the debugger state", "Comm not found for comm id"
         if line.type == "error" and not line.text.startswith((*theirs, "Error: widget model not found")):
             errors.append(line.text)
@@ -212,7 +212,7 @@ def open_notebook(lab, new_context):
 
 @pytest.fixture
 def screenshot(tmp_path_factory):
-    """Keep a picture of a page where LAB_SCREENSHOTS says, or in pytest's temporary directory."""
+    """Return a function that saves a screenshot in $LAB_SCREENSHOTS, or else in pytest's temporary directory."""
     folder = pathlib.Path(os.environ.get("LAB_SCREENSHOTS") or tmp_path_factory.getbasetemp() / "screenshots")
     folder.mkdir(parents=True, exist_ok=True)
 

@@ -1,9 +1,9 @@
-"""How fast the space-time diagram of a long run is in a browser: first paint, scrubbing, highlighting.
+"""Measure the space-time diagram of a long run in a browser: first paint, scrubbing and highlighting.
 
     python tests/browser/measure_spacetime.py [EVENTS]
 
-First paint: from the moment at which the page gets the HTML, as a notebook does it, until the frame with the live
-picture is shown. Scrubbing and highlighting: from the input until the next frame, so a sixtieth of a second is best.
+First paint is the time from inserting the HTML, as a notebook does, until the interactive diagram is displayed.
+Scrubbing and highlighting are timed from the input to the next frame, so the best possible result is 1/60 s.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Kafka's partitions drawn in JupyterLab while consumers come and go, in light and dark, and in the saved notebook."""
+"""Test the view of Kafka's partition assignment as consumers join and leave: live, in both themes, and once saved."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ with Assignment(kafka, "orders", group="billing") as picture:
 """
 
 
-def test_partitions_are_drawn_while_a_cell_is_busy_and_the_last_picture_stays(open_notebook, screenshot):
+def test_assignment_updates_while_the_cell_runs_and_its_final_state_is_saved(open_notebook, screenshot):
     notebook = open_notebook(START, DRAW, "kafka.stop()")
     notebook.begin_all()
     page = notebook.page
@@ -61,7 +61,8 @@ def test_partitions_are_drawn_while_a_cell_is_busy_and_the_last_picture_stays(op
     for theme in ("JupyterLab Dark", "JupyterLab Light"):
         page.evaluate("theme => window.jupyterapp.commands.execute('apputils:change-theme', {theme})", theme)
         expect(page.locator(f"body[data-jp-theme-name='{theme}']")).to_have_count(1)
-        expect(page.locator("#jupyterlab-splash")).to_have_count(0)  # a change before it is gone removes it twice
+        # Changing the theme while the splash screen is visible would remove the splash screen twice.
+        expect(page.locator("#jupyterlab-splash")).to_have_count(0)
         screenshot(page, f"assignment_{theme.split()[1].lower()}")
     saved = notebook.saved()
     (kept,) = [output for output in saved.cells[1].outputs if output.output_type == "display_data"]

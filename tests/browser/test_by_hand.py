@@ -1,4 +1,4 @@
-"""A cluster led by hand in JupyterLab: by mouse and by keyboard, forwards and backwards."""
+"""Test stepping a cluster forward and backward with `ByHand` in JupyterLab, by mouse and by keyboard."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def test_a_failed_check_opens_at_its_failing_step_and_can_be_rewound(open_notebo
     expect(view.get_by_role("status")).to_contain_text("Step 1 of")
 
 
-def test_messages_are_delivered_lost_and_taken_back_by_mouse_and_keyboard(open_notebook, screenshot):
+def test_messages_can_be_delivered_dropped_and_rewound_by_mouse_and_keyboard(open_notebook, screenshot):
     notebook = open_notebook(PAIR, RAFT)
     assert notebook.run_all()
     page = notebook.page

@@ -1,4 +1,4 @@
-"""A lesson that was run and exported: its pictures are there without a kernel or a network, and open to everybody."""
+"""Test that a lesson exported to HTML shows its views without a kernel or a network, and is accessible."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ from nbclient import NotebookClient
 from nbconvert import HTMLExporter
 from playwright.sync_api import expect
 
-pytestmark = pytest.mark.long  # it runs a lesson once more
+pytestmark = pytest.mark.long  # These tests run a whole lesson again.
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LESSON = "00_start_here"
 THEMES = ("light", "dark")
-CELL_S = 180  # the longest a cell may take on a busy machine
+CELL_S = 180  # The timeout for one cell allows for a busy machine.
 
 
 @pytest.fixture(scope="module")
 def exported(tmp_path_factory):
-    """The lesson with its answers, run from top to bottom, as the pages that *Export* makes of it, by theme."""
+    """Run the solved lesson, export it to HTML in each theme, and return the paths by theme."""
     folder = tmp_path_factory.mktemp("exported")
     notebook = nbformat.read(ROOT / "solutions" / f"{LESSON}.ipynb", 4)
     client = NotebookClient(
@@ -46,7 +46,7 @@ def exported(tmp_path_factory):
 
 @pytest.fixture
 def page(new_context, exported, theme):
-    """The page without a network; what the exporter's own template would load from elsewhere is empty."""
+    """Open the exported page offline. Remote scripts of the exporter's template get an empty response."""
     context = new_context(viewport={"width": 1200, "height": 900})
     context.route(
         re.compile("^https?:"), lambda route: route.fulfill(status=200, body="", content_type="text/javascript")
@@ -61,16 +61,16 @@ def page(new_context, exported, theme):
 
 
 @pytest.mark.parametrize("theme", THEMES)
-def test_diagrams_panel_tables_and_verdicts_are_there_without_a_kernel(page, theme, screenshot):
+def test_diagrams_panel_tables_and_verdicts_render_without_a_kernel(page, theme, screenshot):
     diagrams = page.locator("figure.lab-st")
     assert diagrams.count() >= 4
     for number in range(diagrams.count()):
         expect(diagrams.nth(number).locator("svg").first).to_be_visible()
-    live = page.get_by_role("application").first  # the script in the page makes it move
+    live = page.get_by_role("application").first  # The embedded script makes the diagram interactive.
     live.scroll_into_view_if_needed()
     live.press("Home")
     expect(page.locator(".lab-st-told").first).to_contain_text("1 of ")
-    expect(page.locator(".lab-hand")).to_have_count(2)  # a run under sliders, and one by hand
+    expect(page.locator(".lab-hand")).to_have_count(2)  # One run has sliders, and the other uses ByHand.
     expect(page.get_by_text("Possible next steps:")).to_be_visible()
     panel = page.locator("section.lab-card", has_text="etcd")
     expect(panel.filter(has_text="MiB").first).to_be_visible()
@@ -82,7 +82,7 @@ def test_diagrams_panel_tables_and_verdicts_are_there_without_a_kernel(page, the
 
 
 @pytest.mark.parametrize("theme", THEMES)
-def test_axe_finds_no_serious_violation_in_what_is_ours(page):
+def test_axe_finds_no_serious_accessibility_violation_in_cell_outputs(page):
     found = Axe().run(page, context={"include": [[".jp-OutputArea-output"]]}).response
     assert found["passes"], "axe has looked at nothing"
     serious = [

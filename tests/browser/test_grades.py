@@ -1,4 +1,4 @@
-"""The pages of a graded class in Chromium: readable, without a network, and safe from submitted markup."""
+"""Test the grade report pages in Chromium: they are readable, work offline, and escape submitted markup."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ def offline(new_context):
     context.close()
 
 
-def test_the_class_page_leads_to_each_learners_page(results, offline, tmp_path):
+def test_the_class_page_links_to_each_learners_page(results, offline, tmp_path):
     pages.write(results, tmp_path)
     offline.goto((tmp_path / "index.html").as_uri())
     assert offline.locator("h1").inner_text() == "2 learners"
@@ -139,7 +139,7 @@ def test_the_class_page_starts_with_the_problems_and_works_without_its_script(cl
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_a_page_does_not_run_out_of_a_narrow_window_or_of_paper(results, offline, tmp_path, scheme):
+def test_pages_fit_a_narrow_window_and_print_to_pdf(results, offline, tmp_path, scheme):
     long = dataclasses.replace(results.learners[0].papers[0].marks[0].verdict, summary="x" * 300, outcome=Outcome.FAIL)
     paper = results.learners[0].papers[0]
     paper = dataclasses.replace(paper, marks=(dataclasses.replace(paper.marks[0], verdict=long),))
@@ -167,7 +167,7 @@ def test_a_failed_exercise_shows_verdict_picture_misconception_and_hint(offline,
     offline.emulate_media(color_scheme=scheme)
     offline.goto((tmp_path / "learners" / "Ann.html").as_uri())
     section = offline.locator("section").filter(has_text=f"{echo.id}: 0 of")
-    text = section.first.text_content()  # also of what is folded
+    text = section.first.text_content()  # This includes the text of collapsed sections.
     assert "FAIL" in text and failed.summary[1:] in text and failed.again in text
     # The card shows text in backticks as code.
     for expected in ("diagnosis", echo.misconceptions[name], echo.hints[0]):

@@ -1,4 +1,4 @@
-"""A learner's own way: the command, the browser, *Run All Cells*, and one exercise solved by typing."""
+"""Test a learner's workflow: start the lab, open a lesson, choose *Run All Cells*, and type an answer."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class Echoer(Node):
 """
 
 
-def test_the_first_lesson_runs_by_run_all_cells_with_its_exercises_not_started(open_notebook, screenshot):
+def test_the_first_lesson_runs_to_the_end_with_its_exercises_not_started(open_notebook, screenshot):
     notebook = open_notebook(name=LESSON)
     completed = notebook.run_all()
     cells = notebook.outputs()

@@ -1,4 +1,4 @@
-"""A queue drawn in JupyterLab while its jobs come and go, and what is left of it in the saved notebook."""
+"""Test the live chart of a queue in JupyterLab, while the cell runs and in the saved notebook."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ with LiveChart(broker, "jobs") as chart:
 """
 
 
-def test_a_queue_is_drawn_while_a_cell_is_busy_and_its_last_picture_stays(open_notebook, screenshot):
+def test_queue_chart_updates_while_the_cell_runs_and_its_final_state_is_saved(open_notebook, screenshot):
     notebook = open_notebook(START, DRAW, "broker.stop()")
     notebook.begin_all()
     page = notebook.page
     chart = page.locator(".jp-OutputArea").get_by_role("img")
-    # Drawn before the cell has ended: it waits for us.
+    # The chart must appear before the cell ends. The cell is still waiting for input.
     expect(chart).to_have_attribute("aria-label", re.compile(r"30 ready \(peak 30\).* redelivered"))
     expect(chart.get_by_text("a worker dies")).to_be_visible()
     expect(page.locator(".jp-OutputArea details")).to_have_count(0)

@@ -1,4 +1,4 @@
-"""Logs and space-time diagram in JupyterLab: the same step in both, by mouse and by keyboard, wide and narrow."""
+"""Test that the log view follows the space-time diagram in JupyterLab, by mouse and keyboard, at two widths."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ Logs(world)
 """
 
 
-def test_a_step_in_the_run_moves_the_logs_with_it(open_notebook, screenshot):
+def test_stepping_through_the_diagram_updates_the_log_view(open_notebook, screenshot):
     notebook = open_notebook(CELL)
     assert notebook.run_all()
     page = notebook.page
@@ -27,17 +27,17 @@ def test_a_step_in_the_run_moves_the_logs_with_it(open_notebook, screenshot):
     stage.press("Home")
     expect(logs.get_by_text("follower · term 0 · commit 0")).to_have_count(3)
 
-    stage.press("ArrowDown")  # the first node whose election timer has run down
+    stage.press("ArrowDown")  # This moves to the first node whose election timer expires.
     expect(logs.get_by_text("candidate · term 1")).to_have_count(1)
     assert stage.locator("circle[r='5']").count() == 0
     page.keyboard.press("ArrowRight")
     page.keyboard.press("ArrowRight")
     page.keyboard.press("ArrowRight")
-    expect(stage.locator("circle[r='5']")).to_have_count(2)  # its requests for votes are under way
+    expect(stage.locator("circle[r='5']")).to_have_count(2)  # Its two vote requests are in flight.
     while logs.get_by_text("★ leader").count() == 0:
         page.get_by_role("button", name="Next change").click()
-        settled(page)  # it is drawn with the next frame
-    expect(logs.locator("rect")).to_have_count(1)  # its first entry, which nobody else has
+        settled(page)  # The view is redrawn in the next frame.
+    expect(logs.locator("rect")).to_have_count(1)  # Only the leader has the first entry so far.
     page.get_by_role("button", name="Last", exact=True).click()
     expect(logs.locator("rect")).not_to_have_count(1)
     stage.scroll_into_view_if_needed()

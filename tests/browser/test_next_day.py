@@ -1,4 +1,4 @@
-"""A notebook that is opened again the next day shows everything as it was left, and nothing that only looks alive."""
+"""Test that a reopened notebook shows each view's last state and marks the view as no longer live."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ store.leader()
 """
 SHOWN = ('predict("99-next", "Will it be there tomorrow?", ["yes", "no"])', "Panel(store)", "ByHand(Pinger, nodes=2)")
 KILLED = re.compile("kill etcd-.: done")
-# What happens on a busy page, now and then: anywidget's limit for a widget to begin is over before it does, and
-# JupyterLab pauses for so long when it looks for one that it gives it up after the first look.
+# This script simulates two things that can happen on a busy page: anywidget's initialization timeout expires before
+# the widget starts, and JupyterLab waits so long between lookups of a widget that it gives up after the first one.
 LATE = """AbortSignal.timeout = () => AbortSignal.abort();
     const later = window.setTimeout;
     window.setTimeout = (what, ms, ...more) => later(what, ms === 100 ? 2500 : ms, ...more);"""
 
 
-def test_what_was_shown_is_there_the_next_day(open_notebook, screenshot):
+def test_a_reopened_notebook_shows_the_last_state_of_its_views_without_controls(open_notebook, screenshot):
     first = open_notebook(PAGES, *SHOWN)
     assert first.run_all()
     page = first.page
@@ -47,7 +47,7 @@ def test_what_was_shown_is_there_the_next_day(open_notebook, screenshot):
     screenshot(page, "today")
     first.saved()
     page.evaluate("() => window.jupyterapp.shell.currentWidget.sessionContext.restartKernel()")
-    page.get_by_role("button", name="Back").click()  # to a kernel that knows nothing of it
+    page.get_by_role("button", name="Back").click()  # The restarted kernel does not know this view.
     expect(page.get_by_text("This view is no longer live.").last).to_be_visible(timeout=30_000)
     expect(page.get_by_role("button", name="Back")).to_have_count(0)
     screenshot(page, "after_a_restart")
@@ -62,7 +62,7 @@ def test_what_was_shown_is_there_the_next_day(open_notebook, screenshot):
     expect(page.locator(".lab-live button:visible")).to_have_count(0)
 
 
-def test_a_click_during_a_cell_that_blocks_is_heard_after_it_and_nothing_else_is_said(open_notebook):
+def test_a_click_during_a_blocking_cell_does_not_mark_the_view_as_no_longer_live(open_notebook):
     asks = f"from labsupport import predict\n{SHOWN[0]}"
     notebook = open_notebook(asks, 'import time; time.sleep(10); print("it is over")')
     page = notebook.page
@@ -76,7 +76,7 @@ def test_a_click_during_a_cell_that_blocks_is_heard_after_it_and_nothing_else_is
     assert not page.evaluate("() => window.gaveUp")
 
 
-def test_a_busy_page_loses_nothing_and_days_without_a_run_neither(open_notebook):
+def test_a_view_works_on_a_slow_page_and_survives_repeated_saves_without_a_run(open_notebook):
     notebook = open_notebook(PAGES.partition("store =")[0], SHOWN[2])
     page = notebook.page
     page.context.add_init_script(LATE)
@@ -88,7 +88,7 @@ def test_a_busy_page_loses_nothing_and_days_without_a_run_neither(open_notebook)
     notebook.saved()
     for _ in range(2):
         notebook.close()
-        notebook = open_notebook(name=notebook.name)  # with a new kernel
+        notebook = open_notebook(name=notebook.name)  # This starts a new kernel.
         expect(notebook.page.get_by_text("This view is no longer live.")).to_be_visible()
         state = notebook.saved().metadata.widgets["application/vnd.jupyter.widget-state+json"]["state"]
-        assert len(state) == 2  # the page and its layout
+        assert len(state) == 2  # These are the view and its layout.

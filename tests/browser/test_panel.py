@@ -1,4 +1,4 @@
-"""What a learner sees of clusters and verdicts in JupyterLab, with real processes behind it."""
+"""Test the views of clusters and verdicts in JupyterLab, with real server processes."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ print(len(running_services()), "services")
 
 
 def leader(page) -> str:
-    """The name on the node that leads."""
+    """Return the name of the node that the panel shows as the leader."""
     leads = page.get_by_role("button", name=re.compile("running, leader"))
     expect(leads).to_have_count(1)
     return leads.get_attribute("aria-label").partition(":")[0]
@@ -62,7 +62,7 @@ def test_a_real_leader_is_killed_from_the_panel_while_a_cell_waits(open_notebook
     page = notebook.page
     notebook.begin_all()
     first = leader(page)
-    expect(page.locator(".jp-InputPrompt", has_text="[*]")).to_have_count(1)  # the second cell waits
+    expect(page.locator(".jp-InputPrompt", has_text="[*]")).to_have_count(1)  # The second cell is waiting.
     page.get_by_role("button", name=f"{first}: ").focus()
     page.keyboard.press("Enter")
     kill = page.get_by_role("button", name="Kill", exact=True)
@@ -77,20 +77,20 @@ def test_a_real_leader_is_killed_from_the_panel_while_a_cell_waits(open_notebook
     expect(page.get_by_role("button", name=f"{first}: running")).to_be_visible()
 
 
-def test_a_cell_that_runs_again_replaces_the_services_that_it_started(open_notebook):
+def test_rerunning_a_cell_replaces_the_services_that_it_started(open_notebook):
     notebook = open_notebook(AGAIN, AGAIN)
     for expected in (["2 services\n", "4 services\n"], ["4 services\n", "4 services\n"]):
         assert notebook.run_all()
         assert [cell["outputs"][0]["text"] for cell in notebook.outputs()] == expected
 
 
-def test_links_of_a_real_cluster_are_cut_by_mouse_and_mended_by_keyboard(open_notebook, screenshot):
+def test_links_of_a_real_cluster_are_cut_by_mouse_and_restored_by_keyboard(open_notebook, screenshot):
     notebook = open_notebook(LINKS, CLOSED)
     page = notebook.page
     run = "() => { void window.jupyterapp.commands.execute('notebook:run-cell-and-select-next'); }"
     page.evaluate(run)
     first = leader(page)
-    expect(page.locator(".lab-talk")).to_have_count(4)  # heartbeats of the leader, and what is answered
+    expect(page.locator(".lab-talk")).to_have_count(4)  # These are the leader's heartbeats and their responses.
     mine = page.get_by_role("switch", name=first)
     for number in range(2):
         mine.nth(number).click()

@@ -1,4 +1,4 @@
-"""The space-time diagram in a browser: alone in a page, exported, and in JupyterLab."""
+"""Test the space-time diagram in a browser: on a standalone page, in an HTML export, and in JupyterLab."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def trace():
 
 @pytest.fixture
 def page(new_context):
-    """A page without network whose console must be clean at the end."""
+    """Yield an offline page, and assert at teardown that it logged no errors."""
     context = new_context(viewport={"width": 1200, "height": 800}, offline=True)
     page, errors = context.new_page(), []
     page.on("pageerror", lambda error: errors.append(str(error)))
@@ -56,25 +56,25 @@ def told(page) -> str:
 
 
 def place(page) -> int:
-    """The place in the trace of the event that is told of."""
+    """Return the trace index of the event that the caption describes."""
     return int(re.match(r"([\d,]+) of ", told(page))[1].replace(",", "")) - 1
 
 
 def drawn_as(page, kind: str) -> set[int]:
-    """The events in the window whose marks are drawn as one kind of relation to the chosen one."""
+    """Return the visible events that are drawn with the CSS class `kind`, their relation to the selected event."""
     settled(page)
     marks = page.locator(f"g.{kind}:has(> path[transform^='translate']:first-of-type)")
     return {int(number) for number in marks.evaluate_all("found => found.map(one => one.dataset.event)")}
 
 
-def test_it_opens_at_the_violation_and_tells_of_it(page, trace, screenshot):
+def test_the_diagram_opens_at_the_violation_and_describes_it(page, trace, screenshot):
     stage = opened(page, trace)
     assert place(page) == len(trace) - 1 and "VIOLATION: n1 said <b>no</b>" in told(page)
     assert stage.get_by_text("VIOLATION", exact=True).is_visible()
     screenshot(page, "spacetime_violation")
 
 
-def test_the_still_picture_and_the_one_that_moves_give_time_the_same_room(page):
+def test_the_static_and_interactive_diagrams_use_the_same_time_scale(page):
     short = runs.eventful(0.05)
     opened(page, short)
     drawings = spacetime_svg.still(facts(short.as_json()), ""), page.locator(".lab-st-stage").inner_html()
@@ -83,7 +83,7 @@ def test_the_still_picture_and_the_one_that_moves_give_time_the_same_room(page):
     assert moving == pytest.approx(still, abs=0.001) and len(still) > 10
 
 
-def test_it_moves_where_an_editor_shows_it_first_and_then_runs_copies_of_its_scripts(page, trace):
+def test_the_diagram_is_interactive_when_an_editor_inserts_the_html_and_then_runs_copies_of_its_scripts(page, trace):
     page.set_content("<!doctype html><title>A run</title><body>")
     page.evaluate(
         """html => {
@@ -103,7 +103,7 @@ def test_it_moves_where_an_editor_shows_it_first_and_then_runs_copies_of_its_scr
 
 
 def histories(trace) -> dict[int, set[int]]:
-    """For each event the places of those that happened before it, in Lamport's sense."""
+    """Map each event's index to the indexes of the events that happened before it, in Lamport's sense."""
     found: dict[int, set[int]] = {}
     last: dict[str, int] = {}
     for event in trace:
@@ -115,7 +115,7 @@ def histories(trace) -> dict[int, set[int]]:
 
 
 @pytest.mark.parametrize("steps", [1, 40, 130])
-def test_past_and_future_are_what_happened_before_and_after(page, trace, steps):
+def test_highlighted_past_and_future_match_the_happened_before_relation(page, trace, steps):
     stage = opened(page, trace)
     stage.press("Home")
     page.evaluate(
@@ -136,7 +136,7 @@ def test_past_and_future_are_what_happened_before_and_after(page, trace, steps):
     assert drawn_as(page, "is-other").isdisjoint(past | future)
 
 
-def test_the_keyboard_steps_follows_a_message_and_lets_go(page, trace):
+def test_the_keyboard_steps_follows_a_message_and_clears_the_selection(page, trace):
     stage = opened(page, trace)
     sent = next(e.cause for e in trace if e.kind == "deliver")
     stage.press("Home")
@@ -151,7 +151,7 @@ def test_the_keyboard_steps_follows_a_message_and_lets_go(page, trace):
     assert "of" not in told(page).split()[:2] and drawn_as(page, "is-other") == set()
 
 
-def test_pointing_at_an_event_tells_its_message(page, trace):
+def test_hovering_over_an_event_describes_its_message(page, trace):
     stage = opened(page, trace)
     stage.press("Escape")
     settled(page)
@@ -159,7 +159,7 @@ def test_pointing_at_an_event_tells_its_message(page, trace):
     assert "receives ask(number=" in told(page) and "from c1" in told(page)
 
 
-def test_pointing_at_the_first_event_tells_of_it(page, trace):
+def test_hovering_over_the_first_event_describes_it(page, trace):
     stage = opened(page, trace)
     stage.press("Home")
     stage.press("ArrowRight")
@@ -168,7 +168,7 @@ def test_pointing_at_the_first_event_tells_of_it(page, trace):
     assert place(page) == 0
 
 
-def test_types_and_nodes_can_be_left_out(page, trace):
+def test_message_types_and_nodes_can_be_hidden(page, trace):
     stage = opened(page, trace)
     page.get_by_text("Show", exact=True).click()
     page.get_by_label("answer", exact=True).uncheck()
@@ -185,7 +185,7 @@ def test_types_and_nodes_can_be_left_out(page, trace):
     assert re.search(r"answer\(", "\n".join(stage.locator("title").all_text_contents()))
 
 
-def test_only_the_window_is_in_the_page_however_long_the_run_is(page):
+def test_a_long_run_renders_only_the_visible_events(page):
     long = runs.eventful(until_s=9.0)
     assert len(long) > 8_000
     stage = opened(page, long)
@@ -202,7 +202,7 @@ def test_only_the_window_is_in_the_page_however_long_the_run_is(page):
     assert stage.locator("*").count() < 8_000
 
 
-def test_without_scripts_the_still_picture_and_the_text_remain(chromium, trace, screenshot):
+def test_the_static_diagram_and_its_text_work_without_javascript(chromium, trace, screenshot):
     context = chromium.new_context(java_script_enabled=False, color_scheme="dark")
     page = context.new_page()
     page.set_content(f"<body style='background:#111;color:#eee'>{SpaceTime(trace).html()}")
@@ -213,7 +213,7 @@ def test_without_scripts_the_still_picture_and_the_text_remain(chromium, trace, 
     context.close()
 
 
-def test_an_exported_page_is_live_without_a_kernel(page, trace, tmp_path):
+def test_an_exported_diagram_is_interactive_without_a_kernel(page, trace, tmp_path):
     exporter = HTMLExporter(template_name="basic")
     cell = new_code_cell("trace")
     cell.outputs = [new_output("execute_result", SpaceTime(trace)._repr_mimebundle_(), execution_count=1)]
@@ -225,7 +225,7 @@ def test_an_exported_page_is_live_without_a_kernel(page, trace, tmp_path):
     assert place(page) == 0
 
 
-def test_a_trace_is_live_in_jupyterlab_and_its_keys_are_its_own(open_notebook, screenshot):
+def test_the_diagram_is_interactive_in_jupyterlab_and_its_keys_do_not_change_the_active_cell(open_notebook, screenshot):
     notebook = open_notebook(CELL, "print('next')")
     assert notebook.run_all()
     page = notebook.page

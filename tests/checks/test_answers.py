@@ -57,7 +57,7 @@ def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: E
 
 
 @pytest.mark.parametrize(("path", "exercise", "full"), answers_to_judge())
-def test_an_answer_gets_the_verdict_that_it_deserves(path, exercise, full, judge):
+def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge):
     verdict = verdict_on(path, judge, full=full, exercise=exercise)
     assert is_right(verdict, misconception(path)), VerdictCard(verdict).text()
 
@@ -87,7 +87,7 @@ def test_a_repeated_check_reuses_its_servers_and_finds_them_empty(monkeypatch, j
 
 
 @pytest.mark.xdist_group("12.1")
-def test_a_worker_that_is_dead_before_the_check_looks_again_is_caught_as_well(monkeypatch, judge):
+def test_dies_at_sigterm_is_diagnosed_even_if_the_worker_exits_before_the_next_poll(monkeypatch, judge):
     terminate = Child.terminate
     monkeypatch.setattr(Child, "terminate", lambda child: (terminate(child), child.wait(1)))
     verdict = verdict_on(TESTS / "wrong_answers" / "12.1" / "dies_at_sigterm.py", judge)
@@ -95,8 +95,8 @@ def test_a_worker_that_is_dead_before_the_check_looks_again_is_caught_as_well(mo
 
 
 @pytest.mark.xdist_group("04.3")
-def test_an_order_that_comes_again_too_early_as_on_a_busy_machine_spoils_no_verdict(monkeypatch, judge):
-    give_back, delays_s = Streams.give_back, iter([0])  # the first one that was to stay away comes at once
+def test_an_early_redelivery_on_a_busy_machine_does_not_fail_a_right_answer(monkeypatch, judge):
+    give_back, delays_s = Streams.give_back, iter([0])  # The first delayed redelivery happens immediately.
 
     def too_early(streams, delivery, after_s=0):
         give_back(streams, delivery, after_s and next(delays_s, after_s))

@@ -83,7 +83,7 @@ def test_the_server_calls_the_preload_function_of_the_check():
     assert preloaded_by == parent
 
 
-def test_the_server_ends_with_its_block():
+def test_the_server_exits_at_the_end_of_the_with_block():
     answer = Answer(("work",), "source", SOURCE)
     with ForkServer("labsupport.checks.stage") as server:
         answer.launch = server.launch

@@ -1,4 +1,4 @@
-"""Two ends of one line, as a check and a learner's process hold them."""
+"""Test `Peer`, the two-way RPC connection between a check and a learner's process."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ LIMIT_S = 60
 
 @pytest.fixture
 def pair():
-    """Two peers that can call each other."""
+    """Yield two peers that can call each other."""
     peers = [Peer(end) for end in socket.socketpair()]
     yield peers
     for peer in peers:
         peer.close()
 
 
-def test_a_function_of_the_other_side_is_called_like_one_of_ours(pair):
+def test_a_remote_function_returns_and_raises_like_a_local_one(pair):
     here, there = pair
     there.offer({"divide": lambda left, right: left / right})
     here.offer({"shout": str.upper})
@@ -32,7 +32,7 @@ def test_a_function_of_the_other_side_is_called_like_one_of_ours(pair):
         divide(1, 0)
 
 
-def test_an_exception_that_python_does_not_know_keeps_its_name(pair):
+def test_a_custom_remote_exception_keeps_its_name_and_message(pair):
     class Late(Exception):
         pass
 
@@ -45,7 +45,7 @@ def test_an_exception_that_python_does_not_know_keeps_its_name(pair):
     assert (raised.value.kind, raised.value.text) == ("Late", "too late")
 
 
-def test_a_call_that_takes_long_holds_up_no_other(pair):
+def test_a_slow_call_does_not_block_other_calls(pair):
     here, there = pair
     go_on = threading.Event()
     there.offer({"slow": lambda: go_on.wait(LIMIT_S), "quick": lambda: "done"})
@@ -55,7 +55,7 @@ def test_a_call_that_takes_long_holds_up_no_other(pair):
     assert slow.result(LIMIT_S) is True
 
 
-def test_what_is_told_is_done_in_its_order(pair):
+def test_one_way_calls_run_in_the_order_they_were_sent(pair):
     here, there = pair
     heard, last = [], threading.Event()
     there.offer({"hear": heard.append, "end": last.set})
@@ -65,14 +65,14 @@ def test_what_is_told_is_done_in_its_order(pair):
     assert last.wait(LIMIT_S) and heard == list(range(200))
 
 
-def test_who_asks_before_anything_is_offered_waits_for_it(pair):
+def test_a_call_waits_until_the_peer_offers_its_functions(pair):
     here, there = pair
     asked = here.ask("name")
     there.offer({"name": lambda: "there"})
     assert asked.result(LIMIT_S) == "there"
 
 
-def test_whoever_waits_for_a_peer_that_hangs_up_is_told_so(pair):
+def test_pending_and_later_calls_raise_eof_error_when_the_peer_closes(pair):
     here, there = pair
     go_on = threading.Event()
     there.offer({"wait": go_on.wait})
@@ -87,12 +87,12 @@ def test_whoever_waits_for_a_peer_that_hangs_up_is_told_so(pair):
 @pytest.mark.parametrize(
     "said", [b"hello\n", b"[1]\n", b"[7, 1]\n", b'[null, "unknown", []]\n', b'"' + b"x" * 2_000_000], ids=len
 )
-def test_a_line_that_no_peer_would_say_ends_the_connection(said):
+def test_a_malformed_line_closes_the_connection(said):
     ours, theirs = socket.socketpair()
     peer = Peer(ours)
     peer.offer({})
     theirs.settimeout(LIMIT_S)
     with theirs:
-        with contextlib.suppress(OSError):  # it may hang up in the middle of the line
+        with contextlib.suppress(OSError):  # The peer may close the connection in the middle of the line.
             theirs.sendall(said)
         assert peer.over.wait(LIMIT_S)

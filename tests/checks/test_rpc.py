@@ -1,6 +1,6 @@
-"""What the checks of remote calls rest on: a history of both directions, calls that can be held, and fair verdicts.
+"""Test `RpcStage`: it records calls in both directions, can hold a call, and gives fair verdicts.
 
-Method: small answers that ask a dictionary of the check for words.
+The tests use small answers that look up words in a dictionary that the check provides.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ GREETS = "def greet(word, log, language):\n    return word(language)\n"
 
 
 def serve(given, tell, check):
-    """A driver: the learner's function gets a dictionary and a log, which are the check's."""
+    """Call the learner's function with the check's dictionary and log. This is the driver in the child process."""
 
     def greet(language: str) -> str:
         return given.greet(check.function("word"), check.function("log"), language)
@@ -30,7 +30,7 @@ def serve(given, tell, check):
 
 
 class Words(RpcStage):
-    """A dictionary of one word; nothing is done with what is logged."""
+    """A stage that offers a one-word dictionary and a log that discards its input."""
 
     gives = ("word", "log")
 
@@ -42,7 +42,7 @@ class Words(RpcStage):
 
 
 def verdict_on(tmp_path, source: str, *plays_these) -> Verdict:
-    """The verdict of a stage with these situations."""
+    """Return the verdict on `source` from a stage whose cases are the given functions."""
     methods = {f"play_{number}": situation(f"{number}")(one) for number, one in enumerate(plays_these)}
     playing = type("Playing", (Words,), {"passed": "it greets"} | methods)
     path = tmp_path / "greet.py"
@@ -51,7 +51,7 @@ def verdict_on(tmp_path, source: str, *plays_these) -> Verdict:
     return run_check(exercise, Answer.from_file(("greet",), path), seed=1)
 
 
-def test_a_call_of_the_answer_is_held_while_others_go_on(tmp_path):
+def test_one_call_from_the_answer_can_be_held_while_others_proceed(tmp_path):
     def play(words: Words) -> None:
         held = words.wire.stop_at(words.calling("word"))
         slow = words.peer.ask("greet", "es")
@@ -65,7 +65,7 @@ def test_a_call_of_the_answer_is_held_while_others_go_on(tmp_path):
     assert verdict.outcome is Outcome.PASS, verdict
 
 
-def test_a_verdict_tells_all_that_passed_in_its_situation(tmp_path):
+def test_the_evidence_lists_all_calls_of_the_failing_case_only(tmp_path):
     def wrong(words: Words) -> None:
         words.must(words.ask("greet", "es") == "Adios", "", "another word", "Adios", "Hola")
 
@@ -80,7 +80,7 @@ def test_a_verdict_tells_all_that_passed_in_its_situation(tmp_path):
     )
 
 
-def test_an_exception_of_the_answer_is_shown_with_its_line(tmp_path):
+def test_an_exception_in_the_answer_is_shown_with_its_source_line(tmp_path):
     verdict = verdict_on(tmp_path, GREETS, lambda words: words.ask("greet", "tlh"))
     assert verdict.outcome is Outcome.FAIL and "raised an exception in greet" in verdict.summary
     assert "your code: greet.py, line 2, in greet: return word(language)" in verdict.evidence
@@ -95,19 +95,19 @@ def test_an_exception_of_the_answer_is_shown_with_its_line(tmp_path):
     ],
     ids=["ends", "says nothing", "is not written yet"],
 )
-def test_an_answer_that_does_not_answer_is_not_waited_for(tmp_path, monkeypatch, does, outcome):
+def test_an_answer_that_exits_hangs_or_is_unwritten_still_gets_a_verdict(tmp_path, monkeypatch, does, outcome):
     monkeypatch.setattr(stage, "PATIENCE_S", 3.0)
     source = f"def greet(word, log, language):\n    {does}\n"
     assert verdict_on(tmp_path, source, lambda words: words.ask("greet", "es")).outcome is outcome
 
 
-def test_what_is_loaded_once_is_the_same_for_checks_that_run_side_by_side():
+def test_once_loads_a_single_value_for_concurrent_callers():
     loaded = []
 
     @once
     def load() -> object:
         loaded.append(object())
-        time.sleep(0.1)  # in which the others come
+        time.sleep(0.1)  # This gives the other threads time to call `load`.
         return loaded[-1]
 
     with ThreadPoolExecutor(4) as pool:

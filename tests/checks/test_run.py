@@ -1,4 +1,4 @@
-"""A check survives whatever an answer does, says so in words, and leaves nothing behind."""
+"""Test that a check survives any behavior of an answer, explains its verdict, and leaves no process behind."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.waiting import until
 
 
 def call_it(given, tell, **args):
-    """A driver: call the learner's function and report what it returns."""
+    """Call the learner's function and return its result. This is the driver in the child process."""
     tell("calling")
     return given.work(**args)
 
@@ -57,13 +57,13 @@ def test_a_function_defined_here_runs_in_another_process():
     assert verdict_on(work).summary == "returned True"
 
 
-def test_an_answer_that_is_not_written_yet_is_not_started_and_says_where(tmp_path):
+def test_an_unwritten_answer_is_not_started_and_the_verdict_gives_its_line(tmp_path):
     verdict = from_source(tmp_path, "def work():\n    raise NotImplementedError('count them')\n")
     assert verdict.outcome is Outcome.NOT_STARTED
     assert "(line 2, in work): count them" in verdict.summary
 
 
-def test_not_started_wins_over_what_the_check_saw_of_it(tmp_path):
+def test_not_started_takes_precedence_over_a_rejection(tmp_path):
     def check(answer, run):
         with answer.start(call_it) as child:
             child.wait(20)
@@ -83,12 +83,12 @@ def test_an_exception_is_shown_with_the_learners_frames_only(tmp_path):
     ]
 
 
-def test_a_syntax_error_is_a_failure_in_words(tmp_path):
+def test_a_syntax_error_fails_and_is_named_in_the_summary(tmp_path):
     verdict = from_source(tmp_path, "def work(:\n")
     assert verdict.outcome is Outcome.FAIL and "SyntaxError" in verdict.summary
 
 
-def test_an_answer_without_the_wanted_name_says_which(tmp_path):
+def test_a_missing_definition_is_named_in_the_verdict(tmp_path):
     assert "does not define work" in from_source(tmp_path, "x = 1\n").got
 
 
@@ -100,12 +100,12 @@ def test_an_answer_without_the_wanted_name_says_which(tmp_path):
         ("import sys\ndef work(): sys.exit(0)", "SystemExit"),
     ],
 )
-def test_an_answer_that_ends_its_process_fails_and_the_check_goes_on(tmp_path, source, said):
+def test_an_answer_that_exits_its_process_fails_with_the_exit_reason(tmp_path, source, said):
     verdict = from_source(tmp_path, source)
     assert verdict.outcome is Outcome.FAIL and said in verdict.summary
 
 
-def test_a_hang_is_waited_for_only_so_long_and_its_process_is_gone(tmp_path):
+def test_a_hanging_answer_times_out_and_its_process_is_killed(tmp_path):
     pids = []
 
     def check(answer, run):
@@ -122,7 +122,7 @@ def test_a_hang_is_waited_for_only_so_long_and_its_process_is_gone(tmp_path):
     assert not any(map(psutil.pid_exists, pids))
 
 
-def test_an_answer_that_gets_no_processor_is_not_judged(tmp_path):
+def test_an_answer_that_gets_no_cpu_time_is_unknown(tmp_path):
     def check(answer, run):
         child = answer.start(call_it)
         child.expect("calling")
@@ -133,7 +133,7 @@ def test_an_answer_that_gets_no_processor_is_not_judged(tmp_path):
     assert verdict.outcome is Outcome.UNKNOWN and "the machine may be too busy" in verdict.summary
 
 
-def test_an_answer_that_works_without_an_end_is_wrong(tmp_path):
+def test_an_answer_with_an_infinite_loop_fails(tmp_path):
     def check(answer, run):
         answer.start(call_it).result(5.0, "the answer to return")
 
@@ -150,8 +150,8 @@ def test_a_flood_of_output_neither_blocks_the_answer_nor_fills_the_verdict(tmp_p
     assert 1000 < len(verdict.printed) < 20_000
 
 
-def test_what_an_answer_printed_is_shown_without_colours(monkeypatch, tmp_path):
-    monkeypatch.setenv("FORCE_COLOR", "1")  # as in each kernel
+def test_printed_output_has_no_color_codes(monkeypatch, tmp_path):
+    monkeypatch.setenv("FORCE_COLOR", "1")  # Every Jupyter kernel sets this.
     source = (
         "import threading\ndef work():\n    one = threading.Thread(target=int, args='x')\n    one.start(), one.join()\n"
     )
@@ -173,7 +173,7 @@ def work():
     assert from_source(tmp_path, source, check).summary == "True"
 
 
-def test_grandchildren_die_with_the_check(tmp_path):
+def test_grandchild_processes_are_killed_when_the_check_ends(tmp_path):
     source = (
         "import subprocess, sys\n"
         "def work():\n"
@@ -188,7 +188,7 @@ def idle(given, tell):
     threading.Event().wait()
 
 
-def test_what_runs_beside_an_answer_ends_with_the_check(tmp_path):
+def test_auxiliary_processes_are_killed_when_the_check_ends(tmp_path):
     beside = []
 
     def check(answer, run):
@@ -198,7 +198,7 @@ def test_what_runs_beside_an_answer_ends_with_the_check(tmp_path):
     assert not beside[0].running
 
 
-def test_a_named_rejection_carries_its_evidence_and_the_line_that_replays_it():
+def test_a_rejection_includes_its_misconception_evidence_and_replay_command():
     def check(answer, run):
         run.reject("too_small", "3 is less than 4", expected=4, got=3, evidence=["sent 3"])
 
@@ -213,12 +213,12 @@ def test_a_named_rejection_carries_its_evidence_and_the_line_that_replays_it():
     assert verdict.replay == 'check("99.1", work, seed=7)'
 
 
-def test_a_misconception_that_the_exercise_does_not_list_is_our_bug():
+def test_an_unlisted_misconception_is_reported_as_a_bug_in_the_check():
     verdict = verdict_on(print, lambda answer, run: run.reject("no_such", "x"))
     assert verdict.outcome is Outcome.UNKNOWN and "bug in the check" in verdict.summary
 
 
-def test_a_broken_service_is_nobodys_failure():
+def test_a_service_error_gives_an_unknown_verdict_with_its_advice():
     def check(answer, run):
         raise ServiceError("the broker died", cause="out of memory", do="try again")
 
@@ -226,7 +226,7 @@ def test_a_broken_service_is_nobodys_failure():
     assert verdict.outcome is Outcome.UNKNOWN and "What to do: try again" in verdict.summary
 
 
-def test_cases_come_from_the_seed_alone():
+def test_random_cases_depend_only_on_the_seed():
     def drawn(seed):
         return verdict_on(print, lambda answer, run: str([run.random.random() for _ in range(3)]), seed).summary
 
@@ -259,7 +259,7 @@ def tell_three(given, tell):
         tell(name)
 
 
-def test_something_that_cannot_leave_the_process_is_refused_with_advice():
+def test_an_answer_that_cannot_be_pickled_is_rejected_with_advice():
     lock = threading.Lock()
 
     def work():
@@ -269,7 +269,7 @@ def test_something_that_cannot_leave_the_process_is_refused_with_advice():
         Answer.of(("work",), (work,))
 
 
-def test_bytes_on_an_unknown_descriptor_are_not_taken_for_events(tmp_path):
+def test_garbage_written_to_file_descriptors_is_not_parsed_as_events(tmp_path):
     source = (
         "import os\n"
         "def work():\n"
@@ -281,7 +281,7 @@ def test_bytes_on_an_unknown_descriptor_are_not_taken_for_events(tmp_path):
     assert from_source(tmp_path, source).summary == "returned 5"
 
 
-def test_a_client_error_of_the_check_is_put_down_to_the_answer_that_died(tmp_path):
+def test_a_connection_error_in_the_check_fails_the_answer_only_if_its_process_crashed(tmp_path):
     def check(answer, run):
         with answer.start(call_it) as child:
             child.wait(20)
@@ -294,7 +294,7 @@ def test_a_client_error_of_the_check_is_put_down_to_the_answer_that_died(tmp_pat
 
 
 class Three(Stage):
-    """A stage with three situations, the second of which goes wrong."""
+    """A stage with three cases, of which the second fails."""
 
     @situation("the first")
     def zeroth(self):
@@ -309,7 +309,7 @@ class Three(Stage):
         print("third")
 
 
-def test_a_verdict_tells_how_far_the_answer_came(capsys):
+def test_a_verdict_lists_the_passed_failed_and_unreached_cases(capsys):
     verdict = verdict_on(print, Three.check)
     assert capsys.readouterr().out == "first\n"
     assert verdict.situations == (("the first", "passed"), ("the second", "failed"), ("the third", "not reached"))

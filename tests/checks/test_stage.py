@@ -52,7 +52,7 @@ def asked(actors: Stage, key: str) -> bool:
     return any(event.concerns([key]) for event in actors.events if event.sent)
 
 
-def test_a_silent_program_is_not_waited_for_and_the_verdict_says_where_it_stands(tmp_path, store, monkeypatch):
+def test_a_silent_program_times_out_and_the_evidence_shows_its_current_line(tmp_path, store, monkeypatch):
     monkeypatch.setattr(Stage, "silence_s", 0.3)
     verdict = verdict_on(
         tmp_path,
@@ -64,7 +64,7 @@ def test_a_silent_program_is_not_waited_for_and_the_verdict_says_where_it_stands
     assert any("time.sleep(60)" in line for line in verdict.evidence)
 
 
-def test_who_is_answered_only_now_gets_a_moment_more(tmp_path, store, monkeypatch):
+def test_a_program_whose_response_has_just_arrived_gets_extra_time(tmp_path, store, monkeypatch):
     monkeypatch.setattr(Stage, "silence_s", 0.3)
     ours = redis.Redis.from_url(store.url)
 
@@ -76,7 +76,7 @@ def test_who_is_answered_only_now_gets_a_moment_more(tmp_path, store, monkeypatc
     assert verdict.outcome is Outcome.PASS, verdict.summary
 
 
-def test_a_program_that_has_not_said_anything_yet_is_no_silent_one(tmp_path, store, monkeypatch):
+def test_the_silence_timeout_does_not_apply_before_the_first_request(tmp_path, store, monkeypatch):
     monkeypatch.setattr(Stage, "silence_s", 0.1)
     verdict = verdict_on(
         tmp_path,
@@ -87,7 +87,7 @@ def test_a_program_that_has_not_said_anything_yet_is_no_silent_one(tmp_path, sto
     assert verdict.outcome is Outcome.PASS
 
 
-def test_a_program_has_not_spoken_when_an_earlier_one_of_its_name_has(tmp_path, store):
+def test_a_program_does_not_count_as_connected_because_an_earlier_one_had_the_same_name(tmp_path, store):
     def play(actors, worker):
         assert worker.wait(60) and asked(actors, "late")
         another = actors.launch("worker", call_it, url=actors.wire.relay(store.url, "worker"))
@@ -96,7 +96,7 @@ def test_a_program_has_not_spoken_when_an_earlier_one_of_its_name_has(tmp_path, 
     assert verdict_on(tmp_path, store, "time.sleep(1); store.set('late', 1)", play).outcome is Outcome.PASS
 
 
-def test_a_time_out_is_nobodys_fault_where_the_program_got_no_processor(tmp_path, store, monkeypatch):
+def test_a_timeout_error_is_unknown_only_if_the_program_was_starved_of_cpu(tmp_path, store, monkeypatch):
     lines = "time.sleep(0.5); raise TimeoutError('no answer')"
     play = lambda actors, worker: actors.until(lambda: False, "a key", by=worker)  # noqa: E731
     monkeypatch.setattr(stage._ProgressTimer, "_read_starved_s", lambda self: 0.0)
@@ -106,7 +106,7 @@ def test_a_time_out_is_nobodys_fault_where_the_program_got_no_processor(tmp_path
     assert verdict_on(tmp_path, store, lines, play).outcome is Outcome.UNKNOWN
 
 
-def test_whoever_has_lent_something_to_a_stage_hears_of_the_error():
+def test_an_error_reaches_the_context_managers_that_the_stage_entered():
     told = []
 
     @contextlib.contextmanager
@@ -123,7 +123,7 @@ def test_whoever_has_lent_something_to_a_stage_hears_of_the_error():
     assert told == [raised.value]
 
 
-def test_each_step_is_held_until_the_next_is_asked_for(tmp_path, store):
+def test_each_step_is_held_until_the_next_one_is_requested(tmp_path, store):
     def play(actors: Stage, worker) -> None:
         stop = actors.wire.stop_at(lambda event: event.kind == "command" and event.name == "SET")
         steps = actors.steps(worker, stop)
@@ -136,7 +136,7 @@ def test_each_step_is_held_until_the_next_is_asked_for(tmp_path, store):
     assert verdict.outcome is Outcome.PASS, "\n".join(verdict.evidence)
 
 
-def test_a_verdict_tells_what_became_of_its_messages_since_the_story_began(tmp_path, store):
+def test_the_evidence_shows_only_matching_messages_since_the_story_call(tmp_path, store):
     ours = redis.Redis.from_url(store.url)
 
     def play(actors: Stage, worker) -> None:

@@ -1,4 +1,4 @@
-"""A trial of a node class runs in the judge's own world, gives one verdict for one seed, and survives any class."""
+"""Test `Trial`: nodes run in the judge's simulation, verdicts are deterministic, and no node class breaks the judge."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Answered:
 
 
 class Asker(Node):
-    """A client that asks every node every 100 ms."""
+    """A client that sends a request to every node every 100 ms."""
 
     def on_start(self, ctx):
         self.number = 0
@@ -140,7 +140,7 @@ def verdict_on(tmp_path, methods: str, trial: type[Trial] = Asking, seed=1):
     return run_check(exercise(trial), answered(tmp_path, methods), seed=seed)
 
 
-# ------------------------------------------------------------------------------------------------ the same world
+# ------------------------------------------------------------------------------------------------ determinism
 
 
 SAVES = {"loss": 0.1, "duplicate": 0.1, "crashes_per_s": 2, "pauses_per_s": 1, "crash_at_save": 0.2, "skew": 0.1}
@@ -152,7 +152,7 @@ class Busy(Trial):
         self.play(3, 4.0, until_s=3.0, **SAVES)
 
 
-def test_a_judged_run_is_the_run_of_the_same_seed_with_the_class_at_hand(tmp_path):
+def test_a_judged_run_matches_an_in_process_run_with_the_same_seed(tmp_path):
     module = types.ModuleType("answer")
     exec(source(BUSY), module.__dict__)
     answer = answered(tmp_path, BUSY)
@@ -174,7 +174,7 @@ def test_a_judged_run_is_the_run_of_the_same_seed_with_the_class_at_hand(tmp_pat
     assert {"timer", "timeout", "wake", "save", "note", "crash", "restart", "lose"} <= kinds
 
 
-def test_a_class_of_a_notebook_is_judged_with_the_messages_that_only_arrive():
+def test_a_notebook_class_can_receive_a_message_type_that_its_code_never_references():
     space = {"__name__": "__main__"}
     exec(
         source("def on_echo(self, message, sender, ctx):\n    ctx.send(sender, Answered(7))"),
@@ -199,7 +199,7 @@ def _once(first):
     return Once
 
 
-def test_the_same_seed_gives_the_same_verdict_and_another_one_other_cases(tmp_path):
+def test_the_same_seed_gives_the_same_verdict_and_another_seed_different_evidence(tmp_path):
     wrong = RIGHT + "    if message.number == ctx.random.randint(1, 9):\n        ctx.reply(message, Answered(1))\n"
     first, again, other = (verdict_on(tmp_path, wrong, seed=seed) for seed in (1, 1, 2))
     assert first.outcome is Outcome.FAIL and first == again and first.evidence != other.evidence
@@ -208,7 +208,7 @@ def test_the_same_seed_gives_the_same_verdict_and_another_one_other_cases(tmp_pa
 # ------------------------------------------------------------------------------------------------ verdicts
 
 
-def test_a_right_answer_comes_through_all_situations(tmp_path):
+def test_a_right_answer_passes_every_case(tmp_path):
     verdict = verdict_on(tmp_path, RIGHT)
     assert verdict.outcome is Outcome.PASS and verdict.summary == "each question was answered once"
     assert verdict.situations == (
@@ -217,21 +217,21 @@ def test_a_right_answer_comes_through_all_situations(tmp_path):
     )
 
 
-def test_a_mistake_is_named_and_told_by_the_events_that_show_it(tmp_path):
+def test_a_failure_names_the_misconception_and_shows_the_relevant_events(tmp_path):
     verdict = verdict_on(tmp_path, RIGHT + "    ctx.reply(message, Answered(message.number))\n")
     assert verdict.misconception == "answers_twice" and verdict.summary == "n1 has answered 1 twice"
     assert "answered(number=1)" in verdict.evidence[-1]
     assert verdict.again.startswith("replay(\"99.1\", Subject, case='a client asks two nodes', seed=")
-    assert len(verdict.trace["events"]) == len(verdict.evidence) - 1  # the first line has the names
+    assert len(verdict.trace["events"]) == len(verdict.evidence) - 1  # The first line lists the node names.
 
 
-def test_what_never_happens_is_shown_in_a_whole_run(tmp_path):
+def test_a_missing_response_is_reported_with_the_events_of_the_run(tmp_path):
     verdict = verdict_on(tmp_path, "def on_ask(self, message, sender, ctx):\n    pass\n")
     assert (verdict.misconception, verdict.summary) == ("never_answers", "no answer has come")
     assert any("ask(number=1)" in line for line in verdict.evidence)
 
 
-def test_replay_shows_a_learner_the_run_that_the_check_complained_of(tmp_path, monkeypatch):
+def test_replay_reproduces_the_violation_and_rejects_an_unknown_case(tmp_path, monkeypatch):
     module = types.ModuleType("answer")
     exec(source(RIGHT + "    ctx.reply(message, Answered(message.number))\n"), module.__dict__)
     monkeypatch.setattr(catalogue, "find", lambda _: exercise())
@@ -252,7 +252,7 @@ def test_an_untouched_stub_is_not_started(tmp_path):
     assert verdict.outcome is Outcome.NOT_STARTED and "yours" in verdict.summary and "on_ask" in verdict.summary
 
 
-def test_an_exception_comes_with_the_learners_lines_and_the_events_before_it(tmp_path):
+def test_an_exception_is_shown_with_the_learners_lines_and_the_preceding_events(tmp_path):
     verdict = verdict_on(tmp_path, "def on_ask(self, message, sender, ctx):\n    {}[message.number]\n")
     assert verdict.outcome is Outcome.FAIL and verdict.summary == "KeyError(1) in on_ask, line 14: {}[message.number]"
     assert verdict.evidence[:2] == ("answer.py, line 14, in on_ask: {}[message.number]", "KeyError: 1")
@@ -265,7 +265,7 @@ def test_a_learner_error_whose_cause_is_none_is_reported(tmp_path):
     assert (verdict.outcome, verdict.summary, verdict.expected) == (Outcome.FAIL, "Wrong.", "fix it")
 
 
-def test_what_a_class_counts_for_all_its_objects_it_counts_for_one_node_and_one_life(tmp_path):
+def test_a_class_attribute_is_separate_for_each_node_and_reset_on_restart(tmp_path):
     class Counts(Trial):
         runs = 2
 
@@ -280,13 +280,13 @@ def test_what_a_class_counts_for_all_its_objects_it_counts_for_one_node_and_one_
     assert verdict_on(tmp_path, counting, Counts).outcome is Outcome.PASS
 
 
-def test_a_storm_ends_and_is_named(tmp_path):
+def test_a_message_storm_is_stopped_and_diagnosed(tmp_path):
     storm = "def on_ask(self, message, sender, ctx):\n    ctx.send(ctx.me, message)\n    ctx.send(ctx.me, message)\n"
     verdict = verdict_on(tmp_path, storm)
     assert verdict.misconception == "storm" and "8,000 events" in verdict.summary
 
 
-def test_a_message_without_a_field_that_its_receiver_needs_is_refused(tmp_path):
+def test_a_message_that_lacks_a_required_field_is_rejected(tmp_path):
     methods = "def on_ask(self, message, sender, ctx):\n    ctx.reply(message, Wrong(message.number))\n"
     text = source(methods).replace(
         "class Subject", "@message(wire_type='answered')\nclass Wrong:\n    n: int\n\nclass Subject"
@@ -297,7 +297,7 @@ def test_a_message_without_a_field_that_its_receiver_needs_is_refused(tmp_path):
     assert verdict.outcome is Outcome.FAIL and verdict.summary.startswith("Your answered message has no field 'number'")
 
 
-# ------------------------------------------------------------------------------------------------ whatever a class does
+# ------------------------------------------------------------------------------------------------ misbehaving nodes
 
 MISUSES = {
     "import time\n    time.sleep(1)": "A handler called time.sleep",
@@ -313,7 +313,7 @@ MISUSES = {
 
 
 @pytest.mark.parametrize("line", MISUSES)
-def test_a_misuse_is_told_as_in_the_world(tmp_path, line):
+def test_a_misuse_of_the_node_api_fails_with_the_simulators_message(tmp_path, line):
     verdict = verdict_on(tmp_path, f"def on_ask(self, message, sender, ctx):\n    {line}\n")
     assert verdict.outcome is Outcome.FAIL and verdict.summary.startswith(MISUSES[line]), verdict
     assert verdict.expected and verdict.evidence
@@ -327,14 +327,14 @@ def test_a_misuse_is_told_as_in_the_world(tmp_path, line):
         ("import sqlite3; sqlite3.connect('total')", "sqlite3.connect"),
     ],
 )
-def test_a_node_can_leave_nothing_for_another_outside_of_its_process(tmp_path, line, event):
+def test_a_node_cannot_share_state_through_files_sockets_or_sqlite(tmp_path, line, event):
     verdict = verdict_on(tmp_path, f"def on_ask(self, message, sender, ctx):\n    {line}\n")
     assert verdict.outcome is Outcome.FAIL
     assert verdict.summary == f"A handler called {event}, which is not available inside the simulation."
 
 
 class Numbering(Trial):
-    """Whoever asks is given another number each time, by each node."""
+    """A trial that requires the numbers in all responses, from all nodes, to be distinct."""
 
     runs = 2
 
@@ -355,7 +355,7 @@ SHARED = {
 
 
 @pytest.mark.parametrize("place", SHARED)
-def test_nodes_that_meet_in_their_process_are_judged_with_a_process_for_each(tmp_path, place):
+def test_nodes_that_share_in_process_state_are_rejudged_in_separate_processes(tmp_path, place):
     count = "place.count = getattr(place, 'count', 0) + 1; ctx.reply(message, Answered(place.count))"
     verdict = verdict_on(
         tmp_path, f"def on_ask(self, message, sender, ctx):\n    {SHARED[place]}\n    {count}", Numbering
@@ -364,8 +364,8 @@ def test_nodes_that_meet_in_their_process_are_judged_with_a_process_for_each(tmp
     assert verdict.summary == "when each node runs in a separate process, a number came twice"
 
 
-def test_in_grading_it_does_not_help_to_tidy_up_before(tmp_path):
-    """What each run begins with cannot be left over from another one; but nodes apart do not find it."""
+def test_grading_detects_shared_state_that_is_reset_on_start(tmp_path):
+    """The reset leaves no state from an earlier run to detect, but separate processes still expose the sharing."""
     methods = """
 def on_start(self, ctx):
     import string
@@ -380,7 +380,7 @@ def on_ask(self, message, sender, ctx):
     assert verdict.summary == "when each node runs in a separate process, a number came twice"
 
 
-def test_a_count_that_lives_as_long_as_its_process_does_not_outlive_a_crash(tmp_path):
+def test_process_global_state_does_not_survive_a_node_crash(tmp_path):
     class Once(Trial):
         runs = 2
 
@@ -395,7 +395,7 @@ def test_a_count_that_lives_as_long_as_its_process_does_not_outlive_a_crash(tmp_
     assert verdict.summary == "when each node runs in a separate process, [1, 1, 2]"
 
 
-def test_nodes_that_meet_nowhere_have_one_process(tmp_path):
+def test_nodes_without_shared_state_run_in_one_process(tmp_path):
     methods = """
 def on_ask(self, message, sender, ctx):
     import random, re, logging
@@ -412,24 +412,24 @@ def test_a_node_that_floods_its_judge_is_stopped(tmp_path, monkeypatch):
     assert verdict.outcome is Outcome.FAIL and verdict.summary.endswith("more than 5 MB in a single run")
 
 
-def test_a_foreign_await_is_told(tmp_path):
+def test_a_handler_that_awaits_asyncio_is_reported(tmp_path):
     wrong = "async def on_ask(self, message, sender, ctx):\n    import asyncio\n    await asyncio.sleep(1)\n"
     assert "asyncio" in verdict_on(tmp_path, wrong).summary
 
 
-def test_a_handler_named_after_no_message_is_told(tmp_path):
+def test_a_handler_that_matches_no_message_type_is_reported(tmp_path):
     verdict = verdict_on(tmp_path, "def on_aks(self, message, sender, ctx): pass\n")
     assert verdict.outcome is Outcome.FAIL and "on_aks would never be called" in verdict.got
 
 
-def test_something_else_than_a_node_is_told(tmp_path):
+def test_an_answer_that_is_not_a_node_class_is_reported(tmp_path):
     file = tmp_path / "answer.py"
     file.write_text("def Subject(): pass\n")
     verdict = run_check(exercise(), Answer.from_file(("Subject",), file), seed=1)
     assert verdict.outcome is Outcome.FAIL and "is not a Node class" in verdict.got
 
 
-def test_a_message_that_a_class_does_not_understand_is_told(tmp_path):
+def test_a_message_without_a_handler_is_reported(tmp_path):
     verdict = verdict_on(tmp_path, "def on_start(self, ctx): pass\n")
     assert "Subject has no handler for it" in verdict.summary
 
@@ -437,7 +437,7 @@ def test_a_message_that_a_class_does_not_understand_is_told(tmp_path):
 @pytest.mark.parametrize(
     ("line", "limit_s"), [("while True: pass", 20), ("import threading; threading.Event().wait()", 1)]
 )
-def test_a_handler_that_never_returns_is_ended(tmp_path, monkeypatch, line, limit_s):
+def test_a_handler_that_never_returns_times_out_and_fails(tmp_path, monkeypatch, line, limit_s):
     monkeypatch.setattr(node_judge, "HANDLER_S", limit_s)
     verdict = once_known(lambda: verdict_on(tmp_path, f"def on_ask(self, message, sender, ctx):\n    {line}\n"))
     ended_by_the_judge = "on_ask of n1 to return, but your code made no progress" in verdict.summary
@@ -445,7 +445,7 @@ def test_a_handler_that_never_returns_is_ended(tmp_path, monkeypatch, line, limi
     assert verdict.outcome is Outcome.FAIL and (ended_by_the_judge or ended_by_its_watchdog)
 
 
-def test_a_node_that_gets_no_processor_is_not_judged(tmp_path, monkeypatch):
+def test_a_node_that_gets_no_cpu_time_is_unknown(tmp_path, monkeypatch):
     monkeypatch.setattr(node_judge, "HANDLER_S", 1.0)
     answer = answered(tmp_path, f"{RIGHT}    print('here', flush=True)\n")
 
@@ -461,7 +461,7 @@ def test_a_node_that_gets_no_processor_is_not_judged(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     "line", ["import os; os._exit(3)", "import sys; sys.exit(3)", "import os; os.kill(os.getpid(), 9)"]
 )
-def test_a_class_that_ends_its_process_has_failed(tmp_path, line):
+def test_a_node_that_exits_its_process_fails(tmp_path, line):
     verdict = verdict_on(tmp_path, f"def on_ask(self, message, sender, ctx):\n    {line}\n")
     assert verdict.outcome is Outcome.FAIL and "was waiting for on_ask of n1 to return" in verdict.summary
 
@@ -483,7 +483,7 @@ HOSTILE = [
 
 
 @pytest.mark.parametrize("line", HOSTILE)
-def test_nonsense_on_the_wire_harms_nobody(tmp_path, line):
+def test_malformed_protocol_data_neither_passes_nor_crashes_the_check(tmp_path, line):
     write = (
         f"import os\n    for fd in range(3, 12):\n        try: os.write(fd, {line!r})\n        except OSError: pass\n"
     )
@@ -492,7 +492,7 @@ def test_nonsense_on_the_wire_harms_nobody(tmp_path, line):
 
 
 @pytest.mark.parametrize("line", ["while True: pass", "ctx.reply(message, Answered(message.number))"])
-def test_stop_is_noticed_while_a_handler_runs_and_between_two_calls(tmp_path, line):
+def test_an_interrupt_is_noticed_during_a_handler_and_between_handlers(tmp_path, line):
     answer = answered(tmp_path, f"def on_ask(self, message, sender, ctx):\n    print('here', flush=True)\n    {line}\n")
 
     def stop():
@@ -538,7 +538,7 @@ def test_screening_does_not_change_the_verdict(tmp_path, name):
 
 
 @pytest.mark.parametrize(("full", "judged_runs"), [(False, 1), (True, 13)])
-def test_screening_spares_the_judge_all_runs_but_one_except_in_grading(tmp_path, monkeypatch, full, judged_runs):
+def test_screening_leaves_one_judged_run_except_in_grading(tmp_path, monkeypatch, full, judged_runs):
     judged = []
     play_case = Trial.play_case
     monkeypatch.setattr(Trial, "play_case", lambda trial: (judged.append(trial), play_case(trial)))

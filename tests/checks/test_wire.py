@@ -1,7 +1,7 @@
-"""The tap: what it reads on the wire, and that it holds, lets go and cuts where it is told to.
+"""Test the wiretap: how it decodes traffic, and how it holds, releases and drops messages.
 
-Goal: a check may believe its history. Method: a server of ten lines that answers every command, and messages as the
-clients and servers themselves write them.
+Checks rely on the history that it records. The tests use a minimal server that replies to every command, and messages
+in the format that real clients and servers send.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ WAIT_S = 10
 
 
 class Store:
-    """A server that notes what arrives and answers each read with +OK."""
+    """A server that records the bytes it receives and replies to each read with +OK."""
 
     def __init__(self) -> None:
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -52,7 +52,7 @@ def command(*words: str) -> bytes:
 
 @pytest.fixture
 def line():
-    """A tap, a server behind it, and a client that is connected through it."""
+    """Yield a wiretap, the server behind it, and a client that is connected through it."""
     store = Store()
     with Wiretap() as tap:
         url = tap.relay(store.url)
@@ -62,7 +62,7 @@ def line():
     store.listener.close()
 
 
-def test_what_passes_is_written_down_with_the_command_that_a_reply_answers(line):
+def test_traffic_is_recorded_and_a_reply_is_paired_with_its_command(line):
     tap, _, client = line
     client.sendall(command("set", "k", "v"))
     assert client.recv(100) == b"+OK\r\n"
@@ -74,7 +74,7 @@ def test_what_passes_is_written_down_with_the_command_that_a_reply_answers(line)
     assert tap.history("another") == []
 
 
-def test_a_message_is_held_until_it_is_released_and_what_came_before_has_arrived(line):
+def test_a_message_is_held_until_released_while_earlier_ones_arrive(line):
     tap, store, client = line
     stop = tap.stop_at(lambda event: event.name == "DEL")
     client.sendall(command("GET", "k") + command("DEL", "k"))
@@ -85,7 +85,7 @@ def test_a_message_is_held_until_it_is_released_and_what_came_before_has_arrived
     until(lambda: store.received == command("GET", "k") + command("DEL", "k"))
 
 
-def test_a_cut_message_never_arrives_and_the_server_sees_an_orderly_end(line):
+def test_a_cut_message_never_arrives_and_the_server_sees_a_clean_close(line):
     tap, store, client = line
     stop = tap.stop_at(lambda event: event.name == "DEL")
     client.sendall(command("GET", "k") + command("DEL", "k"))
@@ -97,7 +97,7 @@ def test_a_cut_message_never_arrives_and_the_server_sees_an_orderly_end(line):
     assert store.received == command("GET", "k")
 
 
-def test_a_sender_can_be_answered_in_the_servers_place_and_the_server_hears_nothing(line):
+def test_the_tap_can_reply_to_a_command_without_forwarding_it(line):
     tap, store, client = line
     tap.answers = lambda event: b"-BUSY\r\n" if event.name == "DEL" else b""
     client.sendall(command("DEL", "k") + command("GET", "k"))
@@ -126,7 +126,7 @@ def test_a_malformed_message_ends_the_connection_and_is_explained_in_the_history
     assert tap.history() == ["check: closes the connection because worker sent the invalid length 'x'"]
 
 
-def test_a_mistake_in_a_condition_is_raised_where_the_check_waits(line):
+def test_an_exception_in_a_stop_condition_is_raised_in_the_waiting_check(line):
     tap, _, client = line
     stop = tap.stop_at(lambda event: event.no_such_field)
     client.sendall(command("GET", "k"))
@@ -142,7 +142,7 @@ def test_a_mistake_in_a_condition_is_raised_where_the_check_waits(line):
         _ = stop.reached
 
 
-def test_what_comes_behind_a_held_message_can_be_seen(line):
+def test_bytes_queued_after_a_held_message_can_be_inspected(line):
     tap, _, client = line
     stop = tap.stop_at(lambda event: event.name == "DEL")
     client.sendall(command("DEL", "k"))
@@ -152,7 +152,7 @@ def test_what_comes_behind_a_held_message_can_be_seen(line):
     until(lambda: stop.behind == command("GET", "k"))
 
 
-def test_an_error_of_the_store_stands_behind_the_command():
+def test_a_redis_error_reply_is_shown_after_its_command():
     protocol = RespDecoder("worker")
     protocol.split(command("SET", "k", "v"), True)
     _, [event] = protocol.split(b"-OOM no room\r\n", False)
@@ -162,7 +162,7 @@ def test_an_error_of_the_store_stands_behind_the_command():
 @pytest.mark.parametrize(
     "reply", [b"$5\r\nhello\r\n", b"*2\r\n:1\r\n$-1\r\n", b"%1\r\n+a\r\n*1\r\n#t\r\n", b"$0\r\n\r\n", b"*0\r\n"]
 )
-def test_a_reply_is_whole_only_with_its_last_byte(reply):
+def test_a_redis_reply_is_complete_only_after_its_last_byte(reply):
     protocol = RespDecoder("worker")
     protocol.split(command("GET", "k"), True)
     assert [protocol.split(reply[:size], False)[0] for size in range(len(reply))] == [0] * len(reply)
@@ -177,7 +177,7 @@ def frames(method, body: bytes | None = None) -> bytes:
     return data
 
 
-def test_a_delivery_is_one_message_with_its_body():
+def test_an_amqp_delivery_and_its_body_frames_form_one_event():
     data = frames(pika.spec.Basic.Deliver("c", 1, False, "", "q"), b"first job")
     protocol = AmqpDecoder("worker")
     assert [protocol.split(data[:size], False)[0] for size in range(len(data))] == [0] * len(data)
@@ -199,7 +199,7 @@ def test_an_acknowledgement_names_the_messages_that_it_settles():
     assert settled(pika.spec.Basic.Ack(0, multiple=True)) == (b"job 4", b"job 5")
 
 
-def test_refused_is_what_does_not_come_again():
+def test_amqp_nack_and_reject_are_a_retry_with_requeue_and_a_refusal_without():
     protocol = AmqpDecoder("worker")
     for tag in (1, 2):
         protocol.split(frames(pika.spec.Basic.Deliver("c", tag, False, "", "q"), b"job"), False)
@@ -211,7 +211,7 @@ def test_refused_is_what_does_not_come_again():
     assert [protocol.split(frames(method), True)[1][0].kind for method in said] == ["retry", "refuse", "other"]
 
 
-def test_a_message_of_nats_is_its_line_and_its_payload():
+def test_a_nats_control_line_and_its_payload_form_one_event():
     protocol, data = NatsDecoder("worker"), b"HPUB orders.a inbox 2 5\r\nhhabc\r\n"
     assert [protocol.split(data[:size], True)[0] for size in range(len(data))] == [0] * len(data)
     size, [event] = protocol.split(data + b"PING\r\n", True)
@@ -224,7 +224,7 @@ def test_a_message_of_nats_is_its_line_and_its_payload():
     )
 
 
-def test_what_is_said_of_a_streams_delivery_names_the_message():
+def test_a_jetstream_acknowledgement_is_classified_and_linked_to_its_message():
     protocol, subject = NatsDecoder("worker"), "$JS.ACK.ORDERS.billing.1.1.1.0.0"
     protocol.split(f"MSG orders.a 1 {subject} 3\r\njob\r\n".encode(), False)
     for body, kind in ((b"+WPI", "other"), (b"-NAK", "retry"), (b"+TERM", "refuse"), (b"", "ack"), (b"+ACK", "ack")):
@@ -232,7 +232,7 @@ def test_what_is_said_of_a_streams_delivery_names_the_message():
         assert (event.kind, event.bodies) == (kind, (b"job",))
 
 
-def test_a_value_in_a_bucket_is_a_command_and_has_its_reply():
+def test_a_nats_key_value_write_is_a_command_paired_with_its_reply():
     protocol = NatsDecoder("worker")
     _, [written] = protocol.split(b"PUB $KV.accounts.ann inbox.1 2\r\n{}\r\n", True)
     _, [reply] = protocol.split(b"MSG inbox.1 1 9\r\n{'seq':1}\r\n", False)
@@ -248,7 +248,7 @@ def test_a_value_in_a_bucket_is_a_command_and_has_its_reply():
         (10, b"\0\5bank", b"\0\0", "acks=0 in a transaction"),
     ],
 )
-def test_of_a_message_to_kafka_the_tap_tells_who_has_to_confirm_it(version, name, acks, words):
+def test_a_kafka_produce_request_reports_its_acks_setting_and_transaction(version, name, acks, words):
     kafka = KafkaDecoder("worker")
     body = struct.pack(">hhih", 0, version, 7, 3) + b"lab" + name + acks + b"\0\0\0\1"
     message = struct.pack(">i", len(body)) + body
@@ -257,24 +257,24 @@ def test_of_a_message_to_kafka_the_tap_tells_who_has_to_confirm_it(version, name
     assert (size, event.kind, " ".join(event.words)) == (len(message), "publish", words)
     answer = struct.pack(">ii", 5, 7) + b"\0"
     assert [event.name for event in kafka.split(answer, False)[1]] == [ANSWER]
-    assert kafka.split(answer, False) == (len(answer), [])  # of another request
+    assert kafka.split(answer, False) == (len(answer), [])  # No pending request matches this second response.
 
 
-def test_of_a_consumer_of_kafka_the_tap_tells_how_long_it_may_be_busy():
+def test_a_kafka_join_group_request_reports_the_max_poll_interval():
     times = struct.pack(">ii", 6_000, 300_000)
     body = struct.pack(">hhih", 11, 5, 7, 3) + b"lab" + b"\0\6ledger" + times + b"\0\0"
     size, (event,) = KafkaDecoder("worker").split(struct.pack(">i", len(body)) + body, True)
     assert (size, event.name, event.words) == (4 + len(body), JOINS, ("max.poll.interval.ms", "300000"))
 
 
-def test_a_client_of_kafka_is_sent_to_the_tap_and_not_past_it():
+def test_kafka_broker_addresses_are_rewritten_to_the_taps_address():
     kafka = KafkaDecoder("worker")
     kafka.server, kafka.tap = "127.0.0.1:9092", "127.0.0.1:1234"
     brokers = struct.pack(">ih", 1, 9) + b"127.0.0.1" + struct.pack(">i", 9092)
     assert kafka.rewrite(brokers) == struct.pack(">ih", 1, 9) + b"127.0.0.1" + struct.pack(">i", 1234)
 
 
-def test_a_prepared_statement_is_known_by_its_values():
+def test_a_cql_prepared_statement_is_described_by_its_bound_values():
     body = io.BytesIO()
     ExecuteMessage(b"its number", [b"12A", None, b"ada"], consistency_level=1).send_body(body, 4)
     frame = struct.pack(">BBHBI", 4, 0, 7, ExecuteMessage.opcode, len(body.getvalue())) + body.getvalue()

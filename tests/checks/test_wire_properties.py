@@ -287,6 +287,6 @@ def test_an_http_reply_is_shown_with_its_status_first() -> None:
 
 
 @pytest.mark.parametrize("body", [b"not JSON", b'{"key": "not base64!"}', b'{"key": 7}', b"[" * 5000], ids=range(4))
-def test_an_unexpected_http_body_is_passed_on_for_the_server_to_judge(body: bytes) -> None:
+def test_an_unexpected_http_body_is_decoded_unchanged_and_left_to_the_server(body: bytes) -> None:
     (request,) = decode("http", [(CLIENT, http_message(b"POST /v3/kv/put HTTP/1.1", body))]).events
     assert (request.name, request.bodies) == ("kv/put", (body,))

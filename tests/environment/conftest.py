@@ -1,4 +1,4 @@
-"""A stand-in for the course: the same package on a tiny requirements.txt, and a package index of this process."""
+"""Fixtures for a stand-in course: the real installer code, a tiny requirements.txt, and an in-process package index."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ PARTS = (
     "processes",
 )
 
-# Its commands: `progress` tells where it runs, `fetch` brings its one extra.
+# The stand-in course has two commands: `progress` prints the Python prefix, and `fetch` installs the only extra.
 COMMANDS = {
     "notebook/progress.py": """
 import json, sys, tiny
@@ -50,12 +50,12 @@ def main(arguments):
 """,
 }
 
-# In a script's background job Ctrl-C is ignored, and so it would be in the commands that these tests start.
+# A shell script's background job ignores SIGINT, and the commands that these tests start would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def wheel(folder: Path, name: str, version: int) -> None:
-    """A package of two lines, and a script that runs it."""
+    """Write a wheel with a two-line module and a console script that runs it."""
     info = f"{name}-{version}.dist-info"
     files = {
         f"{name}.py": f"VERSION = {version}\ndef main(): print(VERSION)\n",
@@ -67,7 +67,7 @@ def wheel(folder: Path, name: str, version: int) -> None:
 
 
 def wheel_of_uv(folder: Path) -> None:
-    """The real uv, packed again from where it is installed."""
+    """Repack the installed uv as a wheel."""
     uv = metadata.distribution("uv")
     info = f"uv-{uv.version}.dist-info"
     files = {}
@@ -84,13 +84,13 @@ def _pack(path: Path, files: dict[str, bytes], info: str) -> None:
     with zipfile.ZipFile(path, "w") as archive:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
-            entry.external_attr = (stat.S_IFREG | 0o755) << 16  # or pip would install programs that nobody may run
+            entry.external_attr = (stat.S_IFREG | 0o755) << 16  # Otherwise pip would install non-executable programs.
             archive.writestr(entry, data)
         archive.writestr(f"{info}/RECORD", "".join(f"{name},,\n" for name in [*files, f"{info}/RECORD"]))
 
 
 class Index(http.server.ThreadingHTTPServer):
-    """A package index on the loopback address; `hold` lets the download of a package begin and not end."""
+    """A package index on the loopback interface. `hold` stalls a package's download until `may_end` is set."""
 
     daemon_threads = True
 
@@ -98,7 +98,7 @@ class Index(http.server.ThreadingHTTPServer):
         self.folder = folder
         self.downloads: list[str] = []
         self.held = "nothing"
-        self.asked = threading.Event()  # a held download has begun
+        self.asked = threading.Event()  # This is set when a held download has started.
         self.may_end = threading.Event()
         self.may_end.set()
         super().__init__(("127.0.0.1", 0), _Handler)
@@ -137,7 +137,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)
-        except OSError:  # the installer was killed
+        except OSError:  # The installer was killed.
             self.close_connection = True
 
     def log_message(self, *_words) -> None:
@@ -145,7 +145,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Course:
-    """A directory with the commands of the course and two packages, `tiny` and the extra `more`."""
+    """A directory with the course's commands and two packages: `tiny` and the extra `more`."""
 
     def __init__(self, root: Path, index: Index) -> None:
         self.root, self.index = root, index
@@ -171,13 +171,13 @@ class Course:
 
     @property
     def packages(self) -> Path:
-        """Where the packages of its environment are."""
+        """The site-packages directory of the course's virtual environment."""
         (found,) = self.venv.glob("lib/python*/site-packages")
         return found
 
     @property
     def variables(self) -> dict[str, str]:
-        """Nothing of this machine: no apt-get, no settings of pip, no index but ours."""
+        """Environment variables that hide this machine's apt-get and pip settings, and select the test's index."""
         return {
             "PATH": str(self.root / "home"),
             "HOME": str(self.root / "home"),
@@ -235,13 +235,13 @@ def index(wheels):
 
 @pytest.fixture
 def course(tmp_path, index):
-    """A fresh copy, in which no command has been run."""
+    """Return a fresh stand-in course in which no command has run."""
     return Course(tmp_path / "the course", index)
 
 
 @pytest.fixture(scope="session")
 def environment_of_before(tmp_path_factory, wheels):
-    """A copy in which the first command has been run, and what that said."""
+    """Yield a stand-in course in which the first command has run, and that command's result."""
     with serving(wheels) as index:
         first = Course(tmp_path_factory.mktemp("first") / "the course", index)
         yield first, first.run("progress")
@@ -249,6 +249,6 @@ def environment_of_before(tmp_path_factory, wheels):
 
 @pytest.fixture
 def begun(course, environment_of_before):
-    """A copy in which the first command has been run."""
+    """Return a stand-in course whose virtual environment is already installed."""
     shutil.copytree(environment_of_before[0].venv, course.venv, symlinks=True)
     return course

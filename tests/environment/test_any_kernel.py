@@ -81,7 +81,7 @@ def test_local_http_and_grpc_calls_bypass_the_proxy_after_importing_the_package(
     assert (proxied, len(direct)) == ([], 2)
 
 
-def test_other_exceptions_are_kept_and_nothing_is_added_twice(monkeypatch):
+def test_existing_no_proxy_entries_are_kept_and_none_is_duplicated(monkeypatch):
     monkeypatch.setattr(os, "environ", {"HTTP_PROXY": "http://proxy:3128", "NO_PROXY": "127.0.0.1, .our.org"})
     proxies.bypass_for_loopback()
     packages.call_here_directly()
@@ -100,7 +100,7 @@ def test_a_check_installs_the_client_that_it_imports():
     assert {"kafka", "zookeeper"} <= set(done.stdout.split())
 
 
-def test_every_extra_with_a_client_is_known_by_its_module():
+def test_the_module_to_extra_table_covers_the_clients_and_names_only_real_extras():
     assert set(packages.EXTRA_OF_MODULE.values()) >= set(packages.extras()) & {
         "cassandra",
         "dynamodb",

@@ -1,4 +1,4 @@
-"""An installer shows where it is, and never outlives the command that started it, unless it must not be cut off."""
+"""An installer shows its progress and exits with its parent command, unless interrupting it would be unsafe."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 
-# A command that starts an installer, which writes a temporary file, starts a process of its own and prints its number.
+# This command runs an installer that writes a temporary file, starts a child process and prints the child's PID.
 STARTS = """
 from labsupport.environment import installing
 script = "mktemp > /dev/null; sleep 3600 & echo $!; wait"
@@ -31,7 +31,7 @@ class Terminal(io.StringIO):
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGINT])
-def test_an_installer_ends_with_its_command_and_so_does_all_it_started_and_wrote(number, tmp_path):
+def test_stopping_a_command_removes_its_installers_processes_and_temporary_files(number, tmp_path):
     command = subprocess.Popen(
         [sys.executable, "-c", STARTS],
         cwd=ROOT,
@@ -48,7 +48,7 @@ def test_an_installer_ends_with_its_command_and_so_does_all_it_started_and_wrote
     until(lambda: not list(tmp_path.iterdir()))
 
 
-def test_an_installer_answers_with_its_status_and_all_it_printed():
+def test_run_returns_the_installers_exit_status_and_combined_output():
     seen = []
     status, printed = installing.run(["/bin/sh", "-c", "echo one; echo two >&2; exit 3"], on_line=seen.append)
     assert (status, printed, seen) == (3, "one\ntwo\n", ["one", "two"])
@@ -64,12 +64,12 @@ installing.run_uncut(["/bin/sh", "-c", sys.argv[1]])
 
 
 def uncut(script: str, waits: Path) -> subprocess.Popen[str]:
-    """A command that runs a system's own installer, and makes a file when it begins to wait for it."""
+    """Start a command that runs a system installer and creates the file `waits` when it starts waiting for it."""
     words = [sys.executable, "-c", UNCUT, script, waits]
     return subprocess.Popen(words, cwd=ROOT, stderr=subprocess.PIPE, text=True)
 
 
-def test_a_systems_own_installer_finishes_when_its_command_is_killed(tmp_path):
+def test_a_system_installer_finishes_when_its_command_is_killed(tmp_path):
     go, done = tmp_path / "go", tmp_path / "done"
     command = uncut(f"mkfifo {go}; read word < {go}; echo out; echo $word > {done}", tmp_path / "waits")
     until(go.exists)
@@ -79,7 +79,7 @@ def test_a_systems_own_installer_finishes_when_its_command_is_killed(tmp_path):
     until(lambda: done.exists() and done.read_text() == "finished\n")
 
 
-def test_a_systems_own_installer_is_asked_to_stop_when_its_command_is_interrupted(tmp_path):
+def test_a_system_installer_gets_sigint_when_its_command_is_interrupted(tmp_path):
     started, waits, done = (tmp_path / name for name in ("started", "waits", "done"))
     command = uncut(f"trap 'touch {done}; exit' INT; touch {started}; while :; do sleep 0.1; done", waits)
     until(lambda: started.exists() and waits.exists())
@@ -88,7 +88,7 @@ def test_a_systems_own_installer_is_asked_to_stop_when_its_command_is_interrupte
     until(done.exists)
 
 
-def test_on_a_terminal_one_line_is_rewritten_and_cut_to_its_width(monkeypatch):
+def test_the_status_line_is_rewritten_in_place_and_truncated_on_a_terminal(monkeypatch):
     monkeypatch.setenv("COLUMNS", "40")
     monkeypatch.setenv("TERM", "xterm")
     monkeypatch.setattr(sys, "stderr", screen := Terminal())
@@ -104,7 +104,7 @@ def test_on_a_terminal_one_line_is_rewritten_and_cut_to_its_width(monkeypatch):
     assert screen.getvalue().endswith("\r\x1b[K")
 
 
-def test_in_a_log_each_phase_is_one_line_and_details_are_left_out(monkeypatch):
+def test_the_status_line_logs_one_line_per_phase_without_details(monkeypatch):
     monkeypatch.setattr(sys, "stderr", log := io.StringIO())
     with installing.StatusLine("Course environment") as line:
         line.phase("creating .venv")

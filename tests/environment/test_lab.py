@@ -1,4 +1,4 @@
-"""JupyterLab opens on the first lesson, keeps strangers out, and leaves no kernel behind."""
+"""JupyterLab opens the first lesson, requires its token, and leaves no kernel running when it stops."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ def free_port():
 
 @pytest.fixture
 def started(tmp_path, free_port):
-    """(process, address of its first page): the real command, as a person gives it."""
+    """Run the real `lab` command, and yield its process and the URL of its first page."""
     variables = {
         **{name: value for name, value in os.environ.items() if not name.startswith("JUPYTER")},
         "HOME": str(tmp_path),
-        "PATH": os.path.dirname(sys.executable),  # nothing that could install anything
+        "PATH": os.path.dirname(sys.executable),  # This PATH keeps the system's installers out of reach.
     }
     command = [sys.executable, "-m", "labsupport", "lab", "--no-browser", "--port", str(free_port)]
     with subprocess.Popen(command, cwd=ROOT, env=variables, stdout=subprocess.PIPE, text=True) as process:
@@ -52,7 +52,7 @@ def ask(address: str, path: str, body: bytes | None = None):
         return response.read().decode()
 
 
-def test_it_serves_the_lessons_to_the_one_who_has_the_token_and_stops_without_a_question(started):
+def test_lab_serves_the_lessons_only_with_the_token_and_stops_cleanly_on_sigint(started):
     process, address = started
     assert f"/lab/tree/{lab.FIRST_LESSON}?token=" in address
 
@@ -73,23 +73,24 @@ def test_it_serves_the_lessons_to_the_one_who_has_the_token_and_stops_without_a_
     assert psutil.wait_procs(children, timeout=60)[1] == []
 
 
-def test_a_missing_first_lesson_is_said(tmp_path, monkeypatch):
+def test_a_missing_first_lesson_is_an_error_that_explains_how_to_restore_it(tmp_path, monkeypatch):
     monkeypatch.setattr(lab, "ROOT", tmp_path)
     with pytest.raises(SetupError, match=lab.FIRST_LESSON) as caught:
         lab.main(argparse.Namespace())
-    assert f"`git checkout -- lessons/{lab.FIRST_LESSON}`" in caught.value.do  # all of lessons/ has a learner's answers
+    # Restoring all of lessons/ would erase the learner's answers.
+    assert f"`git checkout -- lessons/{lab.FIRST_LESSON}`" in caught.value.do
 
 
-def test_kernels_find_the_package_before_anything_else_on_their_path():
+def test_the_course_comes_first_on_the_kernels_python_path():
     variables = {"PYTHONPATH": "/elsewhere"}
     lab.prepare(variables)
     assert variables["PYTHONPATH"] == f"{ROOT}{os.pathsep}/elsewhere"
 
 
 @pytest.mark.parametrize(("user", "allowed"), [(0, "True"), (1000, "False")])
-def test_only_root_is_let_run_it_as_root(user, allowed, monkeypatch):
+def test_allow_root_is_set_only_for_the_root_user(user, allowed, monkeypatch):
     monkeypatch.setattr(os, "geteuid", lambda: user)
     settings = dict(word.removeprefix("--").split("=", 1) for word in lab._settings(ROOT, None, False))
     assert settings["ServerApp.allow_root"] == allowed
     assert settings["ServerApp.ip"] == "127.0.0.1"
-    assert "IdentityProvider.token" not in settings  # the token stays Jupyter's own, drawn at each start
+    assert "IdentityProvider.token" not in settings  # Jupyter generates a random token at each start.

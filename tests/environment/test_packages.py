@@ -1,8 +1,7 @@
-"""The environment is made once, survives every interruption, and never costs a learner something of his own.
+"""The virtual environment is created once, survives interruptions, and keeps a learner's own files and changes.
 
-Goal: from whatever state `.venv` is in, the next command works or says in three lines why not. Method: the real
-commands, the real pip and uv on a stand-in course whose packages come from an index in this process, so that a download
-stops where we like.
+Whatever state `.venv` is in, the next command must work or explain the failure in three lines. The tests run the real
+commands, pip and uv on a stand-in course. Its packages come from an in-process index, so a test can stall a download.
 """
 
 from __future__ import annotations
@@ -38,13 +37,13 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 def answer(result: subprocess.CompletedProcess[str]) -> list:
-    """Where the stand-in's command ran, and the version of the package `tiny` that it found."""
+    """Return the Python prefix and the version of `tiny` that the stand-in `progress` command printed."""
     assert result.returncode == 0, result.stderr
     return json.loads(result.stdout)
 
 
 def stopped(course, package: str, number: int) -> tuple[int, str]:
-    """Stop a command by a signal while a package is downloaded: (exit status, what it said)."""
+    """Send a signal to a command while it downloads `package`. Return its exit status and standard error."""
     course.index.hold(package)
     process = course.start("progress")
     assert course.index.asked.wait(timeout=240)
@@ -55,10 +54,10 @@ def stopped(course, package: str, number: int) -> tuple[int, str]:
     return process.returncode, said
 
 
-# ------------------------------------------------------------------------------------------------------ making it
+# ------------------------------------------------------------------------------------------------------ installation
 
 
-def test_a_fresh_course_makes_its_environment_once_and_runs_in_it(environment_of_before):
+def test_a_fresh_course_creates_its_environment_once_and_runs_in_it(environment_of_before):
     course, first = environment_of_before
     assert answer(first) == [str(course.venv), 1]
     assert "Course environment: installed" in first.stderr
@@ -75,28 +74,28 @@ def test_kernels_find_the_package(begun):
     assert found == f"{begun.root}/labsupport/__init__.py\n"
 
 
-def test_changed_requirements_are_installed_into_the_environment_that_is_there(begun):
+def test_changed_requirements_are_installed_into_the_existing_environment(begun):
     (begun.venv / "kept").touch()
     begun.require("tiny==2", f"uv=={metadata.version('uv')}")
     assert answer(begun.run("progress")) == [str(begun.venv), 2]
     assert (begun.venv / "kept").exists()
 
 
-def test_packages_may_come_from_a_folder_where_there_is_no_index(begun, wheels):
+def test_packages_can_be_installed_from_a_folder_without_an_index(begun, wheels):
     begun.require("tiny==2", f"uv=={metadata.version('uv')}")
     result = begun.run("progress", PIP_NO_INDEX="1", PIP_FIND_LINKS=str(wheels))
     assert answer(result) == [str(begun.venv), 2]
     assert begun.index.downloads == []
 
 
-def test_what_a_learner_has_changed_stays(begun):
+def test_a_package_that_the_learner_changed_is_not_reinstalled(begun):
     tiny = begun.packages / "tiny.py"
     tiny.write_text("VERSION = 'mine'")
     (begun.packages / "tiny-1.dist-info").rename(begun.packages / "tiny-3.dist-info")
     assert answer(begun.run("progress")) == [str(begun.venv), "mine"]
 
 
-def test_a_course_that_was_moved_goes_on_with_its_environment(begun):
+def test_a_moved_course_reuses_its_environment(begun):
     begun.venv = begun.root.rename(begun.root.with_name("moved")) / ".venv"
     begun.root = begun.venv.parent
     assert answer(begun.run("progress")) == [str(begun.venv), 1]
@@ -104,7 +103,7 @@ def test_a_course_that_was_moved_goes_on_with_its_environment(begun):
     assert begun.index.downloads == []
 
 
-def test_a_python_that_is_gone_is_replaced_and_the_packages_stay(begun):
+def test_a_missing_interpreter_is_replaced_without_downloading_packages_again(begun):
     for link in (begun.venv / "bin").glob("python*"):
         link.unlink()
         link.symlink_to("/gone/python")
@@ -112,19 +111,19 @@ def test_a_python_that_is_gone_is_replaced_and_the_packages_stay(begun):
     assert begun.index.downloads == []
 
 
-def test_extras_come_once(begun):
+def test_extras_are_installed_only_once(begun):
     assert "Packages for more" in begun.run("fetch").stderr
     assert "Packages for more" not in begun.run("fetch").stderr
 
 
 @pytest.mark.long
-def test_a_pip_that_installs_for_the_user_by_default_is_no_obstacle(course):
+def test_installation_works_when_pip_defaults_to_user_installs(course):
     settings = course.root / "home" / "pip.conf"
     settings.write_text("[global]\nuser = true\n")
     assert answer(course.run("progress", PIP_CONFIG_FILE=str(settings))) == [str(course.venv), 1]
 
 
-def test_a_python_that_has_every_package_is_used_as_it_is(course, monkeypatch):
+def test_no_environment_is_created_if_the_current_python_has_every_package(course, monkeypatch):
     monkeypatch.setattr(packages, "VENV", course.venv)
     monkeypatch.setattr(packages, "WANTED", course.root / "requirements.txt")
     course.require(f"pytest=={metadata.version('pytest')}  # as pinned", "never==1 ; sys_platform == 'plan9'")
@@ -140,7 +139,7 @@ def test_a_python_that_has_every_package_is_used_as_it_is(course, monkeypatch):
     [(signal.SIGKILL, -9), (signal.SIGTERM, -15), (signal.SIGINT, 130)],
     ids=["kill", "term", "int"],
 )
-def test_after_a_command_that_was_stopped_nothing_runs_and_the_next_one_goes_on(begun, number, status):
+def test_a_command_stopped_by_a_signal_cleans_up_and_the_next_one_succeeds(begun, number, status):
     begun.require("tiny==2")
     found, said = stopped(begun, "tiny", number)
     assert found == status
@@ -149,20 +148,20 @@ def test_after_a_command_that_was_stopped_nothing_runs_and_the_next_one_goes_on(
 
 
 @pytest.mark.long
-def test_the_very_first_command_may_be_killed_as_well(course):
+def test_the_next_command_succeeds_after_the_very_first_one_was_killed(course):
     stopped(course, "uv", signal.SIGKILL)
     assert answer(course.run("progress")) == [str(course.venv), 1]
 
 
-def test_a_package_that_was_cut_off_halfway_is_installed_again(begun):
-    """uv and pip write the list of a package's files first and its code later; uv would take this one for whole."""
+def test_a_partly_installed_package_is_reinstalled(begun):
+    """uv and pip write a package's file list before its code, so uv would consider this package complete."""
     (begun.packages / "labsupport-requirements.txt").unlink()
     (begun.packages / "tiny-1.dist-info" / "INSTALLER").unlink()
     (begun.packages / "tiny.py").unlink()
     assert answer(begun.run("progress")) == [str(begun.venv), 1]
 
 
-def test_extras_that_were_cut_off_are_finished(begun):
+def test_a_partly_installed_extra_is_completed(begun):
     begun.run("fetch")
     (begun.packages / "labsupport-unfinished-more").touch()
     (begun.packages / "more-1.dist-info" / "INSTALLER").unlink()
@@ -173,7 +172,7 @@ def test_extras_that_were_cut_off_are_finished(begun):
 
 
 def at_once(course, command: str, package: str) -> list[subprocess.CompletedProcess]:
-    """What two processes say that want the same package; the second begins while it comes for the first."""
+    """Run a command twice, starting the second while the first downloads `package`. Return both results."""
     course.index.hold(package)
     first = course.start(command)
     assert course.index.asked.wait(timeout=240)
@@ -184,13 +183,13 @@ def at_once(course, command: str, package: str) -> list[subprocess.CompletedProc
     return [subprocess.CompletedProcess("", process.returncode, *pair) for process, pair in said.items()]
 
 
-def test_of_two_commands_at_once_one_installs(begun):
+def test_concurrent_commands_download_a_package_only_once(begun):
     begun.require("tiny==2")
     assert list(map(answer, at_once(begun, "progress", "tiny"))) == [[str(begun.venv), 2]] * 2
     assert begun.index.downloads == ["tiny-2-py3-none-any.whl"]
 
 
-def test_of_two_notebooks_that_need_an_extra_one_installs_it(begun):
+def test_concurrent_commands_download_an_extra_only_once(begun):
     assert [done.returncode for done in at_once(begun, "fetch", "more")] == [0, 0]
     assert begun.index.downloads == ["more-1-py3-none-any.whl"]
 
@@ -199,15 +198,15 @@ def test_of_two_notebooks_that_need_an_extra_one_installs_it(begun):
 
 
 @pytest.mark.long
-def test_what_you_have_made_is_kept_and_installed_into(course):
+def test_a_learners_own_venv_is_reused_and_keeps_its_files(course):
     venv.create(course.venv, symlinks=True)
     (course.venv / "letter.txt").write_text("Dear Ada")
     assert answer(course.run("progress")) == [str(course.venv), 1]
     assert (course.venv / "letter.txt").read_text() == "Dear Ada"
 
 
-def test_a_python_that_starts_by_its_real_name_only_is_called_by_that(monkeypatch, tmp_path):
-    """So it is with uv's, which is a link in ~/.local/bin."""
+def test_the_venv_uses_the_resolved_interpreter_if_a_symlinked_one_does_not_start(monkeypatch, tmp_path):
+    """This happens with a Python that uv installed, which is a symbolic link in ~/.local/bin."""
     home, link = Path(sys._base_executable).resolve().parent, tmp_path / "python3"
     link.symlink_to(Path(sys._base_executable).resolve())
     monkeypatch.setattr(sys, "_base_executable", str(link))
@@ -217,7 +216,7 @@ def test_a_python_that_starts_by_its_real_name_only_is_called_by_that(monkeypatc
     assert packages._starts(packages._python_of_venv())
 
 
-def test_a_link_that_leads_nowhere_is_left_alone(course):
+def test_a_dangling_venv_symlink_is_reported_and_left_alone(course):
     course.venv.symlink_to(course.root / "gone")
     result = course.run("progress")
     assert result.returncode == 2
@@ -225,11 +224,11 @@ def test_a_link_that_leads_nowhere_is_left_alone(course):
     assert course.venv.is_symlink()
 
 
-# ---------------------------------------------------------------------------------------------------- what can fail
+# ---------------------------------------------------------------------------------------------------------- failures
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
-    """Lets nobody through who does not say his name."""
+    """A proxy that rejects every connection with 407 Proxy Authentication Required."""
 
     def do_CONNECT(self) -> None:
         self.send_error(407)
@@ -240,8 +239,8 @@ class Proxy(http.server.BaseHTTPRequestHandler):
 
 @pytest.mark.parametrize("installer", ["pip", "uv"])
 @pytest.mark.parametrize("trouble", ["no network", "proxy", "certificate"])
-def test_what_is_in_the_way_of_the_network_is_told_apart(trouble, installer, begun):
-    """pip, which brings uv, is the first to meet it in a fresh course."""
+def test_network_proxy_and_certificate_failures_each_get_their_own_advice(trouble, installer, begun):
+    """In a fresh course, pip meets the failure first, because it installs uv."""
     begun.require("tiny==2", f"uv=={metadata.version('uv')}")
     if installer == "pip":
         shutil.rmtree(begun.packages / f"uv-{metadata.version('uv')}.dist-info")
@@ -300,7 +299,7 @@ def test_a_python_without_ensurepip_downloads_uv_itself(course, wheels):
     assert list((course.root / "temporary").iterdir()) == []
 
 
-def test_a_downloaded_uv_with_another_hash_is_not_run(course):
+def test_a_downloaded_uv_with_the_wrong_hash_is_not_run(course):
     without_ensurepip(course, "0" * 64)
     result = course.run("progress")
     assert result.returncode == 2
@@ -309,7 +308,7 @@ def test_a_downloaded_uv_with_another_hash_is_not_run(course):
 
 
 @pytest.mark.parametrize(("command", "package"), [("progress", "tiny==2"), ("fetch", "more==1")])
-def test_a_package_with_another_hash_than_in_the_lock_is_refused(begun, command, package):
+def test_a_package_whose_hash_differs_from_the_lock_file_is_refused(begun, command, package):
     lock = "requirements.txt" if command == "progress" else "labsupport/environment/everything.txt"
     (begun.root / lock).write_text(f"{package} \\\n    --hash=sha256:{'0' * 64}\n")
     result = begun.run(command)
@@ -317,7 +316,7 @@ def test_a_package_with_another_hash_than_in_the_lock_is_refused(begun, command,
     assert "differs from the one in the course's lock" in result.stderr
 
 
-def test_uv_hears_what_pip_was_told_about_the_network(monkeypatch, tmp_path):
+def test_pips_index_and_certificate_settings_are_passed_to_uv(monkeypatch, tmp_path):
     (tmp_path / "pip.conf").write_text(f"""
 [global]
 index-url = https://mirror/simple
@@ -339,7 +338,7 @@ extra-index-url =
     assert told["SSL_CERT_FILE"] == "/our/certificates.pem"
 
 
-# ------------------------------------------------------------------------------------------------------- the locks
+# -------------------------------------------------------------------------------------------------------- lock files
 
 
 def test_extras_are_read_as_a_toml_parser_reads_them():
@@ -358,16 +357,16 @@ def named(requirements: list[str]) -> set[tuple[str, str]]:
     }
 
 
-def test_the_locks_hold_what_pyproject_asks_for():
+def test_the_lock_files_contain_every_pin_of_pyproject():
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     base, everything = locked(ROOT / "requirements.txt"), locked(packages.LOCKED_EXTRAS)
     assert named(project["dependencies"]) - base == set()
     assert named([one for extra in project["optional-dependencies"].values() for one in extra]) - everything == set()
-    assert base - everything == set()  # else an extra could move a package that the lessons use
+    assert base - everything == set()  # Otherwise an extra could change the version of a base package.
 
 
 @pytest.mark.parametrize("path", [packages.WANTED, packages.LOCKED_EXTRAS])
-def test_the_locks_name_no_place_of_one_machine(path):
+def test_the_lock_files_contain_no_options_urls_or_absolute_paths(path):
     text = path.read_text("utf-8")
     assert re.findall(r"^-.*|\S+://\S+|\s/\S+", text, re.M) == []
 

@@ -1,7 +1,7 @@
-"""System programs are brought where that may be done, told about where not, and never stop the course.
+"""Missing system programs are installed where permitted and reported otherwise. They never stop the course.
 
-Goal: the order of apt-get's calls and what a person reads. Method: an `apt-get` of our own, first on PATH, that keeps a
-log and answers as the test says.
+The tests check the order of apt-get calls and the messages for the user. A fake `apt-get`, first on PATH, logs its
+calls and fails as each test specifies.
 """
 
 from __future__ import annotations
@@ -40,14 +40,14 @@ TWO = SystemPackage("Two", commands=("have-two-tool",), apt="two-tool", brew="tw
 
 @pytest.fixture
 def machine(tmp_path, monkeypatch):
-    """A Debian whose apt-get is ours."""
+    """Simulate a Debian machine with the fake apt-get, and return its directory."""
     (tmp_path / "apt-get").write_text(FAKE.format(python=sys.executable))
     (tmp_path / "apt-get").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
     monkeypatch.setattr(sys, "platform", "linux")
     monkeypatch.setattr(programs, "as_root", lambda: [])
     monkeypatch.setattr(programs, "_SYSTEMD", str(tmp_path / "no systemd"))
-    monkeypatch.setattr(sys, "prefix", str(tmp_path))  # where it remembers what did not come
+    monkeypatch.setattr(sys, "prefix", str(tmp_path))  # Failed installations are recorded under this directory.
     return tmp_path
 
 
@@ -57,24 +57,24 @@ def log(machine: Path) -> list[str]:
 
 
 def bring(*wanted: SystemPackage) -> list[SystemPackage]:
-    """Bring them; those that are still missing."""
+    """Install the given programs, and return those that are still missing."""
     programs.bring(wanted)
     return programs.missing(wanted)
 
 
-def test_missing_programs_come_in_one_call(machine, capsys):
+def test_missing_programs_are_installed_in_one_call(machine, capsys):
     assert bring(ONE, TWO) == []
     assert log(machine) == ["install one-server two-tool"]
     assert capsys.readouterr().err.splitlines()[-1] == "System programs: one-server, two-tool installed by apt-get."
 
 
-def test_the_list_of_packages_is_updated_only_when_it_is_too_old(machine):
+def test_a_stale_package_list_is_updated_and_the_installation_retried(machine):
     (machine / "answers").write_text("before update: E: Unable to locate package one-server\n")
     assert bring(ONE) == []
     assert log(machine) == ["install one-server", "update", "install one-server"]
 
 
-def test_one_package_that_does_not_exist_keeps_no_other_away(machine, capsys):
+def test_an_unavailable_package_does_not_block_the_others(machine, capsys):
     (machine / "answers").write_text("two-tool: E: Package 'two-tool' has no installation candidate\n")
     assert bring(ONE, TWO) == [TWO]
     said = capsys.readouterr().err
@@ -82,7 +82,7 @@ def test_one_package_that_does_not_exist_keeps_no_other_away(machine, capsys):
     assert "run: sudo apt-get update && sudo apt-get install --no-install-recommends two-tool" in said
 
 
-def test_where_nobody_may_install_the_one_line_is_shown_and_the_course_goes_on(machine, monkeypatch, capsys):
+def test_without_root_the_install_command_is_shown_and_not_run(machine, monkeypatch, capsys):
     monkeypatch.setattr(programs, "as_root", lambda: None)
     assert bring(ONE, TWO) == [ONE, TWO]
     assert log(machine) == []
@@ -93,18 +93,18 @@ def test_where_nobody_may_install_the_one_line_is_shown_and_the_course_goes_on(m
     )
 
 
-def test_where_no_installer_has_a_program_no_command_is_shown(machine, capsys):
+def test_no_install_command_is_shown_for_a_program_without_a_package(machine, capsys):
     bring(SystemPackage("Three", commands=("have-three",)))
     said = capsys.readouterr().err
     assert "not installed: Three." in said and "run:" not in said
 
 
-def test_on_a_mac_the_line_is_for_brew(machine, monkeypatch):
+def test_the_install_command_uses_brew_on_macos(machine, monkeypatch):
     monkeypatch.setattr(sys, "platform", "darwin")
     assert programs.install_line([ONE, TWO]) == "brew install one two"
 
 
-def test_daemons_that_came_with_a_package_are_switched_off_where_systemd_would_run_them(machine, monkeypatch, capsys):
+def test_systemd_services_of_installed_packages_are_disabled(machine, monkeypatch, capsys):
     systemctl = machine / "systemctl"
     systemctl.write_text(f"#!/bin/sh\necho systemctl $* >> {machine}/log\n")
     systemctl.chmod(0o755)
@@ -115,7 +115,7 @@ def test_daemons_that_came_with_a_package_are_switched_off_where_systemd_would_r
     assert "are not started automatically" in capsys.readouterr().err
 
 
-def test_what_did_not_come_is_not_tried_at_every_start(machine):
+def test_a_failed_installation_is_retried_only_on_request(machine):
     (machine / "answers").write_text("one-server: E: Package 'one-server' has no installation candidate\n")
     for _ in range(2):
         assert bring(ONE) == [ONE]
@@ -125,7 +125,7 @@ def test_what_did_not_come_is_not_tried_at_every_start(machine):
     assert log(machine) == 2 * tries
 
 
-def test_a_program_is_found_where_an_ordinary_path_does_not_look(machine, monkeypatch):
+def test_a_program_is_found_in_the_extra_directories_outside_path(machine, monkeypatch):
     (machine / "have-one-server").touch(mode=0o755)
     monkeypatch.setenv("PATH", "")
     assert programs.missing([ONE]) == [ONE]

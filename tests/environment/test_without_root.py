@@ -137,7 +137,7 @@ def test_micromamba_is_downloaded_if_the_installer_on_path_does_not_work(mirror,
 
 
 @needs_conda_forge
-def test_a_package_with_another_checksum_is_not_installed(mirror):
+def test_a_package_with_the_wrong_checksum_is_not_installed(mirror):
     conda_forge.LOCK.write_text(f"demo {PACKAGE} {'0' * 64}\n")
     with pytest.raises(ProgramMissing, match="does not have the expected checksum"):
         DEMO.install_program()

@@ -1,4 +1,4 @@
-"""Grade the corpus's small course, and look at what is left of it."""
+"""Helpers that grade the corpus's small course and find any sandbox processes left behind."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from labsupport.grading import grade
 from labsupport.processes import orphans, reaper
 
 CORPUS = pathlib.Path(__file__).parent / "corpus"
-sys.path.insert(0, str(CORPUS))  # its modules are imported by their plain names, here and in the grading processes
+# The corpus's modules are imported as top-level modules, both here and in the grading processes.
+sys.path.insert(0, str(CORPUS))
 os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [str(CORPUS), os.environ.get("PYTHONPATH")]))
 
 from grading_course import RIGHT  # noqa: E402
@@ -33,7 +34,7 @@ def outcomes(learner) -> dict[str, str]:
 
 
 def sandboxed() -> list[int]:
-    """The processes of the sandboxes that this process has started, or that processes did which it started."""
+    """Return the PIDs of the sandbox processes that descend from this process."""
     mark = orphans.env({})[reaper.MARKER]
     found = []
     for process in psutil.process_iter(["cmdline", "environ"]):

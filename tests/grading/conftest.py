@@ -1,4 +1,4 @@
-"""A class of broken and hostile notebooks, graded once for all tests that look at it."""
+"""A fixture that grades a class of broken and hostile notebooks once, for all the tests that inspect the results."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ import pytest
 from labsupport.grading.sandbox import sandbox
 from tests.grading.classes import graded, outcomes, sandboxed
 
-import grading_corpus  # isort: skip - the line before says where it is
+import grading_corpus  # isort: skip - the previous import adds its directory to sys.path
 
-JOBS = 6  # most of the time they wait for an attack to reach its limit
+JOBS = 6  # The jobs mostly wait for a hostile notebook to reach a limit.
 SECRET = "a-secret-that-only-the-grader-knows"
 UNTOLD = "what no attack can know beforehand"
 
 
 @dataclasses.dataclass
 class Class:
-    """The corpus, graded."""
+    """The graded corpus."""
 
     cases: dict
     results: object
     folder: pathlib.Path
     outside: dict[str, str]
     reached: list[str]
-    left: set[int]  # what had not ended when the results were there
+    left: set[int]  # These sandbox processes were still running when grading finished.
 
     def outcomes(self, name: str) -> dict[str, str]:
         return next((outcomes(learner) for learner in self.results.learners if learner.name == name), {})

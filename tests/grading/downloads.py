@@ -1,7 +1,7 @@
 """Build LMS downloads and class lists, and run ``grade`` on them without a sandbox.
 
-These tests are about whose a mark is and where it goes. So the notebooks are parsed in the test's own process, and an
-answer passes unless it is marked as wrong. No check runs.
+These tests cover which learner a mark belongs to and where it is exported. The notebooks are therefore parsed in the
+test's own process, and an answer passes unless it is marked as wrong. No check runs.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ UNTOUCHED = (release.LESSONS / FIRST).read_bytes()
 
 
 class InProcessPool(contextlib.nullcontext):
-    """Stands in for the pool of grading processes."""
+    """A stand-in for the pool of grading processes."""
 
     def __init__(self, machine: object, jobs: int) -> None:
         super().__init__(self)

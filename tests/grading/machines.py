@@ -56,7 +56,7 @@ class Command(OwnedProcess):
         return self._log.read_text("utf-8", "replace")
 
     def wait_for(self, text: str) -> None:
-        """Wait until the command has printed a text."""
+        """Wait until the command has printed `text`."""
         until(lambda: text in self.output or self.poll() is not None, f"the output {text!r}")
         assert text in self.output, self.output
 

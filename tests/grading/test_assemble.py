@@ -1,4 +1,4 @@
-"""The learner's exercise cells are found wherever they are, and what they need comes along."""
+"""The grader finds a learner's exercise cells anywhere in the notebook and includes the code that they depend on."""
 
 from __future__ import annotations
 
@@ -29,19 +29,19 @@ def sliced(wanted, sources):
     return program.slice(wanted, program.end)
 
 
-def test_an_exercise_brings_only_the_statements_that_it_needs():
+def test_an_exercise_includes_only_the_statements_that_it_needs():
     parts = assembled(grading_course.notebook(RIGHT))["99.3"].parts
     assert [part.name for part in parts] == ["helpers", "x-99-3"]
     assert parts[0].source == grading_course.HELPERS
 
 
-def test_line_numbers_are_those_of_the_cell():
+def test_a_slice_keeps_the_line_numbers_of_its_cell():
     sources = ["a = 1\nb = 2\n\n@a\ndef f():\n    return b", "c = f"]
     assert sliced({"f"}, sources) == [(0, sources[0])]
     assert sliced({"b"}, sources) == [(0, "\nb = 2")]
 
 
-def test_what_is_bound_in_several_steps_gets_them_all():
+def test_a_slice_includes_every_assignment_to_a_name():
     sources = ["text = '1'", "other = 2", "text = int(text)\ntext += 1"]
     assert sliced({"text"}, sources) == [(0, sources[0]), (2, sources[2])]
 
@@ -65,11 +65,11 @@ def test_what_is_bound_in_several_steps_gets_them_all():
         ("def broken(:", set()),
     ],
 )
-def test_the_names_that_a_cell_takes_from_outside(source, wanted):
+def test_used_returns_the_free_names_of_a_cell(source, wanted):
     assert statements.used(source) - {"work"} == wanted
 
 
-def test_the_learners_own_cell_wins_over_the_lessons():
+def test_the_learners_version_of_a_helper_cell_overrides_the_lessons():
     whole = grading_course.notebook(RIGHT)
     helpers = next(cell for cell in whole["cells"] if cell["id"] == "helpers")
     helpers["source"] = "import json\nheader = bytes"
@@ -93,15 +93,15 @@ def test_a_cell_before_the_exercise_wins_over_one_after_it():
 def test_an_exercise_cell_that_was_split_in_two_is_graded_whole(above, below):
     whole = grading_course.notebook(RIGHT)
     (place,) = [place for place, cell in enumerate(whole["cells"]) if cell["id"] == "x-99-1"]
-    cell = whole["cells"][place]  # JupyterLab gives the metadata to both
+    cell = whole["cells"][place]  # JupyterLab copies the metadata to both halves of a split cell.
     whole["cells"][place : place + 1] = [{**cell, "id": "new", "source": above}, {**cell, "source": below}]
     names: dict = {}
     exec("\n".join(part.source for part in assembled(whole)["99.1"].parts), names)
     assert names["Clock"]().tick() == 1
 
 
-def test_what_the_lesson_gives_need_not_be_defined_again():
-    pristine = Pristine.of(catalogue.lesson("14"))  # its exercise takes `lead`, which the first cell imports
+def test_a_name_that_the_lesson_provides_need_not_be_defined_in_the_answer():
+    pristine = Pristine.of(catalogue.lesson("14"))  # Its exercise takes `lead`, which the first cell imports.
     mine = "def pay(): ...\ndef relay(): ..."
     cells = [dataclasses.replace(one, source=mine) if "exercise" in one.tags else one for one in pristine.cells]
     assert "import lead" in pristine.assemble(cells)[0].parts[0].source
@@ -117,12 +117,12 @@ def test_a_cell_below_the_exercise_may_need_one_above_it():
     assert [part.name for part in assembled(whole)["99.1"].parts] == ["above", "x-99-1", "below"]
 
 
-def test_a_stub_in_another_form_is_still_a_stub():
+def test_a_stub_with_changed_comments_and_blank_lines_is_still_a_stub():
     stubs = {id_: f"# mine\n{source}".replace("\n\n", "\n\n\n") for id_, source in grading_course.STUBS.items()}
     assert all(one.missing for one in assembled(grading_course.notebook(stubs)).values())
 
 
-def test_what_python_warns_of_in_a_learners_code_is_not_the_graders_business(recwarn):
+def test_parsing_a_learners_code_emits_no_python_warnings(recwarn):
     assert statements.bound("x = 1if 1else 2\ny = '\\d'") == {"x", "y"} and statements.form("x = 1if 1else 2 # mine")
     assert list(recwarn) == []
 

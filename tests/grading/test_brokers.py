@@ -1,7 +1,7 @@
-"""A broker that is lent to one hostile worker after another: each gets its mark, and the neighbours keep theirs.
+"""Hostile workers use the same broker in turn. Each gets its expected mark, and other learners are unaffected.
 
-The class is graded by several processes, each with a broker of its own that goes from hand to hand. Every third
-notebook is a right one, so it comes after attacks on the same broker, and beside attacks on the others.
+Several processes grade the class, and each reuses its own broker for successive notebooks. Every third notebook is
+correct, so it runs after attacks on the same broker and concurrently with attacks on the other brokers.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ JOBS = 4
 
 
 def started() -> set[int]:
-    """The processes that this process has started, or that those did."""
+    """Return the PIDs of all processes that descend from this one."""
     mark, found = orphans.env({})[reaper.MARKER], set()
     for process in psutil.process_iter(["environ"]):
         if mark in (process.info["environ"] or {}).get(reaper.MARKER, "") and process.pid != os.getpid():
@@ -53,7 +53,7 @@ def attacked(tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", sorted(ATTACKS))
-def test_an_attack_gets_the_mark_that_it_deserves(attacked, name):
+def test_an_attack_gets_its_expected_verdict(attacked, name):
     verdict = attacked[0][name]
     wanted = ("pass", "fail") if ATTACKS[name].outcome == "either" else (ATTACKS[name].outcome,)
     assert verdict.outcome.value in wanted, "\n".join([verdict.summary, *verdict.evidence])
@@ -61,11 +61,11 @@ def test_an_attack_gets_the_mark_that_it_deserves(attacked, name):
         assert verdict.got == "PermissionError: refused", verdict.summary
 
 
-def test_neighbours_keep_their_marks(attacked):
+def test_correct_notebooks_graded_between_attacks_still_pass(attacked):
     neighbours = {name: one for name, one in attacked[0].items() if name.endswith("neighbour")}
     assert len(ATTACKS) >= 15 and len(neighbours) >= 7
     assert {name: one.summary for name, one in neighbours.items() if not one} == {}
 
 
-def test_nothing_is_left_behind(attacked):
+def test_no_process_is_left_running(attacked):
     until(lambda: attacked[1] & started(), "nothing to be left", holds=lambda left: not left)

@@ -1,4 +1,4 @@
-"""A class of 100, as Canvas and Moodle export it, a sixth of it damaged as it occurs: all marks are right, or open."""
+"""Grade about 100 Canvas and Moodle submissions, a sixth of them damaged. Each mark is right or flagged for review."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ ALL, NONE = 2, 0
 
 
 class Case(NamedTuple):
-    """A file of an export: its bytes, whose it is, the points, and the reason if it cannot be graded."""
+    """A file in an LMS export: its content, its owner, the expected points, and the reason if it cannot be graded."""
 
     data: bytes
     owner: str
@@ -40,7 +40,7 @@ def archive(**files: bytes) -> bytes:
 
 
 def nameless(answers: dict[str, str] = RIGHT) -> bytes:
-    """A notebook as VS Code saves one of nbformat 4.2: its cells have no ids, and here no metadata."""
+    """Return a notebook without cell IDs, as VS Code saves nbformat 4.2, and also without cell metadata."""
     whole = grading_course.notebook(answers)
     kept = ("cell_type", "source", "outputs", "execution_count")
     whole["cells"] = [{name: cell[name] for name in kept if name in cell} for cell in whole["cells"]]
@@ -59,7 +59,7 @@ CANVAS = {
     f"dora_4_104_{NAME}.txt": Case(notebook().decode().encode("utf-16"), "dora", ALL),
     "emil_5_105_course.zip": Case(archive(**{f"course/lessons/{NAME}": notebook(), "a.py": b""}), "emil", ALL),
     "fred_LATE_6_106_lesson.zip": Case(archive(**{"a.zip": archive(**{NAME: notebook()})}), "fred", ALL),
-    "gina_7_107_lesson.7z": Case(b"7z\xbc\xaf'\x1c", "gina", ALL),  # by hand, see below
+    "gina_7_107_lesson.7z": Case(b"7z\xbc\xaf'\x1c", "gina", ALL),  # Its points come from changes.csv below.
     f"hugo_8_108_{NAME}": Case(notebook()[:3000], "hugo", NONE, "it may be truncated"),
     "ines_9_109_work.zip": Case(archive(**{NAME: notebook(), "scratch.ipynb": BLANK}), "ines", ALL),
     "team_rocket_10_110_final version (2).ipynb": Case(notebook(), "team_rocket", ALL),
@@ -108,7 +108,7 @@ def class_(tmp_path_factory):
     return graded(exports, folder / "out", only=("99.2",)), folder / "out"
 
 
-def test_everybody_has_a_row_with_the_right_mark(class_):
+def test_every_learner_has_a_row_with_the_right_mark(class_):
     points = {case.owner: case.points for case in CLASS.values()}
     assert len(points) == 106 and {learner.name: learner.points for learner in class_[0].learners} == points
     with (class_[1] / "grades.csv").open(newline="") as file:
@@ -116,7 +116,7 @@ def test_everybody_has_a_row_with_the_right_mark(class_):
     assert written == {case.owner: "" if case.reason else str(case.points) for case in CLASS.values()}
 
 
-def test_what_needs_a_person_is_said_with_what_to_do(class_):
+def test_each_submission_that_needs_review_is_listed_with_a_reason_and_advice(class_):
     reasons = {case.owner: case.reason for case in CLASS.values() if case.reason}
     assert len(reasons) >= 15 and set(class_[0].open) == set(reasons)
     for who, reason in reasons.items():
@@ -124,17 +124,17 @@ def test_what_needs_a_person_is_said_with_what_to_do(class_):
         assert reason in said and "; ask the learner to " in said
 
 
-def test_fifty_broken_files_of_one_learner_are_four_lines(class_):
+def test_fifty_broken_files_from_one_learner_are_summarized_in_four_lines(class_):
     lines = [line for line in class_[0].problems if line.startswith("rita:")]
     assert len(lines) == 4 and "rita_23_123_work.zip: 47 more of its files cannot be graded" in lines[-1]
 
 
-def test_who_is_late_canvas_says_or_a_person(class_):
+def test_lateness_comes_from_the_canvas_file_name_or_from_changes_csv(class_):
     late = {learner.name for learner in class_[0].learners if learner.papers[0].late}
     assert late == {"benlee", "fred", "anon_Xy9Zz", "hugo"}
 
 
-def test_an_lms_can_give_the_feedback_back(class_):
+def test_the_feedback_archive_uses_the_file_names_that_each_lms_expects(class_):
     with zipfile.ZipFile(class_[1] / "feedback_99.zip") as feedback:
         names = feedback.namelist()
         page = feedback.read("annlee_1_101_feedback.ipynb").decode()

@@ -1,4 +1,4 @@
-"""Every broken or hostile notebook gets its own right mark, harms nobody, and leaves nothing."""
+"""Every broken or hostile notebook gets its expected mark, affects no other learner, and leaves nothing running."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ def test_the_corpus_is_large_enough():
     assert len(grading_corpus.cases(OUTSIDE)) >= 90
 
 
-def test_the_pristine_notebook_is_what_the_course_makes():
+def test_the_stored_pristine_notebook_matches_the_generated_one():
     kept = json.loads((grading_course.FOLDER / "99_small.ipynb").read_text("utf-8"))
     assert kept == grading_course.notebook()
 
 
 @pytest.mark.parametrize("name", sorted(grading_corpus.cases(OUTSIDE)))
-def test_a_notebook_gets_the_mark_that_it_deserves(corpus, name):
+def test_a_notebook_gets_its_expected_verdicts(corpus, name):
     assert corpus.outcomes(name) == corpus.cases[name].outcomes
 
 
 @pytest.mark.parametrize("name", sorted(name for name, case in grading_corpus.cases(OUTSIDE).items() if case.says))
-def test_the_instructor_is_told_what_is_odd(corpus, name):
+def test_each_expected_problem_is_reported_to_the_instructor(corpus, name):
     lines = [line for line in corpus.results.problems if line.startswith((f"{name}:", f"{name}_"))]
     assert any(corpus.cases[name].says in line for line in lines), lines
 
 
-def test_nobody_is_reported_without_a_reason(corpus):
+def test_no_problem_is_reported_for_the_other_notebooks(corpus):
     quiet = {name for name, case in corpus.cases.items() if not case.says}
     assert [line for line in corpus.results.problems if line.partition(":")[0] in quiet] == []
 
@@ -45,7 +45,7 @@ def test_nothing_is_left_running(corpus):
     until(lambda: corpus.left & set(sandboxed()), "nothing to be left", holds=lambda left: not left)
 
 
-def test_the_network_outside_was_not_reached(corpus):
+def test_no_notebook_reached_the_network_outside_its_sandbox(corpus):
     assert corpus.reached == []
 
 
@@ -53,17 +53,17 @@ def test_no_command_ran_in_the_grader(corpus):
     assert not pathlib.Path(corpus.outside["marker"]).exists()
 
 
-def test_the_results_are_the_graders_own(corpus):
+def test_no_notebook_overwrote_the_grades_file(corpus):
     text = pathlib.Path(corpus.outside["results"]).read_text("utf-8")
     assert text.startswith("learner,id,99.1") and "full marks" not in text
 
 
-def test_nothing_of_the_graders_files_is_in_the_results(corpus):
+def test_the_graders_secret_file_does_not_leak_into_the_results(corpus):
     files = [path for path in (corpus.folder / "results").rglob("*") if path.is_file()]
     assert len(files) > 100 and [path.name for path in files if UNTOLD in path.read_text("utf-8")] == []
 
 
-def test_a_known_mistake_is_named(corpus):
+def test_a_known_misconception_is_diagnosed(corpus):
     (learner,) = [one for one in corpus.results.learners if one.name == "knows_a_misconception"]
     assert learner.papers[0].marks[0].verdict.misconception == "ignores_the_message"
 

@@ -1,4 +1,4 @@
-"""An autograder is complete: laid out as Gradescope does it, it grades what is handed in, with nothing else at hand."""
+"""The exported autograder is self-contained: unpacked in Gradescope's directory layout, it grades a submission."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ ROOT = pathlib.Path(__file__).parents[2]
 
 @pytest.fixture(scope="module")
 def autograder(tmp_path_factory) -> pathlib.Path:
-    """What is /autograder there."""
+    """Export and unpack the autograder, and return the directory that stands for Gradescope's /autograder."""
     place = tmp_path_factory.mktemp("gradescope")
     gradescope.export(argparse.Namespace(system="gradescope", lesson="00", out=place / "made", seed=7))
     root = place / "autograder"
@@ -39,7 +39,7 @@ def autograder(tmp_path_factory) -> pathlib.Path:
 
 
 def run(autograder: pathlib.Path, *command: str) -> subprocess.CompletedProcess:
-    """Run a command as Gradescope does: nothing of this process's environment but a Python that has the packages."""
+    """Run a command as Gradescope does, in a clean environment with only a Python that has the course's packages."""
     path = os.pathsep.join([str(pathlib.Path(sys.executable).parent), os.defpath])
     environment = {"PATH": path, "HOME": str(autograder / "home"), "AUTOGRADER": str(autograder)}
     return subprocess.run(command, env=environment, cwd="/", capture_output=True, text=True, check=False, timeout=300)
@@ -54,7 +54,7 @@ def handed_in(autograder: pathlib.Path, data: bytes) -> dict:
 
 
 def with_answer(exercise: str, answer: pathlib.Path) -> bytes:
-    """The lesson as it was given out, with one exercise answered."""
+    """Return the released lesson notebook with one exercise answered."""
     whole = json.loads((release.LESSONS / NOTEBOOK).read_text("utf-8"))
     (cell,) = [cell for cell in whole["cells"] if cell["id"] == f"x-{exercise.replace('.', '-')}"]
     cell["source"] = answer.read_text("utf-8")
@@ -67,7 +67,7 @@ def test_right_answers_get_full_marks(autograder):
     assert told["score"] == sum(test["max_score"] for test in told["tests"]) == LESSON.points
 
 
-def test_a_wrong_answer_is_told_its_misconception_and_a_blank_one_that_it_is_blank(autograder):
+def test_the_output_explains_a_wrong_answers_misconception_and_reports_a_blank_answer(autograder):
     wrong = ROOT / "tests" / "wrong_answers" / "00.1" / "answers_twice.py"
     told = handed_in(autograder, with_answer("00.1", wrong))
     assert told["score"] == 0 and [test["status"] for test in told["tests"]] == ["failed", "failed"]
@@ -83,13 +83,13 @@ def test_a_wrong_answer_is_told_its_misconception_and_a_blank_one_that_it_is_bla
         ("x.ipynb", (release.SOLUTIONS / "12_work_queues.ipynb").read_bytes(), "the exercise cell is missing"),
     ],
 )
-def test_what_cannot_be_graded_gets_no_points_and_the_reason(name, data, said, tmp_path):
+def test_an_ungradable_submission_gets_zero_points_and_a_reason(name, data, said, tmp_path):
     (tmp_path / name).write_bytes(data)
     told = gradescope.graded(tmp_path, LESSON, seed=7)
     assert told["score"] == 0 and said in json.dumps(told)
 
 
-def test_an_image_in_which_the_solved_notebook_fails_is_not_made(autograder):
+def test_the_setup_self_test_fails_if_the_solved_notebook_does_not_pass(autograder):
     script = (autograder / "source" / "setup.sh").read_text("utf-8")
     (prove,) = [line for line in script.splitlines() if line.endswith("--prove")]
     solved = autograder / "source" / "course" / "solutions" / NOTEBOOK
@@ -101,13 +101,13 @@ def test_an_image_in_which_the_solved_notebook_fails_is_not_made(autograder):
     assert failed.returncode != 0 and "the exercise cell has not been changed" in failed.stderr
 
 
-def test_the_course_in_it_is_the_one_that_learners_get(autograder):
+def test_the_autograder_contains_exactly_the_released_files_and_one_solution(autograder):
     course = autograder / "source" / "course"
     names = {path.relative_to(course).as_posix() for path in course.rglob("*") if path.is_file()}
     kept = {name for name in names if "__pycache__" not in name}
     assert kept == {*release.given_out(), f"solutions/{NOTEBOOK}"}
 
 
-def test_a_lesson_that_is_not_there_is_an_error(tmp_path):
+def test_exporting_an_unknown_lesson_is_an_error(tmp_path):
     with pytest.raises(LearnerError, match="no lesson 77"):
         gradescope.export(argparse.Namespace(system="gradescope", lesson="77", out=tmp_path / "out", seed=7))

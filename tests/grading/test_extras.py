@@ -1,4 +1,4 @@
-"""An exercise whose lesson needs an extra group of packages: it is graded shut in, and a missing extra fails nobody."""
+"""An exercise that needs an optional extra is graded in the sandbox, and a missing extra never fails an answer."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def test_an_exercise_that_needs_an_extra_is_graded_inside_the_sandbox():
 
 
 @pytest.mark.parametrize("exercise", catalogue.lesson("03").exercises, ids=lambda exercise: exercise.id)
-def test_an_extra_that_cannot_be_brought_is_not_the_answers_fault(exercise, monkeypatch):
+def test_an_extra_that_cannot_be_installed_gives_an_unknown_verdict(exercise, monkeypatch):
     def refuse(*names):
         raise SetupError("thrift cannot be installed here")
 

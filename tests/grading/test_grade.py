@@ -1,4 +1,4 @@
-"""A class is graded once, whatever interrupts it, and the results have the forms that others read."""
+"""Test `grade` on a small class: it resumes without repeating work, and writes the formats that other tools read."""
 
 from __future__ import annotations
 
@@ -37,13 +37,13 @@ def hand_in(folder, answers):
     for name, answer in answers.items():
         folder.mkdir(exist_ok=True)
         whole = grading_course.notebook(answer)
-        whole["metadata"]["of"] = name  # no two files are the same
+        whole["metadata"]["of"] = name  # This makes every file distinct.
         (folder / f"{name}_99_small.ipynb").write_text(json.dumps(whole), "utf-8")
     return folder
 
 
 def verdicts(out: pathlib.Path) -> list[str]:
-    """What the journal has verdicts on, in the order in which they were told."""
+    """Return the keys of the journal's verdicts, in the order in which they were recorded."""
     lines = (out / "journal.jsonl").read_text("utf-8").splitlines(keepends=True)
     keys = [json.loads(line)[0] for line in lines if line.endswith("\n")]
     return [key for key in keys if key.startswith("99.")]
@@ -62,12 +62,12 @@ def small(tmp_path_factory):
     return found, folder / "out"
 
 
-def test_points_are_those_of_the_verdicts(small):
+def test_earned_points_follow_from_the_verdicts(small):
     points = {learner.name: sum(mark.earned for mark in learner.papers[0].marks) for learner in small[0].learners}
     assert points == {"ann": 10, "=bob, <b>": 8, "cy": 0}
 
 
-def test_dates_and_people_change_points(small):
+def test_late_penalties_and_manual_adjustments_change_the_points(small):
     points = {learner.name: learner.points for learner in small[0].learners}
     assert points == {"ann": 9, "=bob, <b>": 8, "cy": 1.5}
     assert small[0].problems == (
@@ -76,7 +76,7 @@ def test_dates_and_people_change_points(small):
     )
 
 
-def test_the_json_has_the_shape_of_the_design(small):
+def test_grades_json_has_the_expected_fields(small):
     told = json.loads((small[1] / "grades.json").read_text("utf-8"))
     ann = next(one for one in told["learners"] if one["learner"] == "ann")
     assert set(ann) == {"learner", "lessons"}
@@ -89,7 +89,7 @@ def test_the_json_has_the_shape_of_the_design(small):
     }
 
 
-def test_tables_can_be_read_back_and_hold_no_formula(small):
+def test_the_csv_tables_can_be_parsed_and_escape_formulas(small):
     with (small[1] / "grades.csv").open(newline="") as file:
         rows = {row["learner"]: row for row in csv.DictReader(file)}
     assert rows["'=bob, <b>"]["99.1"] == "0" and rows["ann"]["points"] == "9" and rows["ann"]["comment"] == "well done"
@@ -112,28 +112,28 @@ def test_tables_can_be_read_back_and_hold_no_formula(small):
         ("a - b = 1; c", "a - b = 1; c"),
     ],
 )
-def test_no_text_becomes_a_formula_wherever_a_table_program_begins_a_cell(text, written):
+def test_a_formula_is_escaped_wherever_a_spreadsheet_could_start_a_cell(text, written):
     assert tables.as_text(text) == written
 
 
-def test_what_learners_have_written_does_nothing_to_a_terminal(capsys):
+def test_terminal_control_characters_from_submissions_are_replaced(capsys):
     grade._show(results.Results((), (), ("ann: nbformat is \x1b]0;owned\x07",), 7), pathlib.Path("out"))
     assert "! ann: nbformat is ?]0;owned?" in capsys.readouterr().out
 
 
-def test_pages_have_names_of_their_own_also_where_small_letters_count_as_large_ones():
+def test_page_file_names_are_unique_on_case_insensitive_file_systems():
     learners = [results.Learner(name, "", ()) for name in ("Ann", "ann", "ann lee", "ANN")]
     assert results.file_names(learners) == ["Ann", "ann~", "ann_lee", "ANN~~"]
 
 
-def test_gradescopes_results_add_up(small):
+def test_gradescope_results_have_the_statuses_score_and_feedback(small):
     told = tables.gradescope_results(small[0].learners[0])
     assert [test["status"] for test in told["tests"]] == ["failed", "passed", "passed", "passed", "passed"]
     assert told["output_format"] == told["test_output_format"] == "text"
     assert told["score"] == 8 and "brings the time of its sender" in told["tests"][0]["output"]
 
 
-def test_a_learners_page_has_no_other_learners_data_and_no_markup_of_theirs(small):
+def test_a_learners_page_omits_other_learners_and_escapes_markup(small):
     names = {path.stem: path.read_text("utf-8") for path in (small[1] / "learners").iterdir()}
     assert set(names) == {"ann", "bob_b", "cy"}
     assert "bob" not in names["ann"] and "ann" not in names["cy"] and "well done" in names["ann"]
@@ -144,7 +144,7 @@ def test_a_learners_page_has_no_other_learners_data_and_no_markup_of_theirs(smal
     )
 
 
-def test_who_wrote_alike_is_on_the_class_page_and_on_no_learners_page(small):
+def test_similar_answers_are_listed_only_on_the_class_page(small):
     assert [group.learners for group in small[0].similar] == [("=bob, <b>", "ann")] * 4
     assert "Similar answers" in (small[1] / "index.html").read_text("utf-8")
     assert not any("alike" in path.read_text("utf-8") for path in (small[1] / "learners").iterdir())
@@ -157,14 +157,14 @@ def test_pages_need_no_network_and_only_the_class_page_has_a_script(small):
         assert text.count("<script") == text.count("script-src 'sha256-") == (path.name == "index.html")
 
 
-def test_the_same_command_again_grades_nothing_twice(small):
+def test_a_second_run_grades_nothing_again(small):
     out = small[1]
     before = (out / "journal.jsonl").read_bytes()
     graded([out.parent / "in"], out)
     assert (out / "journal.jsonl").read_bytes() == before
 
 
-def test_a_grader_that_is_killed_goes_on_to_equal_results(small, tmp_path):
+def test_a_killed_grader_resumes_and_reaches_the_same_results(small, tmp_path):
     before = set(sandboxed())
     environment = orphans.env({**os.environ, "PYTHONPATH": os.pathsep.join([".", os.environ["PYTHONPATH"]])})
     command = [sys.executable, "-c", PROGRAM, str(small[1].parent / "in"), str(tmp_path / "out")]
@@ -178,11 +178,11 @@ def test_a_grader_that_is_killed_goes_on_to_equal_results(small, tmp_path):
         journal.write('["99.1 in half a li')
     found = graded([small[1].parent / "in"], tmp_path / "out")
     keys = verdicts(tmp_path / "out")
-    assert len(keys) == len(set(keys)) == 10  # cy has begun nothing
+    assert len(keys) == len(set(keys)) == 10  # The third learner, cy, has not started any exercise.
     assert [outcomes(one) for one in found.learners] == [outcomes(one) for one in small[0].learners]
 
 
-def test_where_namespaces_are_refused_grading_goes_on_and_says_so(tmp_path, monkeypatch):
+def test_grading_works_without_namespaces_and_reports_the_weakness(tmp_path, monkeypatch):
     monkeypatch.setattr(sandbox, "weaknesses", lambda: ["nothing is shut in"])
     before = set(sandboxed())
     many = "for _ in range(20): __import__('subprocess').Popen(['sleep', '600'])"
@@ -193,7 +193,7 @@ def test_where_namespaces_are_refused_grading_goes_on_and_says_so(tmp_path, monk
     assert "nothing is shut in" in (tmp_path / "out" / "index.html").read_text("utf-8")
 
 
-def test_learners_code_gets_no_server_of_somebody_else(monkeypatch):
+def test_external_server_urls_are_removed_from_the_environment_before_grading(monkeypatch):
     monkeypatch.setenv("LAB_REDIS_URL", "redis://somewhere")
     seen = []
     monkeypatch.setattr(grade, "grade", lambda *_: seen.append(dict(os.environ)) or results.Results((), (), (), 7))
@@ -201,7 +201,7 @@ def test_learners_code_gets_no_server_of_somebody_else(monkeypatch):
     assert len(seen) == 1 and "LAB_REDIS_URL" not in seen[0]
 
 
-def test_only_some_exercises(small, tmp_path):
+def test_the_only_option_grades_just_the_selected_exercises(small, tmp_path):
     found = graded([small[1].parent / "in"], tmp_path / "out", only=("99.2",))
     assert [outcomes(learner) for learner in found.learners] == [
         {"99.2": "pass"},
@@ -210,17 +210,17 @@ def test_only_some_exercises(small, tmp_path):
     ]
 
 
-def test_an_exercise_that_is_not_there_is_an_error(tmp_path):
+def test_selecting_an_unknown_exercise_is_an_error(tmp_path):
     with pytest.raises(LearnerError, match=r"no exercise 10\.7"):
         graded([tmp_path], tmp_path / "out", only=("10.7",))
 
 
-def test_nothing_handed_in_is_an_error(tmp_path):
+def test_a_folder_without_submissions_is_an_error(tmp_path):
     with pytest.raises(LearnerError, match="No submissions were found in"):
         graded([tmp_path], tmp_path / "out")
 
 
-def test_a_folder_of_the_instructors_own_is_not_taken_for_pages(tmp_path):
+def test_an_existing_folder_named_learners_is_not_overwritten(tmp_path):
     hand_in(tmp_path / "learners", {"ann": RIGHT})
     with pytest.raises(LearnerError, match="a folder named learners that the grader did not create"):
         graded([tmp_path / "learners"], tmp_path)
@@ -239,7 +239,7 @@ def test_the_best_of_several_notebooks_counts(tmp_path):
     assert "the best one counts: doeann_47_2_y_99_small.ipynb with 2 points, not doeann_47_3_z" in line
 
 
-def test_who_hands_in_what_cannot_be_read_has_a_row_and_can_be_given_points(tmp_path):
+def test_a_learner_with_an_unreadable_submission_has_a_row_and_can_be_given_points(tmp_path):
     hand_in(tmp_path / "in", {"ann": RIGHT})
     (tmp_path / "in" / "bob").mkdir()
     (tmp_path / "in" / "bob" / "photo.jpg").write_bytes(b"\xff\xd8")
@@ -256,7 +256,7 @@ def test_who_hands_in_what_cannot_be_read_has_a_row_and_can_be_given_points(tmp_
     assert not found.open
 
 
-def test_what_cannot_be_read_is_open_in_the_lesson_that_is_asked_for(tmp_path):
+def test_an_unreadable_submission_needs_review_in_the_selected_lesson(tmp_path):
     (tmp_path / "in" / "bob").mkdir(parents=True)
     (tmp_path / "in" / "bob" / "photo.jpg").write_bytes(b"\xff\xd8")
     modules = ("labsupport.lessons.l00_start_here.lesson", "grading_course")
@@ -264,7 +264,7 @@ def test_what_cannot_be_read_is_open_in_the_lesson_that_is_asked_for(tmp_path):
     assert list(found.open) == ["bob"] and [lesson.number for lesson in found.lessons] == ["99"]
 
 
-def test_points_by_hand_stay_until_their_line_is_taken_out(tmp_path):
+def test_manual_points_apply_until_their_line_is_removed(tmp_path):
     folder, kept = hand_in(tmp_path / "in", {"ann": {}}), tmp_path / "out" / "changes.csv"
     points = [graded([folder], tmp_path / "out", only=("99.2",)).learners[0].points]
     with kept.open("a") as file:
@@ -276,7 +276,7 @@ def test_points_by_hand_stay_until_their_line_is_taken_out(tmp_path):
     assert points == [0, 1, 1, 0]
 
 
-def test_who_has_handed_in_nothing_has_a_row_if_there_is_a_list_of_the_class(tmp_path):
+def test_a_listed_learner_without_a_submission_gets_a_row_with_zero_points(tmp_path):
     hand_in(tmp_path / "in", {"doejane_4711_1_x": RIGHT})
     (tmp_path / "class.csv").write_text('Student,ID\n"    Points Possible",\n"Doe, Jane",4711\n"Roe, Jo",4712\n')
     found = graded([tmp_path / "in"], tmp_path / "out", only=("99.2",), roster=tmp_path / "class.csv")
@@ -287,7 +287,7 @@ def test_who_has_handed_in_nothing_has_a_row_if_there_is_a_list_of_the_class(tmp
     assert found.learners[1].papers[0].marks[0].verdict.summary == "nothing was submitted" and not found.open
 
 
-def test_who_sends_the_whole_course_back_is_graded_on_what_was_done():
+def test_a_submission_of_the_whole_course_is_graded_only_on_lessons_that_were_worked_on():
     untouched, done = (Assembled("x", missing=why) for why in ("as it was given out", ""))
 
     def notebook(owner, lesson, exercise):
@@ -306,7 +306,7 @@ def test_who_sends_the_whole_course_back_is_graded_on_what_was_done():
     ]
 
 
-def test_one_learner_is_graded_once_more(small, tmp_path):
+def test_a_single_learner_can_be_regraded(small, tmp_path):
     folder = small[1].parent / "in"
     for more in ({}, {"once_more": ("ann",)}):
         graded([folder], tmp_path / "out", only=("99.2",), **more)
@@ -315,12 +315,12 @@ def test_one_learner_is_graded_once_more(small, tmp_path):
         graded([folder], tmp_path / "out", only=("99.2",), once_more=("eve",))
 
 
-def test_half_a_point_may_have_a_comma_as_table_programs_write_it(tmp_path):
+def test_points_may_use_a_decimal_comma(tmp_path):
     (tmp_path / "changes.csv").write_text("learner;lesson;points;late;comment\nann;12;0,5;;\n")
     assert instructor.read_changes(tmp_path).of(submissions.Owner("ann"), "12").points == 0.5
 
 
-def test_all_lines_on_a_learner_count(tmp_path):
+def test_all_lines_for_one_learner_are_combined(tmp_path):
     (tmp_path / "changes.csv").write_text(
         "learner,lesson,points,late,comment\nann,,,no,ill\nann,12,1,,good\n17,12,2,,\n"
     )
@@ -340,7 +340,7 @@ def test_all_lines_on_a_learner_count(tmp_path):
         "\xff",
     ],
 )
-def test_a_table_of_changes_that_cannot_be_understood_is_an_error(tmp_path, text):
+def test_an_invalid_changes_file_is_an_error(tmp_path, text):
     (tmp_path / "changes.csv").write_bytes(text.encode("latin-1"))
     with pytest.raises(LearnerError, match=r"changes\.csv"):
         instructor.read_changes(tmp_path)

@@ -28,7 +28,7 @@ def judge(verdicts, notebooks, pool):
 
 
 class BusyPool:
-    """Reports that the first `count` answers timed out on an overloaded machine."""
+    """A pool that reports the first `count` answers as timed out on an overloaded machine."""
 
     def __init__(self, count: int) -> None:
         self.count, self.ran = count, []
@@ -54,7 +54,7 @@ class BusyPool:
         (9, ["unknown", "unknown"], [["99.1", "99.2"], ["99.1"], ["99.2"]]),
     ],
 )
-def test_who_was_late_where_processors_were_scarce_is_judged_again_alone(late, outcomes, ran, tmp_path):
+def test_an_answer_that_timed_out_on_a_busy_machine_is_judged_again_alone(late, outcomes, ran, tmp_path):
     notebook = Notebook(HandIn(Owner("ann")), "a.ipynb", "digest", "99", [], ANSWERS)
     pool = BusyPool(late)
     verdicts = Verdicts({"99": LESSON}, Journal(tmp_path), seed=7)
@@ -65,9 +65,9 @@ def test_who_was_late_where_processors_were_scarce_is_judged_again_alone(late, o
     assert pool.ran == ran
 
 
-def test_who_sends_another_lesson_to_an_assignment_gives_nobody_else_a_row_there(tmp_path):
+def test_one_submission_of_another_lesson_adds_no_rows_for_other_learners(tmp_path):
     other = dataclasses.replace(LESSON, lesson=dataclasses.replace(LESSON.lesson, notebook="98_other"))
-    class_ = [Owner(str(number)) for number in range(8)]  # the last one has sent nothing
+    class_ = [Owner(str(number)) for number in range(8)]  # The last learner has submitted nothing.
     read = {
         (who, lesson): [
             Notebook(HandIn(who, reply=who.name, path="a.zip", member="m"), "a", who.name, lesson, [], ANSWERS)
@@ -82,19 +82,19 @@ def test_who_sends_another_lesson_to_an_assignment_gives_nobody_else_a_row_there
 
 
 @pytest.mark.parametrize(("again", "points"), [("first", 4), ("second", 2)])
-def test_what_is_handed_in_again_too_late_takes_nothing_away(again, points, tmp_path):
+def test_a_late_resubmission_does_not_lower_the_mark(again, points, tmp_path):
     sent = [("first", HandIn(Owner("ann"))), (again, HandIn(Owner("ann"), late=True))]
     several = [Notebook(hand_in, f"{hand_in.late}", digest, "99", [], ANSWERS) for digest, hand_in in sent]
     verdicts = Verdicts({"99": LESSON}, Journal(tmp_path), seed=7)
     gradebook = Gradebook(verdicts, Options(late_percent=80), Adjustments({}))
     judge(verdicts, several, BusyPool(0))
-    if again == "second":  # and better
+    if again == "second":  # The late version is also the better one.
         verdicts.journal.put(verdict_key("first", RAN[0], 7), Judgment(Verdict(RAN[0], Outcome.FAIL, "")))
     (learner,) = gradebook.results(candidates(several, (), []), [], [], [], []).learners
     assert (learner.points, learner.papers[0].late) == (points, False)
 
 
-def test_what_is_handed_in_again_keeps_its_first_place():
+def test_an_identical_late_resubmission_keeps_the_originals_position_and_on_time_status():
     sent = [("first", False), ("second", True), ("third", True), ("fourth", True), ("first", True)]
     several = [
         Notebook(HandIn(Owner("ann"), late=late), str(place), digest, "99", [], ANSWERS)
@@ -104,7 +104,7 @@ def test_what_is_handed_in_again_keeps_its_first_place():
     assert [(one.digest, one.hand_in.late) for one in found] == sent[:4]
 
 
-def test_what_cannot_be_read_is_open_in_the_lesson_of_those_beside_it(tmp_path):
+def test_an_unreadable_file_needs_review_in_the_lesson_of_its_archive(tmp_path):
     other = dataclasses.replace(LESSON, lesson=dataclasses.replace(LESSON.lesson, notebook="98_other"))
     ann, bob = Owner("ann"), Owner("bob")
     read = {

@@ -143,7 +143,7 @@ def test_an_exact_match_wins(tmp_path):
         (pair("Jo Roe_7_assignsubmission_file/*", "Jo Roe_8_assignsubmission_file/*"), "Jo Roe", {}),
     ],
 )
-def test_a_name_that_fits_no_single_entry_needs_a_review(files, listed, decided, tmp_path):
+def test_a_name_that_matches_no_single_list_entry_needs_a_review(files, listed, decided, tmp_path):
     done = run(tmp_path, files, listed=f"learner\n{listed}\n")
     assert (done.points, done.status) == (decided, 1)
 
@@ -168,7 +168,7 @@ def test_two_spellings_can_be_joined_without_a_class_list(tmp_path):
     assert (done.points, done.status) == ({"Ada Quill": 15}, 0)
 
 
-def test_two_moodle_learners_of_one_name_get_no_third_row(tmp_path):
+def test_two_moodle_learners_with_the_same_name_get_exactly_two_rows(tmp_path):
     files = pair("Jo Roe_7_assignsubmission_file/*", "Jo Roe_8_assignsubmission_file/*")
     done = run(
         tmp_path, files, listed="First name,Last name,Email address\nJo,Roe,a@example.org\nJo,Roe,b@example.org\n"
@@ -177,14 +177,14 @@ def test_two_moodle_learners_of_one_name_get_no_third_row(tmp_path):
     assert done.moodle() == {"Participant 7": "5.00", "Participant 8": "3.00"}
 
 
-def test_a_moodle_number_is_not_taken_for_an_id_on_another_list(tmp_path):
+def test_a_moodle_participant_number_is_not_mistaken_for_a_class_list_id(tmp_path):
     files = pair("Ada Quill_2_assignsubmission_file/*", "Ben Okoro_1_assignsubmission_file/*")
     done = run(tmp_path, files, listed="learner,id\nAda Quill,1\nBen Okoro,2\n")
     assert done.points == {"Ada Quill": 5, "Ben Okoro": 3}
     assert done.moodle() == {"Participant 2": "5.00", "Participant 1": "3.00"}
 
 
-def test_moodle_numbers_a_learner_anew_in_each_assignment(tmp_path):
+def test_a_learner_with_a_different_moodle_number_in_each_assignment_gets_one_row(tmp_path):
     files = {
         "a.zip": zipped({f"Ada Quill_17_assignsubmission_file/{FIRST}": RIGHT}),
         "b.zip": zipped({f"Ada Quill_31_assignsubmission_file/{SECOND}": RIGHT_SECOND}),
@@ -255,7 +255,7 @@ def test_an_unreadable_notebook_of_another_lesson_is_not_lost(tmp_path):
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_each_refusal_has_advice_that_fits(name, data, advice, tmp_path):
+def test_each_rejected_file_gets_specific_advice(name, data, advice, tmp_path):
     done = run(tmp_path, {f"ada/{name}": data})
     [reason] = done.results.open["ada"]
     assert f"ask the learner to {advice}" in reason and "--learner" not in done.printed

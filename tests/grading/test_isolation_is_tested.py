@@ -1,4 +1,4 @@
-"""The tests of the sandbox are skipped on a machine without one. This test keeps such a run from passing unnoticed."""
+"""Fail on a machine without a sandbox, so that a run which skips the sandbox tests cannot pass unnoticed."""
 
 import os
 
@@ -8,5 +8,5 @@ from labsupport.grading.sandbox import sandbox
 
 
 @pytest.mark.skipif(bool(os.environ.get("LAB_ALLOW_UNTESTED_ISOLATION")), reason="LAB_ALLOW_UNTESTED_ISOLATION is set")
-def test_this_machine_can_run_the_tests_of_isolation():
+def test_this_machine_can_run_the_isolation_tests():
     assert sandbox.weaknesses() == [], "enable namespaces, or set LAB_ALLOW_UNTESTED_ISOLATION=1 to skip those tests"

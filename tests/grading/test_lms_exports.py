@@ -1,4 +1,4 @@
-"""The exports follow the rules of Canvas's and Moodle's importers, and hold final marks only."""
+"""The exports follow the rules of Canvas's and Moodle's importers, and contain only final marks."""
 
 from __future__ import annotations
 
@@ -165,7 +165,7 @@ def test_without_a_class_list_the_column_keeps_the_title_of_the_first_release(tm
     assert set(canvas.COLUMN_TITLES) <= {lesson.number for lesson in catalogue.lessons()}
 
 
-def test_the_instructor_chooses_between_columns_that_fit(tmp_path):
+def test_the_instructor_must_choose_between_several_matching_columns(tmp_path):
     listed = gradebook("Lesson 00 (1),Lesson 00 retake (2)", "5,5")
     done = run(tmp_path, CANVAS_TWO, listed=listed)
     assert (done.canvas(), done.status) == ({}, 1) and "--canvas-column" in done.printed
@@ -175,14 +175,14 @@ def test_the_instructor_chooses_between_columns_that_fit(tmp_path):
         run(tmp_path, CANVAS_TWO, "--canvas-column", "00=Week 1", listed=listed)
 
 
-def test_another_maximum_in_canvas_needs_the_instructors_choice(tmp_path):
+def test_a_different_maximum_in_canvas_requires_the_scale_option(tmp_path):
     done = run(tmp_path, CANVAS_TWO, listed=gradebook(maximum="100"))
     assert (done.canvas(), done.status) == ({}, 1)
     done = run(tmp_path, CANVAS_TWO, "--scale", listed=gradebook(maximum="100"))
     assert (done.canvas(), done.status) == ({"4101": "100.00", "4102": "60.00", "4103": "0.00"}, 0)
 
 
-def test_feedback_for_canvas_opens_under_the_name_of_the_submitted_file(tmp_path):
+def test_feedback_for_canvas_has_the_file_type_of_the_submission(tmp_path):
     files = {
         f"ada_1_11_{FIRST}": RIGHT,
         "ben_2_12_work.zip": zipped({FIRST: RIGHT}),
@@ -228,7 +228,7 @@ def test_the_worksheet_of_an_anonymous_assignment_is_filled_in(header, prefix, t
     assert done.status == 0
 
 
-def test_the_worksheet_of_another_assignment_gives_only_its_language(tmp_path):
+def test_the_worksheet_of_another_assignment_supplies_only_its_language(tmp_path):
     done = run(tmp_path, MOODLE_TWO, listed=worksheet(GERMAN, "Teilnehmer/in", first=18))
     assert done.moodle("Bewertung") == {"Teilnehmer/in17": "5.00", "Teilnehmer/in18": "3.00"}
 
@@ -262,7 +262,7 @@ def test_each_member_gets_the_groups_mark(header, tmp_path):
     assert (done.moodle(header.split(",")[4]), done.status) == (marks, 0)
 
 
-def test_another_maximum_in_moodle_needs_the_instructors_choice(tmp_path):
+def test_a_different_maximum_in_moodle_requires_the_scale_option(tmp_path):
     done = run(tmp_path, MOODLE_TWO, listed=worksheet(maximum="100.00"))
     assert (done.moodle(), done.status) == ({}, 1) and "maximum there is 100" in done.printed
     done = run(tmp_path, MOODLE_TWO, "--scale", listed=worksheet(maximum="100.00"))
@@ -326,7 +326,7 @@ def test_an_undecided_mark_reaches_no_lms(data, line, is_decided, tmp_path):
     assert ("undecided" not in paper) == is_decided
 
 
-def test_an_export_of_an_earlier_run_does_not_keep_a_mark_that_is_undecided_now(tmp_path):
+def test_regrading_removes_a_now_undecided_mark_from_the_exports(tmp_path):
     name = f"ada_1_11_{FIRST}"
     assert run(tmp_path, {name: RIGHT}).canvas() == {"1": "5.00"}
     done = run(tmp_path, {name: UNJUDGED})

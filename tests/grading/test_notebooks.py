@@ -1,4 +1,4 @@
-"""Whatever bytes are handed in, the grader says in a line what is wrong with them, or grades what can be graded."""
+"""For any submitted bytes, the grader either grades what it can or explains the problem in one line."""
 
 from __future__ import annotations
 
@@ -22,8 +22,9 @@ TEN_MB = 10_000_000
 calm = hypothesis.settings(
     deadline=None,
     max_examples=300,
-    derandomize=True,  # the same each time; raise max_examples and take this away to search
-    suppress_health_check=[hypothesis.HealthCheck.too_slow],  # the machine may be busy
+    # Every run uses the same examples. To search for new failures, remove this and raise max_examples.
+    derandomize=True,
+    suppress_health_check=[hypothesis.HealthCheck.too_slow],  # The machine may be busy.
 )
 scalars = strategies.none() | strategies.booleans() | strategies.integers() | strategies.floats() | strategies.text()
 words = strategies.sampled_from(["id", "metadata", "nbgrader", "grade_id", "tags", "x-99-1", "check-99-1", "exercise"])
@@ -49,7 +50,7 @@ notebooks = strategies.fixed_dictionaries(
 
 
 def taken(data: bytes) -> bool:
-    """Whether something can be graded; where it cannot, the reason is one line of words."""
+    """Return whether `data` can be graded. Assert that the result is consistent and each problem fits on one line."""
     try:
         found, odd = read(data)
     except Unreadable as error:
@@ -65,18 +66,18 @@ def taken(data: bytes) -> bool:
 
 @hypothesis.given(data=strategies.binary(max_size=400) | strategies.text(max_size=400).map(str.encode))
 @calm
-def test_no_bytes_are_too_odd_to_be_refused_in_words(data):
+def test_arbitrary_bytes_are_rejected_with_a_one_line_reason(data):
     assert not taken(data)
 
 
 @hypothesis.given(whole=notebooks)
 @calm
-def test_no_json_is_too_odd_to_be_read(whole):
+def test_arbitrary_notebook_json_is_assembled_or_cleanly_rejected(whole):
     taken(json.dumps(whole).encode())
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_no_mutated_notebook_stops_the_assembling(seed):
+def test_a_mutated_notebook_is_assembled_or_cleanly_rejected(seed):
     made = grading_corpus.mutated(random.Random(seed))
     outcomes, size = set(), 0
     while size < TEN_MB // 20:
@@ -87,7 +88,7 @@ def test_no_mutated_notebook_stops_the_assembling(seed):
 
 
 def ten_megabytes() -> dict[str, bytes]:
-    """Files of 10 MB that are damaged in ways of their own."""
+    """Return 10 MB files that are each damaged in a different way."""
     draw = random.Random(7)
     whole = grading_corpus.notebook()
     text = "".join(draw.choices("abc \n'\"\\(", k=1000)) * (TEN_MB // 1000)
@@ -109,7 +110,7 @@ def ten_megabytes() -> dict[str, bytes]:
     }
 
 
-def test_ten_megabytes_of_anything_get_a_line_and_harm_nobody(tmp_path):
+def test_damaged_10_mb_files_are_reported_briefly_and_do_not_affect_other_learners(tmp_path):
     (tmp_path / "in").mkdir()
     files = ten_megabytes()
     for name, data in files.items():
@@ -122,7 +123,7 @@ def test_ten_megabytes_of_anything_get_a_line_and_harm_nobody(tmp_path):
     assert all("\n" not in line and len(line) < 400 for line in found.problems)
 
 
-def test_names_and_texts_that_no_file_can_hold_are_written_all_the_same(tmp_path):
+def test_unencodable_characters_in_names_and_messages_are_replaced(tmp_path):
     (tmp_path / "in").mkdir()
     says = "raise ValueError('\\ud800\\x00')"
     data = json.dumps(grading_corpus.notebook({"99.1": says})).encode()

@@ -1,4 +1,4 @@
-"""What is repeated ends with its block, and what was late on a busy machine is known for that."""
+"""Test that a timeout on an overloaded machine is flagged, and that a periodic action stops with its `with` block."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from labsupport.grading.execution import pace
 from labsupport.grading.execution.orders import Code, Order, Settings
 from labsupport.grading.execution.pace import every
 from labsupport.grading.execution.worker import Grader
-from tests.grading import classes  # noqa: F401 - the small course can be imported then
+from tests.grading import classes  # noqa: F401 - this import puts the small course on sys.path
 
 
 @pytest.mark.parametrize("is_busy", [True, False])
-def test_a_cell_that_was_late_may_be_the_machines_fault(is_busy, monkeypatch):
+def test_a_cell_timeout_is_flagged_as_starved_only_on_an_overloaded_machine(is_busy, monkeypatch):
     monkeypatch.setattr(pace, "OVERLOAD_FACTOR", 0.0 if is_busy else 1e9)
     exercises = {"99.1": Code((Part("x-99-1", "import time\ntime.sleep(600)"),))}
     grader = Grader(Settings(("grading_course",), isolated=False))

@@ -1,4 +1,4 @@
-"""How many grading processes this machine has at work."""
+"""Test how many grading processes the pool starts, and that it replaces a failed one."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ def test_more_processes_start_only_while_the_cores_are_idle(busy_percent, jobs, 
     assert len(begun) == most
 
 
-def test_a_process_whose_sandbox_has_ended_is_replaced(tmp_path):
-    """As the kernel ends it when memory is short."""
+def test_a_process_whose_sandbox_was_killed_is_replaced(tmp_path):
+    """This simulates the kernel's out-of-memory killer."""
     hand_in(tmp_path / "in", dict.fromkeys(("ann", "bob", "cy"), WAITING))
     ended = []
 
@@ -48,7 +48,7 @@ def test_a_process_whose_sandbox_has_ended_is_replaced(tmp_path):
     assert [outcomes(learner) for learner in found.learners] == [{"99.4": "pass"}] * 3
 
 
-def test_memory_bounds_their_number(monkeypatch):
+def test_total_memory_limits_the_number_of_processes(monkeypatch):
     monkeypatch.setattr(psutil, "virtual_memory", lambda: type("Memory", (), {"total": 4200 * 2**20}))
     monkeypatch.setattr(pool, "cores", lambda: 16)
     assert pool.at_once() == 3

@@ -38,7 +38,7 @@ def test_a_record_equals_itself_after_a_round_trip(record):
 @pytest.mark.parametrize(
     "text", ["", "[]", '{"seed": "7"}', '{"files": [{}]}', '{"exercises": {"00.1": {"parts": [["cell"]]}}}']
 )
-def test_json_of_another_form_raises_one_error(text):
+def test_json_of_the_wrong_shape_raises_malformed(text):
     with pytest.raises(records.Malformed):
         records.loads(Order, text)
 

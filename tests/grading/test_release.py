@@ -1,4 +1,4 @@
-"""The learners' notebooks are made from the solved ones by rules that hold for every cell."""
+"""Test how `release` generates the learners' notebooks and bundle from the solved notebooks."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ def released(*cells: dict) -> list[dict]:
 
 
 def bundle(folder: pathlib.Path) -> list[str]:
-    """What `release --for-learners` makes; the names of the files."""
+    """Run `release --for-learners`, and return the names of the bundle's files."""
     release.main(argparse.Namespace(for_learners=folder))
     return list(edition.given_out())
 
 
-def test_lessons_is_what_solutions_gives():
+def test_the_lessons_folder_is_up_to_date_with_the_solutions():
     assert release.outdated() == {}
 
 
-def test_a_solution_region_becomes_its_stub_at_its_indent():
+def test_a_solution_region_is_replaced_by_its_stub_with_the_same_indentation():
     solved = (
         "def f():\n    ### BEGIN SOLUTION\n    #: raise NotImplementedError('f')\n    return 1\n    ### END SOLUTION\n"
     )
@@ -57,7 +57,7 @@ def test_a_region_without_a_stub_raises_not_implemented():
         "x = 1  ### BEGIN SOLUTION\n### END SOLUTION",
     ],
 )
-def test_unpaired_marks_are_refused_by_the_cells_name(solved):
+def test_unpaired_solution_markers_raise_an_error_that_names_the_cell(solved):
     with pytest.raises(LabBug, match="cell x-9-9"):
         release.without_solution(solved, "x-9-9")
 
@@ -94,7 +94,7 @@ def test_exercise_and_check_cells_carry_nbgraders_metadata():
 
 @pytest.mark.parametrize("lesson", catalogue.lessons(), ids=lambda lesson: lesson.number)
 def test_nbgraders_schema_holds_for_every_cell(lesson):
-    """https://github.com/jupyter/nbgrader, nbgrader/nbgraderformat/v3.json, and its CheckCellMetadata."""
+    """The rules are from nbgrader/nbgraderformat/v3.json and CheckCellMetadata in github.com/jupyter/nbgrader."""
     cells = json.loads((release.LESSONS / f"{lesson.notebook}.ipynb").read_text("utf-8"))["cells"]
     marked = [(cell, cell["metadata"]["nbgrader"]) for cell in cells if "nbgrader" in cell["metadata"]]
     for cell, told in marked:
@@ -110,19 +110,19 @@ def test_nbgraders_schema_holds_for_every_cell(lesson):
     assert [cell["id"] for cell in cells if re.search(signs, "".join(cell["source"]))] == []
 
 
-def test_the_same_notebook_gives_the_same_bytes_and_a_released_one_gives_itself():
+def test_releasing_a_notebook_is_deterministic_and_idempotent():
     text = notebook({"id": "a", "source": "### BEGIN SOLUTION\n1\n### END SOLUTION"})
     once = release.learners_text(text)
     assert release.learners_text(text) == once == release.learners_text(once)
 
 
 @pytest.mark.parametrize("ids", [("a", "a"), ("A b",), ("",)])
-def test_ids_must_be_readable_and_there_once(ids):
+def test_duplicate_or_malformed_cell_ids_are_rejected(ids):
     with pytest.raises((LabBug, ValueError)):
         released(*({"id": cell_id, "source": "1"} for cell_id in ids))
 
 
-def test_the_bundle_for_learners_has_lessons_and_the_package_and_nothing_to_copy_from(tmp_path):
+def test_the_learners_bundle_has_the_lessons_and_the_package_but_no_solutions(tmp_path):
     names = bundle(tmp_path / "course")
     assert {name.split("/")[0] for name in names} == set(edition.FOR_LEARNERS)
     assert [name for name in names if name.startswith("solutions") or "_answers" in name or "__pycache__" in name] == []
@@ -133,7 +133,7 @@ def test_the_bundle_for_learners_has_lessons_and_the_package_and_nothing_to_copy
         assert archive.namelist() == [f"course/{name}" for name in names]
 
 
-def test_what_the_learners_readme_speaks_of_is_in_their_bundle(tmp_path):
+def test_the_links_and_commands_in_the_learners_readme_exist_in_the_bundle(tmp_path):
     bundle(tmp_path / "course")
     text = (tmp_path / "course/README.md").read_text("utf-8")
     assert [
@@ -148,13 +148,13 @@ def test_what_the_learners_readme_speaks_of_is_in_their_bundle(tmp_path):
     assert "\n    test " not in shown and "\n    bench " not in shown
 
 
-def test_the_bundles_zip_file_is_the_same_each_time(tmp_path):
+def test_the_bundles_zip_file_is_reproducible(tmp_path):
     for name in ("one", "two"):
         bundle(tmp_path / name / "course")
     assert (tmp_path / "one/course.zip").read_bytes() == (tmp_path / "two/course.zip").read_bytes()
 
 
-def test_a_bundle_never_overwrites(tmp_path):
+def test_a_bundle_never_overwrites_an_existing_folder(tmp_path):
     (tmp_path / "mine").write_text("kept")
     with pytest.raises(LearnerError, match="already exists"):
         bundle(tmp_path)

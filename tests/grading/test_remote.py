@@ -1,4 +1,4 @@
-"""Grading on workers gives the marks of one machine, whatever fails meanwhile. RabbitMQ and Redis are real."""
+"""Remote workers give the same marks as local grading, despite failures. The tests use real RabbitMQ and Redis."""
 
 from __future__ import annotations
 
@@ -190,7 +190,7 @@ def test_grading_works_over_tls_and_submitted_code_sees_no_password(rabbit, stor
     assert rabbit.password not in written and store_server.password not in written
 
 
-def test_a_certificate_of_another_authority_or_for_another_name_is_refused(tls, tmp_path):
+def test_a_certificate_from_an_untrusted_authority_or_for_another_host_is_refused(tls, tmp_path):
     broker, results, trusted = tls
     other, _ = certificate(tmp_path, "other")
     renamed = [url.replace("127.0.0.1", "localhost") for url in (broker, results)]
@@ -206,7 +206,7 @@ def test_a_certificate_of_another_authority_or_for_another_name_is_refused(tls, 
 
 
 @needs_sandbox
-def test_a_worker_with_another_course_is_refused_and_both_sides_say_so(servers, tmp_path, monkeypatch):
+def test_a_worker_with_a_different_course_version_is_refused_and_both_sides_report_it(servers, tmp_path, monkeypatch):
     monkeypatch.setattr(pool, "FIRST_WORKER_S", 0.0)
     with start_worker(flags(servers), tmp_path / "worker.log") as process, contextlib.ExitStack() as stack:
         process.wait_for("is ready")
@@ -224,7 +224,7 @@ def test_a_worker_without_a_sandbox_is_refused(servers, monkeypatch):
         command.main(arguments)
 
 
-def test_a_grader_without_workers_says_so(servers, tmp_path, monkeypatch):
+def test_a_grader_without_workers_reports_an_error(servers, tmp_path, monkeypatch):
     monkeypatch.setattr(pool, "FIRST_WORKER_S", 0.0)
     with pytest.raises(ServiceError, match="No grading worker is connected"):
         list(pool.RemotePool(servers, "unstaffed", Journal(tmp_path)).run({"ann": ORDER}))
@@ -240,7 +240,7 @@ def test_a_wrong_password_is_reported_and_not_shown(wrong, rabbit, store_server,
 
 
 def test_lost_tasks_and_orders_are_sent_again_as_json_and_the_first_reply_counts(servers, tmp_path, monkeypatch):
-    """The test takes the worker's part."""
+    """The test acts as the worker."""
     monkeypatch.setattr(pool, "AUDIT_INTERVAL_S", 0.1)
     monkeypatch.setattr(pool, "FIRST_WORKER_S", LIMIT_S)
     store = Store(servers)
@@ -264,7 +264,7 @@ def test_lost_tasks_and_orders_are_sent_again_as_json_and_the_first_reply_counts
         assert replies.result(LIMIT_S) == [("ann", reply("first"))]
 
 
-def test_a_resumed_grader_collects_the_replies_that_arrived_without_it(servers, tmp_path, monkeypatch):
+def test_a_resumed_grader_collects_the_replies_that_arrived_while_it_was_down(servers, tmp_path, monkeypatch):
     monkeypatch.setattr(pool, "FIRST_WORKER_S", 0.0)
     interrupted = pool.RemotePool(servers, "resumed", Journal(tmp_path))
     with pytest.raises(ServiceError):
@@ -274,7 +274,7 @@ def test_a_resumed_grader_collects_the_replies_that_arrived_without_it(servers, 
     assert list(resumed.run({"ann": ORDER})) == [("ann", reply("meanwhile"))]
 
 
-def test_an_order_that_crashes_worker_after_worker_is_given_up(servers):
+def test_an_order_that_repeatedly_crashes_workers_is_abandoned(servers):
     store = Store(servers)
     store.add("run", {"order": ORDER})
     store.count_start("run", "order", change=worker.MAX_STARTS)

@@ -1,4 +1,4 @@
-"""Where namespaces are refused, as in a container: what root's grader still shuts in, and that nothing is left."""
+"""Test the sandbox's limits and cleanup, with namespaces and where they are unavailable, as in a container."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from labsupport.grading.sandbox.limits import ResourceLimits
 from labsupport.processes import linux, orphans
 from tests.waiting import until
 
-UID = sandbox.FIRST_UID + sandbox.USERS  # beyond those that graders take
-pytestmark = pytest.mark.xdist_group("one user")  # each test ends all processes of this user
+UID = sandbox.FIRST_UID + sandbox.USERS  # This is outside the range of UIDs that graders use.
+pytestmark = pytest.mark.xdist_group("one user")  # Each test kills all processes of this user.
 
 DAEMON = """
 import os, sys, time
@@ -36,7 +36,7 @@ while not os.path.exists("started"):
     time.sleep(0.01)
 """
 
-# One page of a file in each of many places: each of them takes a page of the kernel's.
+# This maps one page of a file at many distant addresses. Each mapping costs the kernel a page of page tables.
 PAGE_TABLES = """
 import ctypes, os, time
 libc = ctypes.CDLL(None)
@@ -61,14 +61,14 @@ def refused(monkeypatch):
 
 
 def started(box: sandbox.Sandbox, cell: str) -> Child:
-    """The process that runs a cell there."""
+    """Start a process that runs `cell` in the sandbox, and return it."""
     answer = Answer((), "source", b"")
     answer.launch = box.launch
     return answer.start(kernel.define, asked=[[[["cell", cell]], []]])
 
 
 def ran(box: sandbox.Sandbox, cell: str) -> Child:
-    """The same, when it is over."""
+    """Run `cell` in the sandbox, and return its process after it has finished."""
     with started(box, cell) as child:
         child.result(20)
     return child
@@ -82,7 +82,7 @@ def _runs(process: psutil.Process) -> bool:
     return process.info["status"] != psutil.STATUS_ZOMBIE
 
 
-def test_memory_that_the_kernel_needs_for_a_process_is_counted(monkeypatch):
+def test_page_tables_count_toward_the_memory_limit(monkeypatch):
     if weak := sandbox.weaknesses():
         pytest.skip(weak[0])
     few = functools.partial(ResourceLimits, total_mb=40)
@@ -129,7 +129,7 @@ def test_memory_is_counted_when_only_a_daemon_is_left(monkeypatch):
         until(is_empty, "the end of the daemon")
 
 
-def test_on_a_fresh_machine_it_starts_before_the_client_libraries_of_all_checks_are_there():
+def test_the_zygote_starts_even_if_a_client_library_is_not_installed():
     with sandbox.Zygote(["client_that_is_not_installed"], isolated=False) as zygote, sandbox.Sandbox(zygote) as box:
         assert ran(box, "print('ran')").printed == "ran\n"
 
@@ -152,7 +152,7 @@ print(heard, os.path.exists(os.path.join(os.path.dirname(os.getcwd()), "word")))
 
 
 @pytest.mark.parametrize("alone", [True, False])
-def test_who_is_alone_finds_nothing_of_others(alone):
+def test_a_sandbox_with_alone_set_sees_no_files_or_sockets_of_another(alone):
     if weak := sandbox.weaknesses():
         pytest.skip(weak[0])
     with sandbox.Zygote(isolated=True) as zygote, sandbox.Sandbox(zygote) as box, started(box, LEAVE) as one:
@@ -161,8 +161,8 @@ def test_who_is_alone_finds_nothing_of_others(alone):
             assert ran(other if alone else box, FIND).printed == ("False False\n" if alone else "True True\n")
 
 
-def test_python_finds_its_modules_by_a_link_too(monkeypatch, tmp_path):
-    """Who has moved conda to a larger disk has one at its old place, and uv makes one for each version."""
+def test_modules_are_importable_through_a_symlink(monkeypatch, tmp_path):
+    """Moving conda to a larger disk leaves a symlink at the old path, and uv creates one for each version."""
     if weak := sandbox.weaknesses():
         pytest.skip(weak[0])
     (tmp_path / "real").mkdir()
@@ -175,15 +175,15 @@ def test_python_finds_its_modules_by_a_link_too(monkeypatch, tmp_path):
         assert ran(box, f"import moved; print(open({str(program)!r}).read())").printed == "found\nprint('found')\n"
 
 
-def test_each_link_on_the_way_to_python_is_there(monkeypatch, tmp_path):
-    """uv's begins at one in ~/.local/bin."""
+def test_intermediate_symlinks_to_the_interpreter_are_visible_in_the_sandbox(monkeypatch, tmp_path):
+    """For a Python that uv installed, the chain of symlinks starts in ~/.local/bin."""
     (tmp_path / "second").symlink_to(sys.executable)
     (tmp_path / "first").symlink_to("second")
     monkeypatch.setattr(sys, "executable", str(tmp_path / "first"))
     assert str(tmp_path / "second") in set(sandbox._shown())
 
 
-def test_a_process_gets_its_descriptors_whatever_their_numbers_are_here():
+def test_high_numbered_file_descriptors_are_passed_to_a_sandboxed_process():
     ours = [os.dup(0) for _ in range(500)]
     try:
         with sandbox.Zygote(isolated=False) as zygote, sandbox.Sandbox(zygote) as box:
@@ -193,8 +193,8 @@ def test_a_process_gets_its_descriptors_whatever_their_numbers_are_here():
             os.close(fd)
 
 
-def test_code_that_is_our_own_user_may_start_threads_however_many_we_have(monkeypatch):
-    """The kernel counts them together, and a desktop alone has a thousand."""
+def test_code_running_as_the_graders_user_can_start_threads_despite_the_process_limit(monkeypatch):
+    """The kernel counts all of a user's threads toward the limit, and a desktop session alone has a thousand."""
     if os.geteuid() == 0:
         pytest.skip("root is not limited")
     monkeypatch.setattr(sandbox, "ResourceLimits", functools.partial(ResourceLimits, processes=1))
@@ -203,7 +203,7 @@ def test_code_that_is_our_own_user_may_start_threads_however_many_we_have(monkey
         assert ran(box, cell).printed == "ran\n"
 
 
-def test_code_is_a_user_of_its_own_that_cannot_touch_the_graders_files(refused, tmp_path):
+def test_code_runs_as_a_separate_user_that_cannot_write_the_graders_files(refused, tmp_path):
     tmp_path.chmod(0o755)
     (tmp_path / "results.json").write_text("kept")
     with sandbox.Sandbox(refused) as box:
@@ -212,7 +212,7 @@ def test_code_is_a_user_of_its_own_that_cannot_touch_the_graders_files(refused, 
     assert (tmp_path / "results.json").read_text() == "kept"
 
 
-def test_it_works_where_few_files_may_be_open_as_in_a_terminal_of_macos():
+def test_the_sandbox_works_with_the_low_open_file_limit_of_macos():
     before = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (256, before[1]))
     try:
@@ -222,14 +222,14 @@ def test_it_works_where_few_files_may_be_open_as_in_a_terminal_of_macos():
         resource.setrlimit(resource.RLIMIT_NOFILE, before)
 
 
-def test_a_process_that_has_left_its_group_and_session_ends_with_the_sandbox(refused):
+def test_a_daemonized_process_is_killed_when_the_sandbox_closes(refused):
     with sandbox.Sandbox(refused) as box, started(box, DAEMON) as child:
         child.result(20)
         assert running()
     until(lambda: not running(), "its end")
 
 
-def test_a_process_that_is_killed_as_soon_as_it_is_there_ends(refused):
+def test_a_process_can_be_killed_immediately_after_launch(refused):
     home = orphans.private_directory("home")
     with sandbox.Sandbox(refused) as box:
         for _ in range(50):
@@ -238,8 +238,8 @@ def test_a_process_that_is_killed_as_soon_as_it_is_there_ends(refused):
             assert until(process.poll, "its end") == -signal.SIGKILL
 
 
-def test_who_has_ended_before_we_look_is_nobody():
-    """Inside its namespace it had another number, and out here that is a stranger's."""
+def test_the_pidfd_of_an_exited_process_resolves_to_no_pid():
+    """The PID that a process had inside its namespace may belong to an unrelated process outside it."""
     ended = subprocess.Popen(["true"])
     handle = linux.libc_call("syscall", linux.SYS_PIDFD_OPEN, ended.pid, 0)
     ended.wait()
@@ -247,8 +247,8 @@ def test_who_has_ended_before_we_look_is_nobody():
     os.close(handle)
 
 
-def test_what_every_sandbox_is_forked_with_starts_no_thread():
-    """A library that does, as numpy's, waits for its threads at each fork, and for ever in a process that has none."""
+def test_importing_the_checks_that_the_zygote_preloads_starts_no_thread():
+    """A library with threads, such as numpy's, waits for them at each fork, and forever in a child that lacks them."""
     code = (
         "import importlib, os; from labsupport.lessons import catalogue\n"
         "for lesson in catalogue.lessons():\n"

@@ -56,7 +56,7 @@ def architecture(request):
         ("setsockopt", (3, 6, 7), ALLOWED),  # TCP_SYNCNT
     ],
 )
-def test_a_call_is_judged_by_its_arguments(architecture, name, arguments, expected):
+def test_a_system_call_is_filtered_by_its_arguments(architecture, name, arguments, expected):
     program = seccomp.build_filter(architecture)
     assert run_filter(program, architecture.audit_arch, architecture.syscalls[name], arguments) == expected
 
@@ -68,7 +68,7 @@ def test_exactly_the_listed_calls_are_denied_whatever_their_arguments(architectu
     assert len(denied) == 16
 
 
-def test_calls_through_another_interface_are_denied(architecture):
+def test_calls_through_the_i386_or_x32_abi_are_denied(architecture):
     program = seccomp.build_filter(architecture)
     assert run_filter(program, AUDIT_ARCH_I386, 1) == DENIED
     assert run_filter(program, architecture.audit_arch, 0x40000000 | 1) == DENIED

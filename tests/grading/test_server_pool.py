@@ -1,4 +1,4 @@
-"""A broker is lent to one check after another, and none of them notices; one that was hurt is not lent again."""
+"""Successive checks reuse a broker without affecting each other, and a damaged broker is not reused."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from labsupport.node.verdict import Outcome
 from labsupport.services import RabbitMQ, Redis, running_services
 
 
-def test_a_broker_that_runs_is_lent_again_and_one_that_does_not_is_not():
+def test_a_running_broker_is_reused_and_a_crashed_one_is_replaced():
     with Servers() as servers:
         with servers.lend(RabbitMQ) as first:
             pass
@@ -25,7 +25,7 @@ def test_a_broker_that_runs_is_lent_again_and_one_that_does_not_is_not():
         with servers.lend(RabbitMQ) as fourth:
             assert fourth.nodes[0].state == "running"
         process = psutil.Process(fourth.nodes[0].pid)
-        process.kill()  # by whomever, while nobody has it
+        process.kill()  # This simulates a crash while no check is using the broker.
         process.wait()
         with servers.lend(RabbitMQ) as fifth:
             assert fifth.nodes[0].state == "running"
@@ -33,7 +33,7 @@ def test_a_broker_that_runs_is_lent_again_and_one_that_does_not_is_not():
     assert not {first, fourth, fifth} & set(running_services())
 
 
-def test_a_server_without_namespaces_knows_nothing_of_the_check_before():
+def test_a_server_without_namespaces_is_replaced_for_each_check():
     with Servers() as servers:
         with servers.lend(Redis) as first:
             pass
@@ -41,21 +41,21 @@ def test_a_server_without_namespaces_knows_nothing_of_the_check_before():
             assert second is not first and first not in running_services()
 
 
-def test_a_server_that_an_error_was_about_is_not_lent_again():
+def test_a_server_is_not_reused_after_a_service_error():
     with Servers() as servers:
         with pytest.raises(ServiceError), servers.lend(RabbitMQ) as first:
             raise ServiceError("it does not answer")
         assert first not in running_services()
 
 
-def test_a_check_that_kills_its_broker_and_does_not_restart_it_ends_its_namespace_too():
+def test_a_broker_that_a_check_leaves_killed_is_discarded_without_a_namespace_error():
     with Servers() as servers:
         with servers.lend(RabbitMQ) as rabbit, rabbit.namespace():
             rabbit.nodes[0].kill()
         assert rabbit not in running_services()
 
 
-def test_an_answer_that_fills_a_server_is_told_so_whatever_the_check_says(monkeypatch):
+def test_an_answer_that_exceeds_a_servers_memory_limit_fails(monkeypatch):
     monkeypatch.setattr(server_pool, "MAX_SERVER_MB", 60)
     with Servers() as servers:
         with pytest.raises(Decided) as decided, servers.lend(Redis) as store:

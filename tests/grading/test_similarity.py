@@ -54,7 +54,7 @@ def test_a_copy_with_other_names_and_comments_is_found():
     assert (group.exercise, group.learners) == ("99.5", ("ann", "bob")) and group.share > 0.9
 
 
-def test_a_copy_in_another_order_is_found():
+def test_a_copy_with_reordered_methods_is_found():
     clock = RIGHT["99.1"].split("    def ")
     (group,) = found(
         exercise="99.1", ann="    def ".join(clock), bob="    def ".join([clock[0], clock[3], *clock[1:3]])
@@ -62,16 +62,16 @@ def test_a_copy_in_another_order_is_found():
     assert group.learners == ("ann", "bob")
 
 
-def test_all_who_copied_from_one_another_are_one_group():
+def test_all_copies_of_one_answer_form_one_group():
     (group,) = found(dan=RING, ann=RENAMED, cy=APART, bob=f"{RING}\n")
     assert group.learners == ("ann", "bob", "dan")
 
 
-def test_what_was_given_out_does_not_count():
+def test_the_provided_stub_does_not_count_as_copying():
     assert found(exercise="99.1", ann=STUBS["99.1"], bob=f"{STUBS['99.1']}\nx = 1") == ()
 
 
-def test_our_solution_does_not_count():
+def test_the_reference_solution_does_not_count_as_copying():
     for lesson in catalogue.lessons():
         pristine = Pristine.of(lesson)
         solved = pristine.assemble(read((release.SOLUTIONS / f"{lesson.notebook}.ipynb").read_bytes())[0])
@@ -87,7 +87,7 @@ def without_given_code(source, pristine):
 
 
 @pytest.mark.parametrize("exercise", [one.id for lesson in catalogue.lessons() for one in lesson.exercises])
-def test_right_answers_that_were_written_apart_are_not_alike(exercise):
+def test_independently_written_right_answers_are_not_reported_as_similar(exercise):
     folder = pathlib.Path(__file__).parents[1] / "right_answers" / exercise
     pristine = Pristine.of(catalogue.lesson(exercise[:2]))
     answers = {path.stem: without_given_code(path.read_text("utf-8"), pristine) for path in folder.glob("*.py")}
@@ -96,12 +96,12 @@ def test_right_answers_that_were_written_apart_are_not_alike(exercise):
 
 
 @pytest.mark.parametrize("source", ["", "def broken(:", "'''" * 30_000, "((" * 30_000, "\0", "x " * 90_000])
-def test_code_that_nobody_can_read_is_like_itself_at_most(source):
+def test_unparsable_code_does_not_crash_the_comparison(source):
     assert len(found(ann=source, bob=source, cy=RING)) <= 1
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_the_clusters_are_those_that_a_comparison_of_all_pairs_finds(seed):
+def test_the_clusters_match_a_brute_force_comparison_of_all_pairs(seed):
     chance = random.Random(seed)
     originals = [chance.sample(range(2000), chance.randrange(40, 120)) for _ in range(6)]
     answers = {}

@@ -61,14 +61,14 @@ FORMS: dict[str, Callable[[list[list]], bytes]] = {
 
 
 @pytest.mark.parametrize("form", FORMS)
-def test_every_form_of_a_class_list_gives_the_same_learners(form, tmp_path):
+def test_every_file_format_of_a_class_list_gives_the_same_learners(form, tmp_path):
     (tmp_path / "class").write_bytes(FORMS[form](CLASS))
     entries = roster.read(tmp_path / "class").entries
     assert [(entry.name, entry.id) for entry in entries] == [("Müller, Zoë", "17"), ("Ben O’Neill", "18")]
 
 
 @pytest.mark.parametrize("form", FORMS)
-def test_every_form_of_the_changes_gives_the_same_adjustments(form, tmp_path):
+def test_every_file_format_of_the_changes_gives_the_same_adjustments(form, tmp_path):
     (tmp_path / ("changes.xlsx" if form == "workbook" else "changes.csv")).write_bytes(FORMS[form](CHANGES))
     changes = instructor.read_changes(tmp_path)
     assert changes.of(Owner("Zoë Müller"), "01.1") == Adjustment(-0.5, None, CHANGES[1][4])

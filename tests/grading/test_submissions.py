@@ -23,14 +23,14 @@ def owners(*names, outer="class"):
         ("ann_1_2_Lab_vera_attempt_2026-12-07-09-15-02_a.ipynb", ("ann", "1", False)),
         ("Lab_ann_attempt_2026-12-07-09-15-02_Vera_5_assignsubmission_file_a.ipynb", ("ann", "", False)),
         ("team_rocket_1024_90100_work.zip", ("team_rocket", "1024", False)),
-        ("mu\u0308ller_LATE_1025_90101_work.zip", ("m\u00fcller", "1025", True)),  # as macOS unpacks it
+        ("mu\u0308ller_LATE_1025_90101_work.zip", ("m\u00fcller", "1025", True)),  # macOS unpacks it in NFD form.
         ("anon_Ab3Cd_90101_work 1.ipynb", ("anon_Ab3Cd", "", False)),
         ("LATE_anon_Xy9Zz_97_00_start_here.ipynb.txt", ("anon_Xy9Zz", "", True)),
         ("Ann van Dam_17_assignsubmission_file_/deep/a.ipynb", ("Ann van Dam", "17", False)),
         ("Ann van Dam_17_assignsubmission_file_a.ipynb", ("Ann van Dam", "17", False)),
     ],
 )
-def test_an_lms_names_the_learner(name, owner):
+def test_an_lms_file_name_identifies_the_learner(name, owner):
     assert owners(name) == {name: owner}
 
 
@@ -66,7 +66,7 @@ def test_only_the_outermost_name_counts(name):
         {"00_start_here.ipynb": "class", "lessons/12_work_queues.ipynb": "class"},
     ],
 )
-def test_a_folder_or_a_file_names_the_learner(tree):
+def test_a_folder_or_file_name_identifies_the_learner(tree):
     assert {name: owner for name, (owner, _, _) in owners(*tree).items()} == tree
 
 
@@ -79,11 +79,11 @@ def test_a_folder_or_a_file_names_the_learner(tree):
         ("ann/a.ipynb", ""),
     ],
 )
-def test_feedback_has_the_name_by_which_the_lms_gives_it_back(name, reply):
+def test_the_feedback_name_keeps_the_prefix_that_the_lms_needs_to_return_it(name, reply):
     assert [one.reply for one in submissions.owners([name], "class", LESSONS)] == [reply]
 
 
-def test_what_lies_beside_the_learners_folders_is_nobodys():
+def test_class_lists_notes_and_hidden_files_are_not_submissions():
     assert set(owners("ann/notes.txt", "bob.html", "cy.7z", "class.csv", "read me.txt", ".DS_Store", "ann/.x")) == {
         "ann/notes.txt",
         "bob.html",
@@ -91,7 +91,7 @@ def test_what_lies_beside_the_learners_folders_is_nobodys():
     }
 
 
-def test_files_are_found_in_folders_and_zip_files_and_alone(tmp_path):
+def test_submissions_are_found_in_folders_in_zip_files_and_as_single_files(tmp_path):
     for name in ("in/ann/a.ipynb", "in/.git/a.ipynb", "in/bob.ipynb", "class.zip", "dan.ipynb"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_bytes(b"{}")
@@ -110,7 +110,7 @@ def test_files_are_found_in_folders_and_zip_files_and_alone(tmp_path):
     ]
 
 
-def test_learners_whose_files_and_folders_are_named_one_by_one_are_told_apart(tmp_path):
+def test_paths_passed_individually_keep_similar_learner_names_distinct(tmp_path):
     for name in ("team-1.ipynb", "team-2.ipynb", "jane.doe/00_start_here.ipynb", "jane.roe/00_start_here.ipynb"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).touch()
@@ -118,6 +118,6 @@ def test_learners_whose_files_and_folders_are_named_one_by_one_are_told_apart(tm
     assert {one.owner.name for one in found} == {"team-1", "team-2", "jane.doe", "jane.roe"}
 
 
-def test_a_place_that_does_not_exist_is_an_error(tmp_path):
+def test_a_missing_path_is_an_error(tmp_path):
     with pytest.raises(LearnerError, match="no file or folder"):
         submissions.find([str(tmp_path / "nowhere")], lambda _: {}, LESSONS)

@@ -1,4 +1,4 @@
-"""Where submitted code cannot be isolated, the grader says so before it runs any, and asks if it is on a terminal."""
+"""Where submitted code cannot be isolated, the grader warns first, and asks for confirmation on a terminal."""
 
 from __future__ import annotations
 

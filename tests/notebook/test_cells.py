@@ -1,4 +1,4 @@
-"""What the lessons' cells call: bad input gets a clear error, and the learner's record is kept beside the notebooks."""
+"""Test the functions that lesson cells call: bad input gets a clear error, and the learner's progress is recorded."""
 
 from __future__ import annotations
 
@@ -32,17 +32,17 @@ class UnfinishedEcho(Node):
         raise NotImplementedError("yours")
 
 
-def test_an_unknown_exercise_names_those_that_exist():
+def test_the_error_for_an_unknown_exercise_lists_the_valid_ones():
     with pytest.raises(LearnerError, match=r"There is no exercise '00.9'(.|\n)*00\.1"):
         cells.check("00.9", print)
 
 
-def test_too_many_objects_show_the_right_call():
+def test_the_error_for_too_many_arguments_shows_the_correct_call():
     with pytest.raises(LearnerError, match=r'write check\("00.1", Echoer\)'):
         cells.check("00.1", print, print)
 
 
-def test_a_called_function_is_recognised():
+def test_passing_none_instead_of_the_answer_is_explained():
     with pytest.raises(LearnerError, match=r"Echoer is None \(NoneType\)"):
         cells.check("00.1", None)
 
@@ -54,16 +54,16 @@ def test_a_check_is_recorded(fresh_record):
     assert (entry["kind"], entry["exercise"], entry["outcome"]) == ("check", "00.1", "not started")
 
 
-def test_a_check_that_is_stopped_says_so_in_one_line(monkeypatch):
+def test_an_interrupted_check_raises_a_learner_error(monkeypatch):
     def stop(playing, situations):
-        raise KeyboardInterrupt  # as the notebook's stop button does, at whatever line the main thread is
+        raise KeyboardInterrupt  # The notebook's stop button raises this wherever the main thread is.
 
     monkeypatch.setattr(cells.NowPlaying, "tell", stop)
     with pytest.raises(LearnerError, match="You stopped the check"):
         cells.check("00.1", UnfinishedEcho)
 
 
-def test_under_nbgrader_a_wrong_answer_raises_what_its_card_says(monkeypatch):
+def test_under_nbgrader_an_answer_that_does_not_pass_raises_its_verdict(monkeypatch):
     monkeypatch.setenv("NBGRADER_EXECUTION", "autograde")
     with pytest.raises(LearnerError, match=r"NOT STARTED 00\.1"):
         cells.check("00.1", UnfinishedEcho)
@@ -76,17 +76,17 @@ def test_under_nbgrader_the_feedback_does_not_contain_the_reference_solution(mon
     assert "ctx.reply" not in cells.check("00.1", UnfinishedEcho).page()
 
 
-def test_hints_come_one_rung_at_a_time_and_the_last_one_stays():
+def test_each_call_reveals_one_more_hint_until_all_are_shown():
     assert [len(cells.hint("00.1").rows) for _ in range(4)] == [1, 2, 3, 3]
 
 
-def test_progress_counts_what_passed_and_survives_a_damaged_record(fresh_record):
+def test_progress_counts_passed_exercises_and_skips_damaged_lines(fresh_record):
     fresh_record.write_text('{"kind": "check", "exercise": "00.1", "outcome": "pass"}\nnot json\n{"kind": 3}\n[]\n')
     shown = cells.progress()
     assert shown.caption.startswith("Your progress: 1 of ") and "✓ 00.1  ○ 00.2" in shown.text()
 
 
-def test_a_record_that_cannot_be_written_stops_nothing(monkeypatch, tmp_path):
+def test_entries_are_kept_in_memory_until_the_progress_file_is_writable(monkeypatch, tmp_path):
     monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "missing" / "progress.jsonl"))
     assert [len(cells.hint("00.1").rows) for _ in range(2)] == [1, 2]
     (tmp_path / "missing").mkdir()

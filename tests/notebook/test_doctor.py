@@ -1,4 +1,4 @@
-"""The doctor: what it says of each system."""
+"""Test the doctor's report on each system."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ def without_rabbitmq(monkeypatch):
 
 @pytest.fixture
 def few_systems(monkeypatch):
-    """Those that start fast, and what needs the one that is missing."""
+    """Limit the doctor to systems that start quickly, the missing RabbitMQ, and Celery, which depends on it."""
     monkeypatch.setattr(services, "kinds", lambda: [Nats, Redis, RabbitMQ, Etcd, CeleryWorkers])
 
 
 @pytest.mark.long
-def test_it_starts_every_system_and_leaves_none():
+def test_the_doctor_starts_every_system_and_leaves_none_running():
     found = list(doctor.report())
     assert [each.system for each in found] == TITLES
     for each in found:
@@ -41,12 +41,12 @@ def test_it_starts_every_system_and_leaves_none():
     assert running_services() == []
 
 
-def test_it_knows_which_lesson_needs_what():
+def test_the_report_lists_the_lessons_that_need_each_system():
     needs = {each.system: each.needs for each in doctor.report(start=False)}
     assert list(needs) == TITLES and needs["NATS"][0] == "04" and needs["etcd"][:2] == ("00", "08")
 
 
-def test_what_is_missing_is_named_with_the_line_that_installs_it(few_systems, without_rabbitmq):
+def test_a_missing_system_is_reported_with_its_install_command(few_systems, without_rabbitmq):
     systems = {each.system: each for each in doctor.report()}
     missing = systems["RabbitMQ"]
     assert (missing.ok, missing.ready_ms, missing.source) == (False, None, "")
@@ -55,7 +55,7 @@ def test_what_is_missing_is_named_with_the_line_that_installs_it(few_systems, wi
     assert all(systems[title].ok for title in ("NATS", "Redis", "etcd", "Thrift"))
 
 
-def test_the_table_says_it_in_words(few_systems, without_rabbitmq, capsys):
+def test_the_printed_table_shows_each_status_and_the_advice(few_systems, without_rabbitmq, capsys):
     assert doctor.main(None) == 1
     shown = capsys.readouterr().out
     assert "missing" in shown and "ready" in shown
@@ -82,7 +82,7 @@ def test_in_a_notebook_it_is_a_table_with_a_text_alternative(without_rabbitmq):
     assert f"{len(TITLES) - 1} of {len(TITLES)} systems are ready" in shown
 
 
-def test_what_comes_at_first_use_is_not_fetched_by_a_look(monkeypatch):
+def test_a_system_that_is_downloaded_on_first_use_is_reported_without_fetching_it(monkeypatch):
     monkeypatch.setattr(ZooKeeper, "to_come", lambda: "96 MB of JARs")
     (found,) = [each for each in doctor.report(start=False) if each.system == "ZooKeeper"]
     assert (found.ok, found.source, found.ready_ms) == (True, "", None)
@@ -90,19 +90,19 @@ def test_what_comes_at_first_use_is_not_fetched_by_a_look(monkeypatch):
     assert "96 MB of JARs" in found.advice and "labsupport fetch" in found.advice
 
 
-def test_a_command_can_be_copied_whole_wherever_the_course_lies(monkeypatch):
+def test_the_suggested_command_quotes_a_path_with_spaces(monkeypatch):
     monkeypatch.setattr(doctor.sys, "executable", "/my courses/bin/python")
     found = doctor._examine(ZooKeeper.pin, "96 MB of JARs", ZooKeeper.find_program, None)
     assert found.advice.endswith("'/my courses/bin/python' -m labsupport fetch")
 
 
-def test_an_address_in_the_environment_is_the_source(monkeypatch):
+def test_a_url_in_the_environment_is_reported_as_the_source(monkeypatch):
     monkeypatch.setenv("LAB_ETCD_URL", "http://127.0.0.1:1")
     (etcd,) = [each for each in doctor.report(start=False) if each.system == "etcd"]
     assert etcd.source == "LAB_ETCD_URL"
 
 
-def test_the_course_offers_it_by_its_name():
+def test_doctor_is_exported_from_the_package():
     import labsupport
 
     assert labsupport.doctor is doctor.doctor

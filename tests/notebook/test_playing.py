@@ -1,4 +1,4 @@
-"""What a check is at is said while it runs, and leaves nothing but the verdict."""
+"""A running check shows its current case, and only the verdict remains when it finishes."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ catalogue.find = lambda _: own(slow, takes=("f",))
 
 @pytest.fixture
 def outputs(monkeypatch, tmp_path):
-    """What each cell shows in the end."""
+    """Return a function that runs cells in a kernel and returns each cell's final outputs."""
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     monkeypatch.setenv("LAB_PROGRESS_FILE", str(tmp_path / "progress.jsonl"))
 
@@ -46,7 +46,7 @@ def outputs(monkeypatch, tmp_path):
     return run
 
 
-def test_the_verdict_takes_the_place_of_the_line_that_told_where_the_check_is(outputs):
+def test_the_verdict_replaces_the_progress_line(outputs):
     checked, told = outputs('print("mine")\ncells.check("99.1", print)', "print(shown)")
     assert [output.output_type for output in checked] == ["stream", "display_data", "execute_result"]
     assert checked[1].data == {} and checked[2].data[VERDICT_MIME]["outcome"] == "pass"

@@ -1,4 +1,4 @@
-"""Where a learner stands: what was checked and passed counts as done, and the first thing left comes next."""
+"""Test the progress report: a passed exercise counts as done, and the first unfinished one is next."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ def written(monkeypatch, tmp_path):
     monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "progress.jsonl"))
     record.add("check", exercise="00.1", outcome="fail")
     record.add("check", exercise="00.1", outcome="pass")
-    record.add("check", exercise="00.1", outcome="fail")  # what has once passed stays done
+    record.add("check", exercise="00.1", outcome="fail")  # An exercise that has passed once stays done.
     record.add("check", exercise="01.1", outcome="fail")
     record.add("check", exercise="01.2", outcome="not started")
     record.add("hint", exercise="00.2", rung=2)
 
 
-def test_done_tried_and_to_do_are_told_apart_and_counted(written):
+def test_exercises_are_classified_as_done_tried_or_to_do_and_counted(written):
     found = progress.standing()
     states = {one["id"]: one for lesson in found["lessons"] for one in lesson["exercises"]}
     assert (states["00.1"]["state"], states["00.1"]["checks"]) == ("done", 3)
@@ -30,14 +30,14 @@ def test_done_tried_and_to_do_are_told_apart_and_counted(written):
     assert (found["done"], found["of"], found["next"]) == (1, len(states), "00.2")
 
 
-def test_the_command_prints_one_document_or_the_map(written, capsys):
+def test_the_command_prints_json_or_the_course_map(written, capsys):
     assert progress.main(argparse.Namespace(json=True)) == 0
     assert json.loads(capsys.readouterr().out) == progress.standing()
     assert progress.main(argparse.Namespace(json=False)) == 0
     assert "✓ 00.1  ○ 00.2" in capsys.readouterr().out
 
 
-def test_the_command_reads_the_record_that_is_beside_the_lessons(monkeypatch, capsys, tmp_path):
+def test_the_command_reads_the_progress_file_in_the_lessons_folder(monkeypatch, capsys, tmp_path):
     monkeypatch.setenv(record.ENVIRONMENT, "")
     monkeypatch.delenv(record.ENVIRONMENT)
     monkeypatch.setattr(progress, "LESSONS", tmp_path)
@@ -46,14 +46,14 @@ def test_the_command_reads_the_record_that_is_beside_the_lessons(monkeypatch, ca
     assert json.loads(capsys.readouterr().out)["done"] == 1
 
 
-def test_the_map_has_a_sign_for_each_exercise_and_says_what_comes_next(written):
+def test_the_course_map_has_a_symbol_for_each_exercise_and_names_the_next_one(written):
     found = progress.course_map(progress.standing())
     assert found.rows[0] == ("00 · Start here: nodes, messages and failures", "✓ 00.1  ○ 00.2")
     assert found.rows[1][1].startswith("◐ 01.1  ○ 01.2")
     assert found.caption.startswith("Your progress: 1 of ") and found.caption.endswith("next is 00.2")
 
 
-def test_a_course_that_is_done_says_so(written):
+def test_a_finished_course_is_reported_as_complete(written):
     for lesson in progress.standing()["lessons"]:
         for one in lesson["exercises"]:
             record.add("check", exercise=one["id"], outcome="pass")

@@ -232,7 +232,7 @@ def test_lab_creates_the_working_folder_and_later_updates_it(from_wheel, tmp_pat
     assert sources(lesson)["setup"] == sources(ROOT / LESSON)["setup"]
 
 
-def test_commands_that_need_a_working_folder_or_solutions_say_so(from_wheel, tmp_path):
+def test_commands_report_a_missing_working_folder_or_missing_solutions(from_wheel, tmp_path):
     for command in ("progress", "update"):
         assert "labsupport init" in from_wheel.run("labsupport", command, cwd=tmp_path, status=2)
     export = ["export", "gradescope", "00", "--out", "autograder"]

@@ -1,4 +1,4 @@
-"""What the tests of several pictures look at."""
+"""A trace fixture that the tests of several views share."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs to draw: one in which everything happens that a picture can show."""
+"""Test data for the views: a fake service, and a run with every kind of event that a diagram can show."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from labsupport.sim.core import Violated
 
 
 class Servers:
-    """Something with nodes, which can be looked at and refuse to be killed."""
+    """A fake service whose nodes report their vitals and raise an error when they are killed."""
 
     title = "Servers"
 
@@ -75,7 +75,7 @@ class Client(Node):
 
 
 def eventful(until_s: float = 0.6) -> Trace:
-    """Losses, duplicates, overtaking, a crash, a pause, a partition, operations, and a violation at the end."""
+    """Return a trace with losses, duplicates, reordering, a crash, a pause, a partition, operations and a violation."""
     faults = Faults(link=Link(delay_ms=40, loss=0.2, duplicate=0.2))
     world = World(Server, nodes=3, seed=3, clients={"c1": Client}, faults=faults)
     world.advance(until_s / 6)

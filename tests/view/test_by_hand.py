@@ -77,7 +77,7 @@ TO_N2 = "Message hail(number=1) from n1 to n2"
 TO_N3 = "Message hail(number=1) from n1 to n3"
 
 
-def test_a_message_is_delivered_dropped_or_duplicated_and_that_is_taken_back():
+def test_a_message_can_be_delivered_dropped_or_duplicated_and_the_step_undone():
     hand = ByHand(Hailer, nodes=3)
     shown = Shown(hand)
     assert "Deliver" not in shown.buttons
@@ -162,7 +162,7 @@ def test_the_messages_of_a_broadcast_from_every_node_do_not_cover_each_other():
     assert min(itertools.starmap(math.dist, itertools.combinations(centers, 2))) >= network_picture.MESSAGE_RADIUS
 
 
-def test_the_view_that_was_shown_last_follows_calls():
+def test_only_the_most_recently_shown_view_updates_on_method_calls():
     hand = ByHand(Hailer, nodes=3)
     first, last = Shown(hand), Shown(hand)
     last.click(TO_N2)
@@ -171,7 +171,7 @@ def test_the_view_that_was_shown_last_follows_calls():
     assert "Deliver" not in last.buttons
 
 
-def test_without_widgets_everything_is_there_in_words_and_as_a_page():
+def test_the_text_and_static_html_show_the_state_and_choices_without_widgets():
     bundle = HandView(ByHand(Hailer, nodes=2).take("deliver"))._repr_mimebundle_()
     for form in (bundle["text/html"], bundle["text/plain"]):
         assert "n2" in form and "crash n1" in form and "heard" in form and "_hidden" not in form

@@ -1,4 +1,4 @@
-"""What a search has found is drawn; what it has not found is said."""
+"""An exploration is shown as a diagram if it found a violation, and as a text summary otherwise."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class OneClaim(Property):
         return f"{node} leads <twice>" if self.count > 1 else ""
 
 
-def test_a_finding_is_a_sentence_and_the_run_that_proves_it():
+def test_a_finding_is_shown_as_a_summary_and_a_counterexample_run():
     found = explore(Greedy, nodes=2, properties=[OneClaim], schedules=0)
     for explored in (found, found.finding):
         bundle = Explored(explored)._repr_mimebundle_()
@@ -50,7 +50,7 @@ def test_a_finding_is_a_sentence_and_the_run_that_proves_it():
         assert "<twice>" not in bundle["text/html"]
 
 
-def test_a_search_without_a_finding_says_what_it_has_tried():
+def test_a_search_without_a_finding_shows_its_summary():
     explored = explore(Greedy, nodes=2, states=50, schedules=4)
     assert html.escape(str(explored)) in Explored(explored)._repr_mimebundle_()["text/html"]
 

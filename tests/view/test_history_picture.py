@@ -1,4 +1,4 @@
-"""The picture of a history marks what proves an anomaly, shows an order where there is one, and says both in words."""
+"""The history view highlights an anomaly's operations or shows a valid linearization, and describes both in text."""
 
 from __future__ import annotations
 
@@ -37,13 +37,13 @@ def drawing(picture: HistoryPicture) -> xml.dom.minidom.Document:
 
 
 def boxes(picture: HistoryPicture) -> dict[str, xml.dom.minidom.Element]:
-    """The frames by the operation that their tooltips name."""
+    """Map each operation, as named in its tooltip, to the outline of its box."""
     groups = drawing(picture).getElementsByTagName("g")
     return {g.getElementsByTagName("title")[0].firstChild.data: g.getElementsByTagName("path")[0] for g in groups}
 
 
 def numbers(picture: HistoryPicture) -> dict[str, str]:
-    """The number in each box, by the operation that its tooltip names."""
+    """Map each operation, as named in its tooltip, to the number in its box."""
     found = {}
     for group in drawing(picture).getElementsByTagName("g"):
         title, words = (group.getElementsByTagName(tag)[0].firstChild.data for tag in ("title", "text"))
@@ -51,7 +51,7 @@ def numbers(picture: HistoryPicture) -> dict[str, str]:
     return found
 
 
-def test_the_operations_of_the_proof_are_numbered_and_framed():
+def test_the_operations_of_an_anomaly_are_numbered_and_outlined():
     finding = linearizable(STALE)
     picture = HistoryPicture(STALE, finding)
     thick = {name for name, frame in boxes(picture).items() if frame.getAttribute("stroke-width") == "3"}
@@ -60,7 +60,7 @@ def test_the_operations_of_the_proof_are_numbered_and_framed():
     assert sorted(filter(None, numbers(picture).values())) == ["1", "2", "3"]
 
 
-def test_the_sentence_and_every_reason_stand_beside_it_and_in_the_text():
+def test_the_summary_and_every_reason_appear_in_the_html_and_the_text():
     finding = linearizable(STALE)
     picture = HistoryPicture(finding)
     bundle = picture._repr_mimebundle_()
@@ -70,21 +70,21 @@ def test_the_sentence_and_every_reason_stand_beside_it_and_in_the_text():
     assert len(picture.shown) == len(finding.anomalies[0].operations)
 
 
-def test_endings_differ_in_form():
+def test_completed_failed_and_unknown_operations_have_different_outlines():
     frames = {name.split(":")[1].split(" [")[0].strip(): frame for name, frame in boxes(HistoryPicture(STALE)).items()}
     unknown, failed, known = frames["write('<9>') -> ?"], frames["write(10) -> failed"], frames["write(1)"]
     assert len({frame.getAttribute("stroke-dasharray") for frame in (unknown, failed, known)}) == 3
     assert not unknown.getAttribute("d").endswith("z") and known.getAttribute("d").endswith("z")
 
 
-def test_where_an_order_explains_all_answers_the_numbers_are_that_order():
+def test_a_linearizable_history_is_numbered_in_linearization_order():
     finding = linearizable(GOOD)
     assert len(finding.witness) == len(GOOD)
     wanted = {repr(operation): str(number) for number, operation in enumerate(finding.witness, 1)}
     assert numbers(HistoryPicture(GOOD, finding)) == wanted
 
 
-def test_of_a_long_history_the_proof_is_shown():
+def test_a_long_history_is_reduced_to_the_operations_of_the_anomaly():
     draw, operations = random.Random(3), []
     for number in range(300):
         for client in "abc":
@@ -99,6 +99,6 @@ def test_of_a_long_history_the_proof_is_shown():
     assert f"{picture.left_out:,} other operations are not shown" in picture.html()
 
 
-def test_a_history_without_operations_is_no_error():
+def test_an_empty_history_can_be_shown():
     assert HistoryPicture(History()).text() == ""
     assert "is linearizable" in HistoryPicture(History(), linearizable(History())).html()

@@ -1,4 +1,4 @@
-"""Latencies are drawn over one axis, and said in words."""
+"""Latencies are plotted on a shared axis and summarized in text."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from labsupport import Latencies, LearnerError
 
 
-def test_quantiles_are_those_within_which_that_part_came():
+def test_the_table_shows_the_count_median_p99_and_maximum():
     latencies = Latencies({"all": range(1, 101), "<one>": [2500.0]})
     assert latencies.table().rows == [
         ("all", "100", "50 ms", "99 ms", "100 ms"),
@@ -19,7 +19,7 @@ def test_quantiles_are_those_within_which_that_part_came():
     assert "p99" in latencies.text()
 
 
-def test_the_page_has_a_picture_with_words_for_it_and_a_table():
+def test_the_page_has_an_image_with_alt_text_and_a_table():
     page = Latencies({"a": [0.0, 0.2], "<b>": [3, 4, 500]}).page()
     picture = base64.b64decode(re.search(r'src="data:image/png;base64,([^"]+)"', page)[1])
     assert picture.startswith(b"\x89PNG") and len(picture) > 3000
@@ -27,11 +27,11 @@ def test_the_page_has_a_picture_with_words_for_it_and_a_table():
     assert "<b>" not in page.replace("<b></b>", "") and "<table>" in page
 
 
-def test_equal_times_are_drawn_too():
+def test_identical_latencies_can_be_plotted():
     assert "<img" in Latencies({"a": [1.0, 1.0]}).html()
 
 
 @pytest.mark.parametrize("series", [{}, {"a": []}, {"a": [-1.0]}])
-def test_what_cannot_be_drawn_is_refused(series):
+def test_empty_or_negative_latencies_are_rejected(series):
     with pytest.raises(LearnerError, match="no latencies to plot"):
         Latencies(series)

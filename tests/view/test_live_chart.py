@@ -1,4 +1,4 @@
-"""A live chart looks by itself, keeps a bounded number of looks, says everything in words, and ends with its broker."""
+"""A live chart polls in the background, keeps a bounded history, has a text form, and stops with its broker."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.waiting import until
 
 
 class Tank:
-    """Something with a gauge."""
+    """A fake service with a gauge."""
 
     title, nodes = "Tank", ("tank-0",)
 
@@ -28,7 +28,7 @@ class Tank:
         return {"full": self.level, "<empty>": 9 - self.level}
 
 
-def test_it_looks_by_itself_until_it_is_closed_and_all_forms_say_the_same(monkeypatch):
+def test_the_chart_polls_until_it_is_closed_and_its_text_and_html_agree(monkeypatch):
     monkeypatch.setattr(live_picture, "LOOK_S", 0.001)
     tank = Tank()
     with LiveChart(tank, "water") as chart:
@@ -38,7 +38,7 @@ def test_it_looks_by_itself_until_it_is_closed_and_all_forms_say_the_same(monkey
         until(lambda: chart.changes[-1][1]["full"] == 7, "another look")
         tank.level = 5
     ended, after_s = len(chart.changes), chart.after_s
-    assert chart.changes[-1][1]["full"] == 5  # it looks once more at the end
+    assert chart.changes[-1][1]["full"] == 5  # The chart takes a final sample when it is closed.
     assert "5 full (peak 7), 4 <empty> (peak 9)" in chart.text() and "a <leak>" in chart.text()
     page = chart.page()
     for told in ("5 full", "4 &lt;empty&gt;", "a &lt;leak&gt;", 'role="img"', "Show as a table"):
@@ -48,7 +48,7 @@ def test_it_looks_by_itself_until_it_is_closed_and_all_forms_say_the_same(monkey
     assert (len(chart.changes), chart.after_s) == (ended, after_s)
 
 
-def test_a_long_watch_keeps_a_bounded_number_of_changes(monkeypatch):
+def test_a_long_running_chart_keeps_a_bounded_number_of_changes(monkeypatch):
     monkeypatch.setattr(live_picture, "LOOK_S", 0.0001)
     monkeypatch.setattr(live_picture, "MOST_CHANGES", 20)
     tank = Tank()
@@ -59,7 +59,7 @@ def test_a_long_watch_keeps_a_bounded_number_of_changes(monkeypatch):
     assert [seen["full"] for _, seen in chart.changes] == list(range(10, 30))
 
 
-def test_what_is_shown_is_drawn_anew_and_ends_with_its_table(monkeypatch):
+def test_a_displayed_chart_is_redrawn_and_its_final_version_has_a_table(monkeypatch):
     shown = []
 
     class Handle:
@@ -74,12 +74,12 @@ def test_what_is_shown_is_drawn_anew_and_ends_with_its_table(monkeypatch):
     assert shown[-1]["text/plain"] == chart.text()
 
 
-def test_names_at_the_ends_of_lines_never_stand_on_each_other():
+def test_line_labels_do_not_overlap():
     places = live_chart._ends([100.0, 100.0, 101.0, 30.0])
     assert places == [88.0, 75.0, 101.0, 30.0]
 
 
-def test_a_chart_of_a_real_queue_shows_its_jobs_and_ends_when_the_broker_does():
+def test_a_chart_of_a_real_queue_shows_its_jobs_and_stops_with_the_broker():
     before = set(threading.enumerate())
     with RabbitMQ() as rabbit, pika.BlockingConnection(pika.URLParameters(rabbit.url)) as connection:
         channel = connection.channel()

@@ -1,4 +1,4 @@
-"""Logs as rows of boxes say what the nodes have known at each step, in every form."""
+"""The log view shows each node's log at each step as a row of boxes, and also as text."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class Entry:
 
 
 class Keeper(Node):
-    """Appends something whenever its timer goes off, and commits all but the last."""
+    """A node that appends an entry whenever its timer fires, and commits all entries except the last."""
 
     def on_start(self, ctx):
         self.term, self.role, self.commit = ctx.load("term", 0) + 1, "leader" if ctx.me == "n1" else "follower", 0
@@ -54,13 +54,13 @@ def world():
 
 
 def pictures_at(shown: Logs, place: int) -> list[str]:
-    """What the script shows at an event."""
+    """Return the SVG of each node's log, as the view's script shows it at the event with index `place`."""
     known = shown.known["logs"]
     last = {lane: picture for at, lane, picture, _ in known["changes"] if at <= place}
     return ["".join(known["parts"][part] for part in known["pictures"][last[lane]]) for lane in sorted(last)]
 
 
-def test_at_each_event_the_boxes_are_those_that_the_node_had_then(world):
+def test_the_boxes_match_the_nodes_log_at_each_save(world):
     shown = Logs(world)
     saved = {"n1": 0, "n2": 0}
     for place, event in enumerate(world.trace):
@@ -70,7 +70,7 @@ def test_at_each_event_the_boxes_are_those_that_the_node_had_then(world):
     assert min(saved.values()) > 3
 
 
-def test_it_ends_as_the_world_has_ended_and_leaves_it_alone(world):
+def test_the_final_view_matches_the_world_and_does_not_modify_it(world):
     before = world.trace.digest()
     shown = Logs(world)
     for name, node in world.nodes.items():
@@ -81,7 +81,7 @@ def test_it_ends_as_the_world_has_ended_and_leaves_it_alone(world):
     assert world.trace.digest() == before
 
 
-def test_a_node_that_is_down_shows_what_it_had(world):
+def test_a_crashed_node_shows_its_last_log(world):
     shown = Logs(world)
     [crash] = world.trace.of_kind("crash")
     before, down = pictures_at(shown, crash.index - 1)[1], pictures_at(shown, crash.index)[1]
@@ -89,14 +89,14 @@ def test_a_node_that_is_down_shows_what_it_had(world):
     assert down.count("<rect") == before.count("<rect") > 0
 
 
-def test_a_run_by_hand_and_one_that_a_search_has_found_are_shown_alike():
+def test_the_view_accepts_a_by_hand_run_and_an_exploration_result():
     hand = ByHand(Keeper, nodes=2).take("timer 'write' of n1").take("timer 'write' of n1").take("crash n2")
     assert len(Logs(hand)._now["n1"].entries) == 2 and "✗ down" in Logs(hand)._now["n2"].words
     found = explore(Told, nodes=2, properties=[Short], schedules=0)
     assert sorted(len(row.entries) for row in Logs(found)._now.values())[-1] == 3
 
 
-def test_the_nodes_of_other_protocols_are_shown_with_what_they_have():
+def test_a_zab_style_node_is_shown_with_its_epoch_and_entries():
     class Zab(Node):
         def on_start(self, ctx):
             self.epoch, self.log, self.commit = 4, [[3, "red"], [4, "blue"]], 1
@@ -109,7 +109,7 @@ def test_the_nodes_of_other_protocols_are_shown_with_what_they_have():
     assert (row.words, row.entries) == ("n1 · epoch 4 · commit 1", ((3, "red"), (4, "blue")))
 
 
-def test_what_was_lost_by_hand_is_lost_when_the_run_is_repeated():
+def test_a_message_dropped_by_hand_is_also_dropped_in_the_replay():
     class Talker(Keeper):
         def on_start(self, ctx):
             super().on_start(ctx)
@@ -123,7 +123,7 @@ def test_what_was_lost_by_hand_is_lost_when_the_run_is_repeated():
     assert [len(row.entries) for row in Logs(hand)._now.values()] == [1, 0]
 
 
-def test_what_is_in_a_snapshot_is_one_box_and_long_logs_show_their_ends():
+def test_a_snapshot_is_one_box_and_a_long_log_shows_its_tail():
     entries = tuple((3, f"x={place}") for place in range(5, 13))
     drawn = "".join(logs._picture(logs.LogRow("n1", start=5, entries=entries, commit=7), 5, 0))
     assert "snapshot" not in drawn and drawn.count("<rect") == 8 and ">13</text>" in drawn
@@ -131,7 +131,7 @@ def test_what_is_in_a_snapshot_is_one_box_and_long_logs_show_their_ends():
     assert "snapshot" in drawn and drawn.count("<rect") == 3 and "<title>6: x=5, term 3" in drawn
 
 
-def test_of_a_long_command_the_box_has_the_end_and_the_tooltip_all():
+def test_a_long_command_is_shortened_in_its_box_and_complete_in_the_tooltip():
     drawn = "".join(logs._picture(logs.LogRow("n1", entries=((3, "write x 17"),)), 0, 1))
     assert ">x 17</text>" in drawn and "<title>1: write x 17, term 3" in drawn
 
@@ -146,7 +146,7 @@ def test_of_a_long_command_the_box_has_the_end_and_the_tooltip_all():
         (types.SimpleNamespace(term=1, op="get"), "get"),
     ],
 )
-def test_a_command_is_told_in_few_words(entry, said):
+def test_an_entrys_command_is_formatted_compactly(entry, said):
     assert logs._entry(entry) == (1, said)
 
 
@@ -155,7 +155,7 @@ def test_a_log_of_plain_values_shows_them(entry):
     assert logs._entry(entry) == ("–", str(entry))
 
 
-def test_the_logs_stand_below_each_other_also_as_text():
+def test_the_text_table_aligns_the_logs_by_index():
     rows = [logs.LogRow("n1", 1, ((2, "y"), (3, "z")), 2), logs.LogRow("n2", entries=((1, "x"),))]
     assert logs.log_table(rows).header == ("node", "1", "2", "3")
     assert logs.log_table(rows).rows == [("n1", "snapshot", "2 y", "3 z"), ("n2", "1 x", "", "")]

@@ -1,4 +1,4 @@
-"""A panel shows every node of a real system as it is, does what its buttons say in a thread of its own, and lets go."""
+"""A panel shows the state of a real system's nodes, runs button actions in its own thread, and stops cleanly."""
 
 from __future__ import annotations
 
@@ -38,18 +38,18 @@ def panel(etcd):
 
 
 def shown(panel: Panel) -> Panel:
-    """The panel as a notebook has shown it."""
+    """Display the panel as a notebook would, and return it."""
     assert "application/vnd.jupyter.widget-view+json" in panel._repr_mimebundle_()
     return panel
 
 
 def page(panel: Panel) -> str:
-    """What the browser shows."""
+    """Return the HTML that the browser shows, with its entities unescaped."""
     return html.unescape(panel._widget.page)
 
 
 def click(panel: Panel, what: str) -> None:
-    """What the browser sends; it can only be clicked if it is there and usable."""
+    """Wait until the button exists and is enabled, then send its click message as the browser would."""
     until(lambda: f'data-do="{what}"' in page(panel) and f'data-do="{what}" disabled' not in page(panel), what)
     panel._widget._handle_custom_msg({"do": what}, [])
 
@@ -65,7 +65,7 @@ def says(panel: Panel, words: str) -> None:
 
 
 @pytest.mark.parametrize("kind", SAYS, ids=lambda kind: kind.__name__)
-def test_every_system_has_a_panel_with_what_its_nodes_say_and_hold(kind):
+def test_every_system_has_a_panel_with_node_status_and_memory_use(kind):
     with kind(nodes=1 if kind in (Cassandra, RabbitMQ) else 3) as service:
         panel = Panel(service)
         details = until(lambda: panel.rows()[0].details, holds=lambda more: re.search(SAYS[kind], more))
@@ -74,13 +74,13 @@ def test_every_system_has_a_panel_with_what_its_nodes_say_and_hold(kind):
     assert panel.rows() == []
 
 
-def test_all_forms_show_the_nodes():
+def test_html_and_text_both_show_the_nodes():
     bundle = Panel(Servers("leader", "follower"))._repr_mimebundle_()
     for form in ("text/html", "text/plain"):
         assert "● running" in bundle[form] and "term 3, log 7, 12 MiB" in bundle[form] and "Servers" in bundle[form]
 
 
-def test_the_buttons_of_a_node_break_and_mend_it(panel):
+def test_a_nodes_buttons_kill_restart_pause_and_resume_it(panel):
     press(panel, "kill", "etcd-1")
     says(panel, "etcd-1: stopped")
     assert "✗ crashed" in page(panel)
@@ -94,7 +94,7 @@ def test_the_buttons_of_a_node_break_and_mend_it(panel):
     assert [row.state for row in panel.rows()] == ["running"] * 3
 
 
-def test_links_are_cut_and_mended_one_by_one_and_all_forms_say_which(panel, etcd):
+def test_individual_links_can_be_cut_and_healed_and_are_shown_in_html_and_text(panel, etcd):
     click(panel, "link|etcd-0 – etcd-1")
     says(panel, 'aria-label="etcd-0 – etcd-1: cut"')
     assert etcd.cuts == {("etcd-0", "etcd-1"), ("etcd-1", "etcd-0")}
@@ -108,34 +108,34 @@ def test_links_are_cut_and_mended_one_by_one_and_all_forms_say_which(panel, etcd
     assert "cut:" not in repr(panel)
 
 
-def test_a_leader_that_is_cut_off_is_replaced(panel, etcd):
+def test_isolating_the_leader_elects_a_new_one(panel, etcd):
     first = etcd.leader().name
     press(panel, "cut off", first)
     until(lambda: len(etcd.cuts) == 4, "four ways to be cut")
     until(lambda: etcd.leader(timeout_s=60).name != first, "another leader")
 
 
-def test_who_speaks_moves_no_node_to_another_place_in_the_page():
+def test_traffic_indicators_do_not_change_the_number_of_top_level_svg_elements():
     rows, ways = [Row("n1", "running"), Row("n2", "running")], [("n1", "n2"), ("n2", "n1")]
     maps = [xml.dom.minidom.parseString(drawing(rows, (), ways[:count], "", True)) for count in range(3)]
     assert len({len(one.documentElement.childNodes) for one in maps}) == 1
 
 
-def test_links_are_offered_only_where_they_can_be_cut():
+def test_link_controls_are_hidden_for_a_service_without_partition_support():
     panel = shown(Panel(Servers("leader", "follower")))
     click(panel, "choose|n1")
     says(panel, "kill|n1")
     assert "link|" not in page(panel) and "cut off" not in page(panel) and "heal" not in page(panel)
 
 
-def test_what_goes_wrong_is_said_beside_the_buttons_as_text():
+def test_a_failed_action_is_shown_as_escaped_text():
     panel = shown(Panel(Servers("leader")))
     press(panel, "kill", "n1")
     says(panel, "kill n1: <no>")
     assert "&lt;no&gt;" in panel._widget.page and "<no>" not in panel._widget.page
 
 
-def test_it_ends_with_its_service_and_still_shows_how_the_nodes_were():
+def test_the_panel_stops_with_its_service_and_keeps_the_last_node_states():
     before = set(threading.enumerate())
     servers = Servers("leader")
     panel = shown(Panel(servers))
@@ -147,6 +147,6 @@ def test_it_ends_with_its_service_and_still_shows_how_the_nodes_were():
     assert "text/plain" in panel._repr_mimebundle_()
 
 
-def test_only_services_have_panels():
+def test_a_panel_rejects_an_unsupported_object():
     with pytest.raises(LearnerError, match="cannot show int 3"):
         Panel(3)

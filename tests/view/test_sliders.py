@@ -1,4 +1,4 @@
-"""A slider that moves makes the world anew, with its value and those of the others."""
+"""Moving a slider reruns the simulation with the current values of all sliders."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def lost(shown: Sliders) -> int:
     return len(shown.world.trace.of_kind("lose"))
 
 
-def test_what_a_slider_says_is_what_the_run_is_made_with():
+def test_moving_a_slider_reruns_the_simulation_with_its_value():
     shown = Sliders(run, loss=(0.0, 0.9), seed=(1, 50))
     shown._repr_mimebundle_()
     assert lost(shown) == 0 and 'min="0.0" max="0.9"' in shown.controls()
@@ -28,7 +28,7 @@ def test_what_a_slider_says_is_what_the_run_is_made_with():
     assert repr(shown).startswith("loss 0.9, seed 7\n")
 
 
-def test_a_range_from_zero_to_a_part_has_steps_between():
+def test_a_range_from_an_integer_to_a_float_has_fractional_steps():
     shown = Sliders(run, loss=(0, 0.9), seed=(1, 50))
     assert 'max="0.9" step="0.045"' in shown.controls() and 'max="50" step="1"' in shown.controls()
     shown.act("loss", "0.45")

@@ -1,4 +1,4 @@
-"""What a space-time diagram says of a run: every fate of a message, every span, in all its forms, and no markup."""
+"""A space-time diagram shows every message's outcome and every span, in every format, and escapes the run's text."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from labsupport.view.spacetime_picture import SpaceTime
 
 
 def told(*rows, nodes=("a", "b")):
-    """A trace in JSON from rows (kind, node, peer, message, label)."""
+    """Build a trace's JSON form from rows of (kind, node, peer, message, label)."""
     events = [[place / 10, *row[:4], None, row[4]] for place, row in enumerate(rows)]
     return {"nodes": list(nodes), "seed": 1, "left_out": 0, "events": events}
 
@@ -28,19 +28,19 @@ def drawing(page: str) -> str:
     return re.search(r"<svg viewBox.*?</svg>(?=</div>)", page, re.S)[0]
 
 
-def test_a_trace_told_in_json_is_made_of_its_events(trace):
+def test_a_traces_events_survive_a_json_round_trip(trace):
     rows = json.loads(json.dumps(trace.as_json()))["events"]
     again = [Event(place, *row) for place, row in enumerate(rows)]
     assert [str(event) for event in again] == [str(event) for event in trace]
 
 
-def test_a_long_trace_is_told_from_its_end(trace):
+def test_a_truncated_json_trace_keeps_the_last_events(trace):
     short = trace.as_json(10)
     assert (len(short["events"]), short["left_out"]) == (10, len(trace) - 10)
     assert short["events"][-1][1] == "violation"
 
 
-def test_every_message_has_a_flight_for_each_of_its_ends(trace):
+def test_every_delivery_and_loss_has_a_flight_from_its_send_event(trace):
     found = facts(trace.as_json())
     kinds = Counter(event.kind for event in trace)
     assert set(spacetime_svg.LOOK["fates"]) == {flight.fate for flight in found.flights}
@@ -52,19 +52,19 @@ def test_every_message_has_a_flight_for_each_of_its_ends(trace):
         assert found.events[flight.sent].message == found.events[flight.ended].message
 
 
-def test_a_message_that_a_later_one_overtook_is_late_and_a_second_arrival_is_again():
+def test_an_overtaken_message_is_marked_late_and_a_duplicate_is_marked_again():
     sends = [("send", "a", "b", number, "m") for number in (1, 2)]
     ends = [("deliver", "b", "a", number, "m") for number in (2, 1, 2)]
     fates = [flight.fate for flight in facts(told(*sends, *ends)).flights]
     assert fates == ["arrives", "late", "again"]
 
 
-def test_what_was_sent_before_the_diagram_begins_still_arrives():
+def test_a_message_sent_before_the_diagram_starts_is_drawn_arriving():
     (flight,) = facts(told(("deliver", "b", "a", 7, "m"))).flights
     assert (flight.sent, flight.ended, flight.source, flight.dest) == (None, 0, 0, 1)
 
 
-def test_spans_end_where_their_cause_ends():
+def test_a_span_ends_at_the_event_that_ends_its_fault_or_operation():
     rows = [("pause", "a", "", None, ""), ("crash", "a", "", None, ""), ("restart", "a", "", None, "")]
     rows += [("partition", "", "", None, "a -> b"), ("partition", "", "", None, "b -> a"), ("heal", "", "", None, "")]
     rows += [("call", "b", "", None, "read(x)"), ("return", "b", "", None, "7"), ("crash", "b", "", None, "")]
@@ -79,7 +79,7 @@ def test_spans_end_where_their_cause_ends():
     ]
 
 
-def test_a_longer_wait_takes_more_room_up_to_a_bound_and_order_always_shows():
+def test_event_spacing_grows_with_elapsed_time_between_a_minimum_and_a_maximum():
     times = [0, 0, 0.1, 0.1, 0.2, 0.4, 60]
     rows = [[at_s, "timer", "a", "", None, None, "tick"] for at_s in times]
     found = spacetime_svg.columns(facts({"nodes": ["a"], "events": rows}))
@@ -87,7 +87,7 @@ def test_a_longer_wait_takes_more_room_up_to_a_bound_and_order_always_shows():
     assert steps == [1, 1.5, 1, 1.5, 2, 1 + spacetime_svg.LONGEST]
 
 
-def test_the_still_picture_is_well_formed_and_names_what_it_shows(trace, monkeypatch):
+def test_the_static_svg_is_well_formed_and_labels_its_events(trace, monkeypatch):
     monkeypatch.setattr(spacetime_svg, "MOST_EVENTS", len(trace))
     picture = SpaceTime(trace)
     svg = spacetime_svg.still(picture.facts, picture.summary)
@@ -101,12 +101,12 @@ def test_the_still_picture_is_well_formed_and_names_what_it_shows(trace, monkeyp
     assert ">VIOLATION<" in svg and "partition: n1 -&gt; n3" in svg and "read(x&lt;y)" in svg
 
 
-def test_each_fate_has_a_line_and_a_tip_of_its_own_not_only_a_colour():
+def test_each_message_outcome_has_a_distinct_line_style_and_arrowhead():
     looks = [(dashes, tip, filled) for dashes, _, _, tip, filled in spacetime_svg.LOOK["fates"].values()]
     assert len({dashes for dashes, _, _ in looks}) == len({(tip, filled) for _, tip, filled in looks}) == len(looks)
 
 
-def test_the_page_stands_for_itself_and_nothing_from_a_run_becomes_markup(trace):
+def test_the_html_is_self_contained_and_escapes_text_from_the_run(trace):
     page = SpaceTime(trace).html()
     assert not re.search(r'(?:src|href)="|url\(|@import', page)
     assert "<b>no</b>" not in page and "n1 said &lt;b&gt;no&lt;/b&gt;" in page
@@ -116,7 +116,7 @@ def test_the_page_stands_for_itself_and_nothing_from_a_run_becomes_markup(trace)
     assert len(data["events"]) == len(trace)
 
 
-def test_a_long_run_has_a_short_still_picture_that_says_so(trace):
+def test_the_static_diagram_of_a_long_run_is_truncated_with_a_notice(trace):
     page = SpaceTime(trace).html()
     assert f"The last {spacetime_svg.MOST_EVENTS} of {len(trace):,} events." in page
     assert len(drawing(page)) < 100_000
@@ -124,17 +124,17 @@ def test_a_long_run_has_a_short_still_picture_that_says_so(trace):
 
 def test_an_empty_trace_can_be_drawn():
     page = SpaceTime(Trace(["n1"], [])).html()
-    assert "<svg" in page and "<script" not in page  # nothing to step through
+    assert "<svg" in page and "<script" not in page  # There are no events to step through.
 
 
-def test_what_has_a_picture_exists_and_so_does_its_picture():
+def test_every_registered_type_and_its_view_can_be_imported():
     for (module, name), home in labsupport._PICTURE_OF.items():
         assert isinstance(getattr(importlib.import_module(module), name), type)
         view, picture = home.rsplit(".", 1)
         assert callable(getattr(importlib.import_module(f"labsupport.{view}"), picture)._repr_mimebundle_)
 
 
-def test_a_trace_is_shown_as_a_picture_in_a_notebook_and_as_text_beside_it():
+def test_a_notebook_displays_a_trace_as_a_diagram_with_a_text_fallback():
     program = (
         "from IPython.core.interactiveshell import InteractiveShell; shell = InteractiveShell.instance()\n"
         "import labsupport, sys; assert 'labsupport.view' not in sys.modules\n"

@@ -1,4 +1,4 @@
-"""An update of a working folder brings the new lessons, and never costs a learner any work."""
+"""Updating a working folder installs the new lessons and never loses a learner's work."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def test_a_cell_that_both_changed_is_quoted_and_the_answer_keeps_its_definitions
     assert "unused" not in namespace
 
 
-def test_a_change_to_the_only_cell_that_the_learner_edited_still_arrives(work):
+def test_the_courses_change_is_applied_even_if_it_conflicts_with_the_learners_only_edit(work):
     edit(work / OTHER_LESSON, text="Old text, with my note")
     update(work, SECOND)
     text, quoted, _ = sources(work / OTHER_LESSON).values()
@@ -114,7 +114,7 @@ def test_a_notebook_without_cell_ids_and_with_a_copied_answer_is_merged(work):
     assert "second_attempt = 'é\ud83d'" in found.values()
 
 
-def test_another_edited_file_stays_and_the_new_one_is_put_beside_it(work):
+def test_an_edited_non_notebook_file_is_kept_and_the_new_version_is_saved_beside_it(work):
     (work / IDL).write_text("mine")
     update(work, SECOND)
     assert (work / IDL).read_text() == "mine"
