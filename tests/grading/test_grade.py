@@ -147,7 +147,7 @@ def test_a_learners_page_omits_other_learners_and_escapes_markup(small):
 def test_similar_answers_are_listed_only_on_the_class_page(small):
     assert [group.learners for group in small[0].similar] == [("=bob, <b>", "ann")] * 4
     assert "Similar answers" in (small[1] / "index.html").read_text("utf-8")
-    assert not any("alike" in path.read_text("utf-8") for path in (small[1] / "learners").iterdir())
+    assert not any("Similar answers" in path.read_text("utf-8") for path in (small[1] / "learners").iterdir())
 
 
 def test_pages_need_no_network_and_only_the_class_page_has_a_script(small):

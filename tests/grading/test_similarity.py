@@ -96,8 +96,9 @@ def test_independently_written_right_answers_are_not_reported_as_similar(exercis
 
 
 @pytest.mark.parametrize("source", ["", "def broken(:", "'''" * 30_000, "((" * 30_000, "\0", "x " * 90_000])
-def test_unparsable_code_does_not_crash_the_comparison(source):
-    assert len(found(ann=source, bob=source, cy=RING)) <= 1
+def test_unparsable_code_is_never_grouped_with_a_different_answer(source):
+    groups = found(ann=source, bob=source, cy=RING)
+    assert {group.learners for group in groups} <= {("ann", "bob")}
 
 
 @pytest.mark.parametrize("seed", range(10))

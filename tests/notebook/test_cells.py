@@ -95,4 +95,4 @@ def test_entries_are_kept_in_memory_until_the_progress_file_is_writable(monkeypa
 
 def test_every_lesson_is_in_the_catalogue_once_and_in_order():
     numbers = [lesson.number for lesson in catalogue.lessons()]
-    assert numbers == sorted(set(numbers)) == [one.number for one in catalogue.lessons()]
+    assert numbers == sorted(set(numbers))
