@@ -91,6 +91,16 @@ def _isolate_router(store: Deployment) -> None:
     store.cut("r1", "g1", "g2")
 
 
+def _isolate_router_from_three_groups(store: Deployment) -> None:
+    store.cut("r1", *GROUPS)
+
+
+def _delay_recovery(store: Deployment) -> None:
+    """Delay all messages between the three groups."""
+    store.hold("g1", "g2", "g3")
+    store.hold("g2", "g3")
+
+
 def _cut_protocol(store: Deployment) -> None:
     store.cut("r1", "g1", "g2")
     store.cut("g1", "g2")
@@ -315,11 +325,8 @@ class TransactionCheck(StoreTrial):
 
     @situation("other requests run at each step of a transaction on three groups")
     def requests_during_commit_on_three_groups(self) -> None:
-        def keys() -> list[str]:
-            return [self.key_on(group) for group in GROUPS]
-
         diagnoses = {"locks_only_some_keys": NOT_ISOLATED, "conflict_never_resolves": [Symptom.STUCK]}
-        for scene in self.interruptions(_delay_protocol_of_three_groups, groups=GROUPS, choose_keys=keys):
+        for scene in self.interruptions_on_three_groups(_delay_protocol_of_three_groups):
             with self.diagnosing_transactions(misconception=diagnoses):
                 scene.read_each_key_twice()
                 scene.meanwhile([self.append(key) for key in reversed(scene.keys)])
@@ -348,6 +355,32 @@ class TransactionCheck(StoreTrial):
             store.restart(down)
             # These reads wait until the transaction has released its locks, which may need both participants.
             store.verify()
+
+    @situation("the router crashes permanently at each step of a transaction on three groups")
+    def router_crashes_during_commit_on_three_groups(self) -> None:
+        diagnoses = {"partial_commit": [Symptom.PARTIAL], "orphaned_locks": [Symptom.STUCK]}
+        for scene in self.interruptions_on_three_groups(_isolate_router_from_three_groups):
+            scene.call.is_abandoned = True
+            scene.store.crash("r1")
+            with self.diagnosing_transactions(misconception=diagnoses):
+                scene.store.sleep(SETTLE_S)
+                scene.store.verify()
+
+    @situation("the router crashes at each step of a transaction on three groups, and reads run during the recovery")
+    def reads_during_recovery_on_three_groups(self) -> None:
+        for scene in self.interruptions_on_three_groups(_isolate_router_from_three_groups):
+            store = scene.store
+            scene.call.is_abandoned = True
+            store.crash("r1")
+            # The recovery's first message gets through, so that the transaction can take effect on only one group.
+            recovery = Tripwire(GROUPS, remaining=2, action=functools.partial(_delay_recovery, store))
+            store.world.tripwire = recovery
+            with self.diagnosing_transactions(misconception={"locks_only_some_keys": NOT_ISOLATED}):
+                store.run_until(recovery.has_fired, SETTLE_S)
+                store.world.tripwire = None
+                store.sleep(RECOVERY_STEP_S)
+                scene.read_each_key_twice()
+                scene.resume()
 
     @situation("random transactions, configuration changes and faults")
     def random_faults(self) -> None:
@@ -395,6 +428,10 @@ class TransactionCheck(StoreTrial):
                 store.verify()
                 return
             yield Interruption(store, call, keys)
+
+    def interruptions_on_three_groups(self, fault: Callable[[Deployment], None]) -> Iterator[Interruption]:
+        """Return the `interruptions` of a transaction that appends to one key of each of three groups."""
+        return self.interruptions(fault, groups=GROUPS, choose_keys=lambda: [self.key_on(group) for group in GROUPS])
 
     def diagnosing_transactions(
         self, misconception: Mapping[str, Collection[Symptom]]
