@@ -53,6 +53,23 @@ def test_log_indexes_include_the_compacted_entries():
     assert [log.term_at(index) for index in (9, 10, 11, 12, 13)] == [None, 2, 3, 5, None]
 
 
+@pytest.mark.parametrize(
+    ("index", "expected"), [(0, "indexes start at 1"), (-1, "indexes start at 1"), (3, "its last index is 2")]
+)
+def test_an_index_outside_the_log_has_no_entry(index, expected):
+    log = Log([[3, "x"], [4, "y"]])
+    assert [log.entry_at(1), log.entry_at(2)] == [Entry(3, "x"), Entry(4, "y")]
+    with pytest.raises(IndexError, match=expected):
+        log.entry_at(index)
+
+
+def test_only_subscripts_count_from_the_end_of_the_log():
+    log = Log([[3, "x"], [4, "y"]])
+    assert log.entries_after(-1) == [Entry(3, "x"), Entry(4, "y")]
+    assert log[-1] == Entry(4, "y")
+    assert log[-1:] == [Entry(4, "y")]
+
+
 def written(*names: str) -> dict:
     """Return the globals of a notebook in which these parts are solved."""
     space: dict = {"__name__": "__main__"}

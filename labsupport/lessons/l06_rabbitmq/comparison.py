@@ -16,11 +16,11 @@ import sys
 import threading
 import time
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from typing import Any
 
-from labsupport.errors import ServiceError
+from labsupport.errors import LearnerError, ServiceError
 from labsupport.lessons.l06_rabbitmq.books import Sent, correct_audit
 from labsupport.lessons.l06_rabbitmq.parties import SLOW_WORK_S
 from labsupport.processes.owned import OwnedProcess
@@ -31,6 +31,7 @@ MESSAGES = [f"m{number}" for number in range(1, 21)]
 FAULT_MESSAGE = "m5"  # Each failure is injected while this message is being published or processed.
 ACK_WAIT_S = 3  # NATS redelivers an unacknowledged message after this time. Its default is 30 s.
 TIMEOUT_S = 60.0
+MIN_NODES_FOR_FAILOVER = 3  # A smaller cluster has no majority once its leader has crashed.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -74,19 +75,29 @@ def _create_kafka_topic(service: Any, queue: str) -> dict[str, Any]:
     return service.options
 
 
+# Each of these functions creates a queue with three replicas and returns the clients' connection settings.
+QUEUE_CREATORS: dict[str, Callable[[Any, str], Any]] = {
+    "rabbitmq": _create_rabbitmq_queue,
+    "nats": _create_nats_stream,
+    "kafka": _create_kafka_topic,
+}
+
+
+def _system_of(service: object) -> str:
+    return type(service).__name__.lower()
+
+
 class Experiment:
     """One experiment: a queue in one of the clusters, and the processes that use it."""
 
     def __init__(self, service: Service, queue: str) -> None:
         self.service = service
         self.queue = queue
-        self.system = type(service).__name__.lower()
+        self.system = _system_of(service)
         self.events: list[ClientEvent] = []
         self.processes: list[OwnedProcess] = []
         self.listeners: list[threading.Thread] = []  # One thread reads the output of each process.
-        # Each of these functions creates a queue with three replicas and returns the clients' connection settings.
-        creators = {"rabbitmq": _create_rabbitmq_queue, "nats": _create_nats_stream, "kafka": _create_kafka_topic}
-        self.settings = json.dumps(creators[self.system](service, queue))
+        self.settings = json.dumps(QUEUE_CREATORS[self.system](service, queue))
 
     def start(self, role: str, *messages: str, fault_message: str = FAULT_MESSAGE) -> OwnedProcess:
         """Start a publisher or a consumer, and a thread that records its events."""
@@ -232,6 +243,39 @@ def run_experiment(service: Service, failure: str) -> str:
         experiment.end()
 
 
+def _check_arguments(services: Sequence[Service], failure: str) -> None:
+    """Raise an error for arguments with which an experiment cannot succeed, before any experiment starts."""
+    if isinstance(services, str) or not isinstance(services, Collection):
+        raise LearnerError(
+            f"The first argument must be a list of brokers, but its type is {type(services).__name__}.",
+            do='write compare_brokers([rabbitmq, nats], "leader crash"); for a future, pass its .result()',
+        )
+    if not services:
+        raise LearnerError("The list of brokers is empty.", do="pass at least one running RabbitMQ, Nats or Kafka")
+    known_failures = FAILURES | FORMER_FAILURES
+    if not isinstance(failure, str) or failure not in known_failures:
+        raise LearnerError(
+            f"There is no failure called {failure!r}.", do=f"choose one of {', '.join(map(repr, FAILURES))}"
+        )
+    for service in services:
+        if _system_of(service) not in QUEUE_CREATORS:
+            given = (
+                f"the class {service.__name__}" if isinstance(service, type) else f"a {type(service).__name__} object"
+            )
+            raise LearnerError(
+                f"The list of brokers contains {given}.",
+                cause="only running RabbitMQ, Nats and Kafka clusters can be compared",
+                do="pass the started service itself, such as Nats(nodes=3).start(external=False)",
+            )
+        if known_failures[failure] is crash_leader and service.size < MIN_NODES_FOR_FAILOVER:
+            raise LearnerError(
+                f"A leader crash needs a cluster of three nodes, but this {service.title} has only {service.size}.",
+                cause="the remaining nodes can elect a new leader only if they are a majority",
+                do=f"start it as {type(service).__name__}(nodes=3)",
+            )
+        service._must_run()
+
+
 def compare_brokers(services: Sequence[Service], failure: str) -> dict[str, str]:
     """Inject the same failure into several clusters at once, and print each result as soon as it is available.
 
@@ -243,8 +287,9 @@ def compare_brokers(services: Sequence[Service], failure: str) -> dict[str, str]
         The anomalies and the recovery time for each broker's name, such as ``{"NATS": "1 late · 2.0 s"}``.
 
     Raises:
-        KeyError: `failure` is not one of these names, or a service is not one of these brokers.
-        ServiceError: A step of an experiment did not finish within 60 seconds, usually because the machine is too busy.
+        LearnerError: `failure` is not one of these names, or `services` is not a list of such clusters.
+        ServiceError: A cluster is not running, or a step of an experiment did not finish within 60 seconds, usually
+            because the machine is too busy.
 
     In this example, the publisher crashes before it records a confirm, so its successor publishes that message again.
     The recovery time differs from run to run.
@@ -259,6 +304,7 @@ def compare_brokers(services: Sequence[Service], failure: str) -> dict[str, str]
     True
     >>> cluster.stop()
     """
+    _check_arguments(services, failure)
     print(f"Injected failure: {failure}")
     results = {}
     with ThreadPoolExecutor(len(services)) as executor:

@@ -11,9 +11,12 @@ import http.client
 import json
 from collections.abc import Iterator
 from typing import Any
-from urllib.parse import urlsplit
+
+from labsupport.errors import LearnerError
+from labsupport.lessons.l08_stores.arguments import host_and_port, require_integer, require_key, require_string
 
 PATIENCE_S = 2.0  # This is the default request timeout. An established watch has no timeout.
+REVISION_ADVICE = "pass a revision that put or delete returned, or the second item of the pair that read returned"
 
 
 class Compacted(Exception):
@@ -51,6 +54,7 @@ def ask(url: str, path: str, patience_s: float | None = None, **body: Any) -> di
         body: The fields of the request.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The connection broke, the request timed out, or etcd returned an error.
     """
     with _post(url, path, body, patience_s) as (_, answer):
@@ -70,6 +74,7 @@ def put(url: str, key: str, value: str, patience_s: float | None = None) -> int:
         patience_s: The timeout in seconds. The default is two seconds.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The request failed, and the write may or may not have been applied.
 
     A new store is at revision 1, and every write increases the revision, whichever key it changes.
@@ -83,6 +88,8 @@ def put(url: str, key: str, value: str, patience_s: float | None = None) -> int:
     3
     >>> server.stop()
     """
+    require_key(key)
+    require_string(value, "value")
     return int(ask(url, "kv/put", patience_s, key=coded(key), value=coded(value))["header"]["revision"])
 
 
@@ -94,6 +101,7 @@ def delete(url: str, key: str) -> int:
         key: The key to delete. If it does not exist, nothing changes.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The request failed, and the key may or may not have been deleted.
 
     >>> from labsupport import Etcd
@@ -107,6 +115,7 @@ def delete(url: str, key: str) -> int:
     3
     >>> server.stop()
     """
+    require_key(key)
     return int(ask(url, "kv/deleterange", key=coded(key))["header"]["revision"])
 
 
@@ -118,6 +127,7 @@ def compact(url: str, revision: int) -> None:
         revision: The oldest revision to keep.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The connection broke, the request timed out, or `revision` is in the future or already compacted.
 
     >>> from labsupport import Etcd
@@ -133,6 +143,7 @@ def compact(url: str, revision: int) -> None:
     labsupport.lessons.l08_stores.etcd.Compacted: the history has been compacted up to revision 3
     >>> server.stop()
     """
+    require_integer(revision, "revision", do=REVISION_ADVICE)
     ask(url, "kv/compaction", revision=revision, physical=True)
 
 
@@ -148,6 +159,7 @@ def read(url: str, prefix: str, serializable: bool = False) -> tuple[dict[str, s
         serializable: Whether to read the node's local state without contacting the other nodes.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The connection broke, the request timed out, or etcd returned an error.
 
     >>> from labsupport import Etcd
@@ -177,6 +189,7 @@ def changes(url: str, prefix: str, revision: int = 0) -> Iterator[tuple[int, str
         revision: The first revision to report. With 0, only future changes are reported.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The connection broke, or etcd did not respond to the initial request in time.
         Compacted: The requested revision is no longer in the history.
 
@@ -194,6 +207,7 @@ def changes(url: str, prefix: str, revision: int = 0) -> Iterator[tuple[int, str
     >>> watch.close()
     >>> server.stop()
     """
+    require_integer(revision, "revision", do=REVISION_ADVICE)
     wanted = {"create_request": {**keys_with(prefix), "start_revision": revision}}
     with _post(url, "watch", wanted) as (connection, answer):
         for line in answer:
@@ -212,10 +226,14 @@ def changes(url: str, prefix: str, revision: int = 0) -> Iterator[tuple[int, str
 def _post(
     url: str, path: str, body: dict[str, Any], patience_s: float | None = None
 ) -> Iterator[tuple[http.client.HTTPConnection, http.client.HTTPResponse]]:
-    address = urlsplit(url)
-    assert address.hostname
+    host, port = host_and_port(url)
     timeout_s = PATIENCE_S if patience_s is None else patience_s
-    connection = http.client.HTTPConnection(address.hostname, address.port, timeout=timeout_s)
+    if not isinstance(timeout_s, (int, float)) or timeout_s < 0:
+        raise LearnerError(
+            f"The timeout must be a non-negative number of seconds, but it is {timeout_s!r}.",
+            do="pass a number such as patience_s=2.0, or omit the argument",
+        )
+    connection = http.client.HTTPConnection(host, port, timeout=timeout_s)
     try:
         connection.request("POST", f"/v3/{path}", json.dumps(body))
         yield connection, connection.getresponse()
@@ -227,6 +245,7 @@ def _post(
 
 def keys_with(prefix: str) -> dict[str, Any]:
     """Return the request fields that select all keys starting with `prefix`."""
+    require_key(prefix, "prefix")
     return {"key": coded(prefix), "range_end": coded(prefix[:-1] + chr(ord(prefix[-1]) + 1))}
 
 

@@ -14,11 +14,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from labsupport.lessons.l08_stores.arguments import require_integer, require_key, require_string
 from labsupport.lessons.l08_stores.etcd import ask, coded, delete, put, text
 
 __all__ = ["create", "delete", "get", "grant", "keep_alive", "put", "put_if", "put_if_leader", "revoke"]
 
 GONE = "lease not found"  # etcd returns this error for an expired or revoked lease.
+LEASE_ADVICE = "pass the ID that grant returned"
 
 
 def grant(url: str, ttl_s: int) -> int:
@@ -29,6 +31,7 @@ def grant(url: str, ttl_s: int) -> int:
         ttl_s: The time to live (TTL) in whole seconds. When the lease expires, etcd deletes the keys attached to it.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The connection broke, the request timed out, or etcd returned an error.
 
     >>> from labsupport import Etcd
@@ -40,6 +43,7 @@ def grant(url: str, ttl_s: int) -> int:
     'ann'
     >>> server.stop()
     """
+    require_integer(ttl_s, "TTL", do="pass a whole number of seconds, such as ttl_s=2")
     return int(ask(url, "lease/grant", TTL=ttl_s)["ID"])
 
 
@@ -51,6 +55,7 @@ def keep_alive(url: str, lease: int) -> bool:
         lease: The ID that `grant` returned.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The request failed, and the lease may or may not have been renewed.
 
     >>> from labsupport import Etcd
@@ -64,6 +69,7 @@ def keep_alive(url: str, lease: int) -> bool:
     False
     >>> server.stop()
     """
+    require_integer(lease, "lease", do=LEASE_ADVICE)
     return int(ask(url, "lease/keepalive", ID=lease)["result"].get("TTL", 0)) > 0
 
 
@@ -75,6 +81,7 @@ def revoke(url: str, lease: int) -> None:
         lease: The ID that `grant` returned.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The request failed, and the lease may or may not have been revoked.
 
     >>> from labsupport import Etcd
@@ -88,6 +95,7 @@ def revoke(url: str, lease: int) -> None:
     >>> revoke(server.url, lease)  # It is safe to revoke a lease twice.
     >>> server.stop()
     """
+    require_integer(lease, "lease", do=LEASE_ADVICE)
     try:
         ask(url, "lease/revoke", ID=lease)
     except ConnectionError as error:
@@ -109,6 +117,7 @@ def create(url: str, key: str, value: str, lease: int) -> int | None:
         lease has expired.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The request failed, and the key may or may not have been created.
 
     >>> from labsupport import Etcd
@@ -125,6 +134,9 @@ def create(url: str, key: str, value: str, lease: int) -> int | None:
     4
     >>> server.stop()
     """
+    require_key(key)
+    require_string(value, "value")
+    require_integer(lease, "lease", do=LEASE_ADVICE)
     new = {"request_put": {"key": coded(key), "value": coded(value), "lease": lease}}
     try:
         answer = _write(url, {"key": coded(key), "target": "CREATE", "create_revision": 0}, new)
@@ -146,6 +158,7 @@ def put_if_leader(url: str, key: str, value: str, leader_key: str, token: int) -
         token: The fencing token that `create` returned.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The request failed, and the write may or may not have been applied.
 
     >>> from labsupport import Etcd
@@ -162,6 +175,10 @@ def put_if_leader(url: str, key: str, value: str, leader_key: str, token: int) -
     'backup at 3'
     >>> server.stop()
     """
+    require_key(key)
+    require_string(value, "value")
+    require_key(leader_key, "leader key")
+    require_integer(token, "fencing token", do="pass the token that create returned")
     same = {"key": coded(leader_key), "target": "CREATE", "create_revision": token}
     answer = _write(url, same, {"request_put": {"key": coded(key), "value": coded(value)}})
     return bool(answer.get("succeeded"))
@@ -180,6 +197,7 @@ def get(url: str, key: str) -> str | None:
         key: The key to read. The read is linearizable.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The connection broke, the request timed out, or etcd returned an error.
 
     >>> from labsupport import Etcd
@@ -192,6 +210,7 @@ def get(url: str, key: str) -> str | None:
     'backup at 3'
     >>> server.stop()
     """
+    require_key(key)
     found = ask(url, "kv/range", key=coded(key)).get("kvs")
     return text(found[0].get("value", "")) if found else None
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
+from labsupport.errors import LearnerError
+
 
 class Entry(NamedTuple):
     """A log entry: the term in which a leader created it, and a command for the state machine."""
@@ -24,6 +26,9 @@ class Log:
         last_included_index: The index of the last entry that the snapshot replaces, or 0 without a snapshot.
         last_included_term: The term of that entry.
 
+    Raises:
+        LearnerError: `entries` is None.
+
     >>> from labsupport.lessons.l10_raft.log import Entry, Log
     >>> log = Log([Entry(3, "x"), Entry(4, "y")], last_included_index=10, last_included_term=2)
     >>> log.last_index, log.entries_after(11)
@@ -33,6 +38,12 @@ class Log:
     """
 
     def __init__(self, entries: Iterable[Any] = (), last_included_index: int = 0, last_included_term: int = 0) -> None:
+        if entries is None:
+            raise LearnerError(
+                "Log needs a list of entries, but it was given None.",
+                cause="ctx.load returns None for a name under which nothing has been saved yet",
+                do='pass a default value, as in Log(ctx.load("log", []))',
+            )
         self.entries = [Entry(*entry) for entry in entries]
         self.last_included_index = last_included_index
         self.last_included_term = last_included_term
@@ -56,16 +67,27 @@ class Log:
         For the last entry that a snapshot replaces, the result has the term but no command.
 
         Raises:
-            IndexError: `index` is greater than `last_index`, or less than `last_included_index`.
+            IndexError: `index` is less than 1, less than `last_included_index`, or greater than `last_index`.
         """
+        if index < 1:
+            # As a subscript, the index would wrap around to the end of the log.
+            raise IndexError(
+                f"the log has no entry at index {index}, because Raft's indexes start at 1; "
+                "if you need only the term, call term_at, which returns 0 for index 0"
+            )
+        if index > len(self):
+            raise IndexError(f"the log has no entry at index {index}; its last index is {len(self)}")
         return self[index - 1]
 
     def entries_after(self, index: int) -> list[Entry]:
         """Return the entries whose index is greater than `index`."""
-        return self[index:]
+        return self[max(index, 0) :]
 
     def replace_after(self, index: int, entries: Iterable[Any]) -> None:
-        """Discard every entry after `index`, then append `entries`. This changes only the log in memory."""
+        """Discard every entry after `index`, then append `entries`. This changes only the log in memory.
+
+        This is equivalent to ``log[index:] = entries``, so a negative `index` counts from the end of the log.
+        """
         self[index:] = entries
 
     def __len__(self) -> int:

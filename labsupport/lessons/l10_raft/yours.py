@@ -6,6 +6,7 @@ import types
 from collections.abc import Mapping
 from typing import Any
 
+from labsupport.errors import LearnerError
 from labsupport.lessons.l10_raft import raft
 from labsupport.lessons.l10_raft.aliases import is_stub
 from labsupport.node.image import Image
@@ -23,6 +24,9 @@ def your_raft(written: Mapping[str, Any]) -> type[raft.Server]:
     Returns:
         A class whose ``__doc__`` lists which parts are yours and which are supplied.
 
+    Raises:
+        LearnerError: `written` is not a dictionary.
+
     In this example, `Snapshots` counts as finished and `Elections` does not.
 
     >>> from labsupport.lessons.l10_raft.raft import WithoutElections, WithoutSnapshots
@@ -37,6 +41,11 @@ def your_raft(written: Mapping[str, Any]) -> type[raft.Server]:
     >>> print(MyRaft.__doc__)
     Elections: supplied · Replication: supplied · Persistence: supplied · Snapshots: yours · Clients: supplied
     """
+    if not isinstance(written, Mapping):
+        raise LearnerError(
+            f"your_raft needs the dictionary of the notebook's variables, but it was given {written!r}.",
+            do="write your_raft(globals())",
+        )
     combined: type[raft.Server] = raft.Raft
     origins = []
     for part in PARTS:

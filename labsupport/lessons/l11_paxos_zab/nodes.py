@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 from typing import Any
 
+from labsupport.errors import LearnerError
 from labsupport.lessons.l11_paxos_zab.compat import OldPaxosNames, OldZabNames
 from labsupport.node.contract import Node
 from labsupport.node.messages import message
@@ -68,12 +69,19 @@ class Member(OldPaxosNames, Node):
 
     def broadcast(self, message: Any, ctx: Any) -> None:
         """Send `message` to every node, including this one."""
+        _require_context(ctx, "broadcast(message, ctx)")
         for node in (ctx.me, *ctx.peers):
             ctx.send(node, message)
 
     def reply_to_clients(self, value: str, ctx: Any) -> None:
         """Reply ``Chosen(value)`` to every request in `waiting`, and empty that list."""
+        if not hasattr(self, "waiting"):
+            raise LearnerError(
+                f"{type(self).__name__} called reply_to_clients, but it has no attribute `waiting`.",
+                do="write `self.waiting = []` in on_start, and append each Propose request to that list",
+            )
         while self.waiting:
+            _require_context(ctx, "reply_to_clients(value, ctx)")
             request: Any = self.waiting.pop()
             ctx.reply(request, Chosen(value))
 
@@ -115,6 +123,7 @@ class QuorumNode(OldZabNames, Node):
         Raises:
             RequestFailed: A node responded with an `Error`.
         """
+        _require_context(ctx, "call_quorum(request, ctx)")
         nodes = (ctx.me, *ctx.peers)
         responses: dict[str, Any] = {}
         while ctx.me not in responses or len(responses) <= len(nodes) / 2:
@@ -124,3 +133,13 @@ class QuorumNode(OldZabNames, Node):
                     with contextlib.suppress(TimeoutError):
                         responses[node] = await ctx.rpc(node, request, RPC_TIMEOUT_S)
         return list(responses.values())
+
+
+def _require_context(ctx: Any, call: str) -> None:
+    """Raise a `LearnerError` unless `ctx` is a node's context. `call` shows the correct order of the arguments."""
+    if not hasattr(ctx, "send"):
+        raise LearnerError(
+            f"The last argument of {call} must be the node's context, but it is {ctx!r}.",
+            cause="the arguments are swapped",
+            do=f"write self.{call}",
+        )

@@ -6,9 +6,9 @@ import contextlib
 import dataclasses
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from html import escape
-from typing import Any
+from typing import Any, SupportsIndex
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import ChildEnded
@@ -25,6 +25,8 @@ ORDER_WIDTH = 92
 TIMELINE_WIDTH = 470
 RESULT_WIDTH = 230
 ROW_HEIGHT = 36
+
+MIN_ETCD_NODES = 3  # The run kills etcd's leader, and the remaining nodes must be a majority.
 
 
 @dataclasses.dataclass
@@ -155,7 +157,9 @@ def run_with_faults(
         description of each invariant to the number of times that it was violated.
 
     Raises:
-        LearnerError: A function raised an exception other than a connection error, or an order never finished.
+        LearnerError: An argument is invalid, a function raised an exception other than a connection error, or an order
+            never finished.
+        ServiceError: etcd or RabbitMQ is not running.
 
     In this example, `pay` charges the customer but never publishes an event, so the audit finds paid orders without a
     parcel.
@@ -177,6 +181,9 @@ def run_with_faults(
     >>> rabbitmq.stop()
     >>> etcd.stop()
     """
+    _check_functions(pay=pay, relay=relay, lead=lead)
+    _check_faults(faults, orders)
+    _check_services(store, broker)
     exercise = catalogue.find("14.1")
     answer = Answer.of(exercise.takes, (pay, relay, lead))
 
@@ -196,6 +203,46 @@ def run_with_faults(
         raise LearnerError("The fault-injection run could not finish.", cause=cause, do=advice) from None
     finally:
         answer.close()
+
+
+def _check_functions(**functions: Any) -> None:
+    for name, function in functions.items():
+        if not callable(function):
+            raise LearnerError(
+                f"The argument `{name}` must be a function, but its type is {type(function).__name__}.",
+                cause="the function was called instead of being passed, or its name was assigned another value",
+                do="pass the function's name without parentheses",
+            )
+
+
+def _check_faults(faults: Any, orders: Any) -> None:
+    if not isinstance(orders, SupportsIndex):
+        raise LearnerError(f"The number of orders must be an integer, but it is {orders!r}.", do="write orders=6")
+    if int(orders) <= 0:
+        return  # Without orders, no fault is chosen.
+    if not (isinstance(faults, Sequence) and faults and all(isinstance(fault, Fault) for fault in faults)):
+        raise LearnerError(
+            f"The argument `faults` must be a tuple of one or more faults, but it is {faults!r}.",
+            do="write faults=(API_CRASHES,) with the trailing comma, or omit the argument to use all faults",
+        )
+
+
+def _check_services(store: Any, broker: Any) -> None:
+    for name, service, kind in (("store", store, Etcd), ("broker", broker, RabbitMQ)):
+        if not isinstance(service, kind):
+            raise LearnerError(
+                f"The argument `{name}` must be a running {kind.__name__}, but its type is {type(service).__name__}.",
+                cause="a URL was passed instead of the service, or the first two arguments are swapped",
+                do="write run_with_faults(etcd, rabbitmq, pay, relay, lead, seed=1)",
+            )
+    if store.size < MIN_ETCD_NODES:
+        raise LearnerError(
+            f"The run needs an etcd cluster of three nodes, but this one has only {store.size}.",
+            cause="the run kills etcd's leader, and the remaining nodes must be a majority",
+            do="start it as Etcd(nodes=3).start(external=False)",
+        )
+    store._must_run()
+    broker._must_run()
 
 
 def _show_progress(text: str) -> None:

@@ -16,10 +16,13 @@ The system uses these keys in etcd:
 from __future__ import annotations
 
 import json
+import reprlib
 import time
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
+from labsupport.errors import LearnerError
+from labsupport.lessons.l08_stores.arguments import require_key, require_string
 from labsupport.lessons.l08_stores.etcd import ask, coded
 from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if_leader
 
@@ -35,6 +38,7 @@ def write_new(store: str, keys: dict[str, str]) -> bool:
         keys: A dictionary of the keys to create and their values.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The request failed, and the transaction may or may not have been applied.
 
     >>> from labsupport import Etcd
@@ -50,6 +54,14 @@ def write_new(store: str, keys: dict[str, str]) -> bool:
     {'seats/1': 'ann', 'seats/2': 'ann'}
     >>> server.stop()
     """
+    if not isinstance(keys, Mapping):
+        raise LearnerError(
+            f"write_new needs a dictionary of keys and values, but it was given {reprlib.repr(keys)}.",
+            do='write the call as write_new(store, {"key": "value"})',
+        )
+    for key, value in keys.items():
+        require_key(key)
+        require_string(value, f"value of the key {key!r}")
     absent = [{"key": coded(key), "target": "CREATE", "create_revision": 0} for key in keys]
     writes = [{"request_put": {"key": coded(key), "value": coded(value)}} for key, value in keys.items()]
     return bool(ask(store, "kv/txn", compare=absent, success=writes).get("succeeded"))
@@ -68,6 +80,7 @@ def lead(store: str, me: str, work: Callable[[], str]) -> None:
             calls, so a call must take less than the lease's two seconds.
 
     Raises:
+        LearnerError: An argument is invalid.
         OSError: The connection broke, a request timed out, or etcd returned an error.
 
     >>> from labsupport import Etcd
@@ -85,6 +98,13 @@ def lead(store: str, me: str, work: Callable[[], str]) -> None:
     'backup at 3'
     >>> server.stop()
     """
+    require_string(me, "scheduler's name")
+    if not callable(work):
+        raise LearnerError(
+            f"lead needs a function as its argument `work`, but it was given {reprlib.repr(work)}.",
+            cause="the function was called instead of being passed",
+            do="write lead(store, me, work), without parentheses after `work`",
+        )
     while True:
         lease = grant(store, LEASE_S)
         token = create(store, "leader", me, lease)
@@ -93,6 +113,11 @@ def lead(store: str, me: str, work: Callable[[], str]) -> None:
             continue
         while keep_alive(store, lease):
             schedule = work()
+            if not isinstance(schedule, str):
+                raise LearnerError(
+                    f"work() must return the new schedule as a string, but it returned {reprlib.repr(schedule)}.",
+                    do="end the function with a `return` statement whose value is a string",
+                )
             if not put_if_leader(store, "schedule", schedule, "leader", token):
                 break
 
