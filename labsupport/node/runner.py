@@ -15,6 +15,7 @@ from __future__ import annotations
 import math
 import random
 import sys
+import traceback
 import types
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Mapping
 from opcode import opname
@@ -94,6 +95,21 @@ def _drops_a_result(code: bytes, place: int) -> bool:
     while before > 0 and opname[code[before]] == "CACHE":
         before -= 2
     return opname[code[place]] == "POP_TOP" and opname[code[before]].startswith("CALL")
+
+
+def _explain_field_of_wait(wait: Wait, error: AttributeError) -> LearnerError:
+    """Return the error for a handler that reads a field from an awaited `Wait` instead of from the response."""
+    call = wait._call[1]
+    *_, (frame, line_number) = traceback.walk_tb(error.__traceback__)
+    where = f"{frame.f_code.co_name}, line {line_number}"
+    what = f"{where}, accessed .{error.name} on the object that ctx.{call}(...) returned."
+    if call == "sleep":
+        return LearnerError(what, cause="a sleep has no result", do="write `await ctx.sleep(...)` as a statement")
+    return LearnerError(
+        what,
+        cause="the response is the value of the `await` expression, and it is not stored in the awaited object",
+        do=f"write `response = await ctx.rpc(...)`, and then use `response.{error.name}`",
+    )
 
 
 async def _complain(error: LearnerError) -> None:
@@ -392,6 +408,11 @@ class Runner:
                 wait = coro.send(value) if error is None else coro.throw(error)
             except StopIteration:
                 pass
+            except AttributeError as missing:
+                # This mistake is detected here because a `Wait.__getattr__` would slow every request down.
+                if type(missing.obj) is Wait:
+                    raise _explain_field_of_wait(missing.obj, missing) from missing
+                raise
             else:
                 if type(wait) is not Wait:
                     awaited = f"{type(wait).__module__}.{type(wait).__qualname__}"

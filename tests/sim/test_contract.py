@@ -516,6 +516,47 @@ def test_a_missing_or_repeated_await_is_reported(kind, said):
         World(kind, nodes=2).run(until_s=3)
 
 
+class ReadsTheCall(Node):
+    """Read a field from the awaited object instead of from the response."""
+
+    async def on_start(self, ctx):
+        call = ctx.rpc(ctx.me, Ask(1))
+        await call
+        ctx.note("answered", number=call.number)
+
+    def on_ask(self, message, sender, ctx):
+        ctx.reply(message, Answer(2))
+
+
+class ReadsTheSleep(Node):
+    async def on_start(self, ctx):
+        pause = ctx.sleep(1)
+        await pause
+        ctx.note("slept", done=pause.done)
+
+
+@pytest.mark.parametrize(
+    ("kind", "expected"),
+    [
+        (ReadsTheCall, r"(?s)on_start, line \d+, accessed \.number on the object that ctx\.rpc.*`response\.number`"),
+        (ReadsTheSleep, r"(?s)accessed \.done on the object that ctx\.sleep.*a sleep has no result"),
+    ],
+)
+def test_reading_a_field_from_an_awaited_call_is_explained(kind, expected):
+    with pytest.raises(LearnerError, match=expected):
+        World(kind, nodes=1).run(until_s=3)
+
+
+def test_another_attribute_error_in_a_coroutine_is_reported_unchanged():
+    class ReadsAMissingAttribute(Node):
+        async def on_start(self, ctx):
+            await ctx.sleep(1)
+            ctx.note("woke", count=self.count)
+
+    with pytest.raises(RunFailed, match=r"AttributeError.*no attribute 'count'"):
+        World(ReadsAMissingAttribute, nodes=1).run(until_s=3)
+
+
 class AsksLater(Node):
     """Prepares its questions, and is content with the first answer."""
 
