@@ -1,4 +1,4 @@
-"""Where programs come from, and that every place names the same versions."""
+"""Test how server programs are found, and that the pins, pyproject.toml and docker-compose.yml agree."""
 
 from __future__ import annotations
 
@@ -16,22 +16,25 @@ import yaml
 from labsupport import environment, services
 from labsupport.environment import programs
 from labsupport.errors import SetupError
-from labsupport.services import RabbitMQ, base, pins
+from labsupport.services import RabbitMQ, external, pins
 from labsupport.services.jvm import MavenService
 
 ROOT = Path(__file__).resolve().parents[2]
 KINDS = {kind.pin.system: kind for kind in services.kinds()}
 PINS = {system: kind.pin for system, kind in KINDS.items()}
-HERE = [system for system in KINDS if system != "spark" or environment.has("spark")]  # it takes minutes to come
-NATIVE = [system for system in HERE if not issubclass(KINDS[system], MavenService)]  # Java has tests of its own
+# Spark takes minutes to download, so it is tested only if it is already installed.
+HERE = [system for system in KINDS if system != "spark" or environment.has("spark")]
+# The Java servers are covered by test_java.py and test_jars.py.
+NATIVE = [system for system in HERE if not issubclass(KINDS[system], MavenService)]
 WITH_WHEEL = [system for system, pin in PINS.items() if pin.wheel]
-ON_PATH = [system for system in WITH_WHEEL if PINS[system].commands]  # or in a wheel
+# These programs can come either from PATH or from a wheel.
+ON_PATH = [system for system in WITH_WHEEL if PINS[system].commands]
 CONTAINED = [system for system, pin in PINS.items() if pin.image]
 
 
 @pytest.fixture
 def bare(monkeypatch, tmp_path):
-    """A machine on which nothing is installed; returns an empty directory that is its PATH."""
+    """Simulate a machine with no programs installed, and return the empty directory that is its PATH."""
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(programs, "_ALSO_LOOK_IN", ())
     monkeypatch.setattr(pins, "in_wheel", lambda pin: None)
@@ -50,7 +53,7 @@ def pretend(directory, name, version):
 
 
 @pytest.mark.parametrize("system", NATIVE)
-def test_a_missing_program_comes_with_the_line_that_installs_it(system, bare):
+def test_the_error_for_a_missing_program_includes_the_install_command(system, bare):
     with pytest.raises(SetupError) as caught:
         KINDS[system]().start()
     assert "not installed" in caught.value.what
@@ -62,23 +65,24 @@ def test_a_missing_program_comes_with_the_line_that_installs_it(system, bare):
     )
 
 
-def test_on_a_mac_it_is_brew_that_installs_what_no_wheel_ships(bare, monkeypatch):
+def test_on_macos_a_program_without_a_wheel_is_installed_with_brew(bare, monkeypatch):
     monkeypatch.setattr(sys, "platform", "darwin")
     assert RabbitMQ.pin.install_line() == "brew install rabbitmq"
 
 
 @pytest.mark.parametrize("system", ON_PATH)
-def test_a_program_on_path_comes_before_the_wheel(system, bare, monkeypatch):
+def test_a_program_on_path_is_preferred_to_the_wheel(system, bare, monkeypatch):
     monkeypatch.setattr(pins, "in_wheel", lambda pin: "/from/the/wheel")
     pin = PINS[system]
     assert PINS[system].find().path == "/from/the/wheel"
     found = pretend(bare, pin.commands[-1], pin.version)
-    monkeypatch.setenv("PATH", f"{bare}:{bare}")  # another PATH: what was found is remembered
+    # Search results are cached for each value of PATH, so a different value forces a new search.
+    monkeypatch.setenv("PATH", f"{bare}:{bare}")
     assert PINS[system].find() == pins.FoundProgram(str(found), pin.version, "PATH")
 
 
 @pytest.mark.parametrize("system", ON_PATH)
-def test_a_program_on_path_that_is_too_old_is_passed_over(system, bare, monkeypatch):
+def test_a_program_on_path_that_is_too_old_is_skipped(system, bare, monkeypatch):
     pin = PINS[system]
     pretend(bare, pin.commands[0], "1.0.3")
     with pytest.raises(
@@ -96,13 +100,13 @@ def test_redis_is_preferred_to_valkey_when_both_are_on_path(bare):
     assert Path(PINS["redis"].find().path).name == "redis-server"
 
 
-def test_a_program_that_cannot_say_its_version_is_passed_over(bare):
+def test_a_program_with_an_unknown_version_is_skipped(bare):
     pretend(bare, "etcd", "unknown")
     with pytest.raises(SetupError, match="version unknown"):
         PINS["etcd"].find()
 
 
-def test_a_refused_program_does_not_hide_a_later_one_on_path(bare, monkeypatch):
+def test_a_rejected_program_does_not_hide_a_later_one_on_path(bare, monkeypatch):
     (bare / "later").mkdir()
     pretend(bare, "etcd", "3.3.25")
     accepted = pretend(bare / "later", "etcd", "3.5.16")
@@ -110,7 +114,7 @@ def test_a_refused_program_does_not_hide_a_later_one_on_path(bare, monkeypatch):
     assert PINS["etcd"].find().path == str(accepted)
 
 
-def test_rabbitmq_without_erlang_says_so(bare, monkeypatch):
+def test_erlang_is_found_in_a_known_directory_or_reported_as_missing(bare, monkeypatch):
     from labsupport.services import erlang
 
     pretend(bare, "erl", "of a version manager")
@@ -124,7 +128,7 @@ def test_rabbitmq_without_erlang_says_so(bare, monkeypatch):
 
 
 @pytest.mark.parametrize("system", HERE)
-def test_the_version_here_is_the_pinned_one(system):
+def test_the_installed_version_is_the_pinned_one(system):
     found = KINDS[system].find_program()
     assert found.source
     if found.source != "PATH" and not PINS[system].cached_from:
@@ -135,20 +139,20 @@ def test_versions_compare_as_numbers():
     assert pins.numbers("3.10.8") > pins.numbers("3.9.27") > pins.numbers("3.9") > pins.numbers("")
 
 
-def test_the_wheels_of_the_table_are_those_of_the_projects_requirements():
+def test_every_pinned_wheel_is_a_requirement_of_the_project():
     required = (ROOT / "pyproject.toml").read_text()
     for system in WITH_WHEEL:
         assert f'"{PINS[system].wheel}' in required
 
 
-def test_every_file_of_a_wheel_is_found_whatever_path_says():
+def test_a_program_in_a_wheel_is_found_regardless_of_path():
     code = "from labsupport import Nats, Redis; print([kind.find_program().source for kind in (Nats, Redis)])"
     environment = {**os.environ, "PATH": "/nowhere", "PYTHONPATH": str(ROOT)}
     shown = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True, env=environment)
     assert shown.stdout.count("wheel") + shown.stdout.count("PATH") == 2
 
 
-def test_every_lesson_that_starts_a_system_is_in_the_table():
+def test_a_pin_lists_every_lesson_that_starts_its_system():
     for notebook in sorted((ROOT / "solutions").glob("*.ipynb")):
         for system, kind in KINDS.items():
             if re.search(rf"\b{kind.__name__}\(", notebook.read_text()):
@@ -165,22 +169,22 @@ def compose():
 
 @pytest.fixture(scope="module")
 def exports(compose):
-    """What `docker compose up` prints: variable -> address."""
+    """Return the addresses that `docker compose up` prints, by variable name."""
     return dict(line.removeprefix("export ").split("=", 1) for line in compose["addresses"]["command"])
 
 
-def test_its_images_are_those_of_the_table(compose):
+def test_compose_uses_the_pinned_images(compose):
     assert {name: compose[name]["image"] for name in CONTAINED} == {system: PINS[system].image for system in CONTAINED}
     for system in CONTAINED:
         assert PINS[system].version in PINS[system].image
 
 
-def test_it_prints_an_address_for_every_system(exports):
+def test_compose_prints_an_address_for_every_system(exports):
     assert set(exports) == {PINS[system].variable for system in CONTAINED}
 
 
 @pytest.mark.parametrize("system", CONTAINED)
-def test_its_ports_and_passwords_are_those_of_the_address_it_prints(system, compose, exports):
+def test_the_printed_address_matches_the_containers_port_and_password(system, compose, exports):
     definition, address = compose[system], exports[PINS[system].variable]
     host, outside, inside = definition["ports"][0].split(":")
     assert len(definition["ports"]) == 1 and outside == inside
@@ -192,16 +196,16 @@ def test_its_ports_and_passwords_are_those_of_the_address_it_prints(system, comp
 
 
 @pytest.mark.parametrize("system", CONTAINED)
-def test_each_has_a_health_check_for_which_the_addresses_wait(system, compose):
+def test_compose_prints_the_addresses_only_after_each_health_check_passes(system, compose):
     assert compose[system]["healthcheck"]["test"][0].startswith("CMD")
     assert compose["addresses"]["depends_on"][system] == {"condition": "service_healthy"}
 
 
 @pytest.mark.parametrize("system", CONTAINED)
-def test_each_printed_address_is_understood(system, exports, monkeypatch):
+def test_a_service_accepts_its_printed_address(system, exports, monkeypatch):
     pin = PINS[system]
     monkeypatch.setenv(pin.variable, exports[pin.variable])
-    monkeypatch.setattr(base, "connect", lambda *where: socket.socket())
+    monkeypatch.setattr(external, "connect", lambda *where: socket.socket())
     with KINDS[system]() as service:
         assert str(service.port) in exports[pin.variable] and service.url == exports[pin.variable]
 
@@ -214,5 +218,5 @@ def test_each_printed_address_is_understood(system, exports, monkeypatch):
         ("nats", ["2.9.10", "2.10.16"], ["2.10.17"]),
     ],
 )
-def test_versions_with_known_problems_are_refused(system, refused, accepted):
+def test_versions_with_known_problems_are_rejected(system, refused, accepted):
     assert [version for version in refused + accepted if PINS[system].objection(version)] == refused
