@@ -1,8 +1,7 @@
-"""A Python process that owns services, and what is left of it once it has been killed.
+"""Run a Python process that owns services, and find the processes and files that remain after it is killed.
 
-Looks at the machine from the outside, with nothing of `labsupport`: processes by their environment, command line and
-working directory, directories by their names. The owner's temporary directory is `root`, so everything it starts
-points there.
+The search does not use `labsupport`, so that it is independent of the code under test. The owner's temporary directory
+is `root`, so every process that it starts mentions `root` in its environment, command line or working directory.
 """
 
 from __future__ import annotations
@@ -26,7 +25,8 @@ from tests.waiting import until
 REPOSITORY = Path(__file__).resolve().parents[2]
 CLUSTERS = "services = [Nats(nodes=3), Redis(nodes=3), RabbitMQ(nodes=3), Etcd(nodes=3)]"
 JAVA = "services = [ZooKeeper(nodes=3), Kafka(nodes=3), Cassandra(), DynamoDB()]"
-WORKERS = "services = [Gearman(), CeleryWorkers(nodes=2), Etcd(nodes=3, partitions=True)]"  # and what these stand on
+# CeleryWorkers also starts a broker and a result backend.
+WORKERS = "services = [Gearman(), CeleryWorkers(nodes=2), Etcd(nodes=3, partitions=True)]"
 SINGLES = "services = [Nats(), Redis(), RabbitMQ(), Etcd()]"
 EVERYTHING = """services = [Nats(nodes=3), Redis(nodes=3), RabbitMQ(nodes=3), Etcd(nodes=3), Gearman(),
     ZooKeeper(nodes=3), Kafka(nodes=3), Cassandra(), DynamoDB(), Spark(), CeleryWorkers()]"""
@@ -41,7 +41,7 @@ def tell(value):
 
 
 class Owner:
-    """Runs a piece of Python in a process and a group of its own; `hear` returns what it tells, line by line."""
+    """A process that runs Python code in its own process group. `hear` returns the values that it passes to `tell`."""
 
     def __init__(self, root: Path, code: str) -> None:
         self.root, self._unread = root, b""
@@ -59,7 +59,7 @@ class Owner:
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Leave nothing behind, even when the test has found that something was left."""
+        """Kill all remaining processes, including any that the test has found to be leaked."""
         self.kill()
         self.process.stdout.close()
         for pid in processes_of(self.root):
@@ -67,11 +67,11 @@ class Owner:
                 os.kill(pid, signal.SIGKILL)
 
     def hear(self, limit_s: float = 120.0) -> Any:
-        """The next thing it tells."""
+        """Return the next value that the process passes to `tell`, waiting up to `limit_s` for it."""
         end = time.monotonic() + limit_s
         while b"\n" not in self._unread:
             heard = select.select([self.process.stdout], [], [], max(0.0, end - time.monotonic()))[0]
-            assert heard, f"the owner has told nothing for {limit_s} s"
+            assert heard, f"the owner printed nothing for {limit_s} s"
             data = os.read(self.process.stdout.fileno(), 65536)
             assert data, f"the owner ended with status {self.process.wait()}"
             self._unread += data
@@ -85,7 +85,7 @@ class Owner:
 
 
 def processes_of(root: Path) -> list[int]:
-    """The processes that name a directory, in their environment, their command line or as their working directory."""
+    """Return the IDs of the processes whose environment, command line or working directory mentions `root`."""
     if not os.path.isdir("/proc/self"):
         everybody = subprocess.run(["ps", "eww", "-axo", "pid=,command="], capture_output=True, text=True, check=True)
         lines = [line.strip() for line in everybody.stdout.splitlines() if str(root) in line]
@@ -102,7 +102,7 @@ def processes_of(root: Path) -> list[int]:
 
 
 def leftovers(root: Path) -> list[str]:
-    """Names of what is left: processes (the reaper is one, it has to go as well) and directories."""
+    """Describe the remaining processes and directories. The reaper counts as a process, because it must exit too."""
     names = []
     for pid in processes_of(root):
         if words := command_line(pid):
@@ -111,7 +111,7 @@ def leftovers(root: Path) -> list[str]:
 
 
 def command_line(pid: int) -> list[str]:
-    """The words of a process's command line; none for one that has ended."""
+    """Return the words of a process's command line, or an empty list if the process has exited."""
     if os.path.isdir("/proc/self"):
         with contextlib.suppress(OSError):
             return Path(f"/proc/{pid}/cmdline").read_bytes().decode(errors="replace").replace("\0", " ").split()
@@ -121,18 +121,18 @@ def command_line(pid: int) -> list[str]:
 
 
 def listeners_of(root: Path) -> list[str]:
-    """The addresses, "127.0.0.1:4222", at which the processes of a directory listen."""
+    """Return the addresses, such as "127.0.0.1:4222", on which the processes that mention `root` listen."""
     pids = [str(pid) for pid in processes_of(root)]
     shown = subprocess.run(["ss", "-ltnpH"], capture_output=True, text=True, check=True).stdout.splitlines()
     return [line.split()[3] for line in shown if any(f"pid={pid}," in line for pid in pids)]
 
 
 def joined(pids: Iterable[int]) -> set[tuple[int, int]]:
-    """The pairs of processes, of these, between which there is a connection."""
+    """Return the pairs of the given processes that have a direct TCP connection to each other."""
     ends = {(each.laddr, each.raddr): pid for pid in pids for each in psutil.Process(pid).net_connections("tcp4")}
     return {(pid, other) for (near, far), pid in ends.items() if far and (other := ends.get((far, near), pid)) != pid}
 
 
 def wait_until_nothing_is_left(root: Path) -> None:
-    """Wait until neither a process nor a directory of the owner is left; else fail with their names."""
-    until(lambda: leftovers(root), "nothing to be left", holds=lambda left: not left)
+    """Wait until none of the owner's processes and directories remains. On timeout, fail and list them."""
+    until(lambda: leftovers(root), "all processes and directories to be removed", holds=lambda left: not left)

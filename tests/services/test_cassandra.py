@@ -1,4 +1,4 @@
-"""Cassandra: what a lesson does with it, through the client library that it uses."""
+"""Test the Cassandra service through the client library that the lessons use."""
 
 from __future__ import annotations
 
@@ -25,18 +25,19 @@ def table(service):
     return "shop.stock"
 
 
-def test_of_two_who_set_it_if_it_is_not_there_one_does(service, table):
+def test_only_the_first_of_two_conditional_inserts_is_applied(service, table):
     client = open_session(service.url)
     tries = [f"INSERT INTO {table} (k, v) VALUES ('lock', '{who}') IF NOT EXISTS" for who in "ab"]
     assert [client.execute(each).one().applied for each in tries] == [True, False]
     client.cluster.shutdown()
 
 
-def test_what_was_acknowledged_survives_a_kill_and_a_restart(service, table):
+def test_acknowledged_writes_survive_a_kill_and_a_restart(service, table):
     client = open_session(service.url)
     client.execute(f"INSERT INTO {table} (k, v) VALUES ('a', '1')")
     service.nodes[0].kill()
-    with pytest.raises(Exception) as caught:  # the driver has several for it
+    # The driver has several exception classes for a lost connection.
+    with pytest.raises(Exception) as caught:
         client.execute(f"SELECT v FROM {table}")
     shown = notebook_errors.explanation(caught.value, [service], {"store": service})
     assert "cassandra-0 of Cassandra is not running" in shown.what and "store.nodes[0].restart()" in shown.do
@@ -47,12 +48,12 @@ def test_what_was_acknowledged_survives_a_kill_and_a_restart(service, table):
     client.cluster.shutdown()
 
 
-def test_it_listens_on_the_loopback_interface_only(service):
+def test_the_service_listens_only_on_the_loopback_interface(service):
     listeners = listeners_of(service._directory)
     assert len(listeners) >= 2 and all(each.startswith("127.0.0.1:") for each in listeners), listeners
 
 
-def test_one_that_somebody_else_runs_is_used(service, monkeypatch):
+def test_an_external_server_is_used(service, monkeypatch):
     monkeypatch.setenv("LAB_CASSANDRA_URL", service.url)
     with Cassandra() as other:
         assert other.url == service.url

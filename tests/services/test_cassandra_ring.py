@@ -57,7 +57,7 @@ def table(ring):
 
 
 @pytest.mark.long
-def test_three_nodes_share_the_tokens_and_none_leads(ring):
+def test_three_nodes_share_the_tokens_and_have_no_leader(ring):
     with Cluster(ring.contact_points, protocol_version=4, connect_timeout=60, control_connection_timeout=60) as cluster:
         cluster.connect()
         owners = cluster.metadata.token_map.token_to_host_owner.values()
@@ -94,7 +94,7 @@ def test_a_quorum_survives_a_crash_and_the_restarted_node_rejoins(ring, table):
         assert execute("ALL", f"SELECT v FROM {table} WHERE k = 1").v == "new"
 
 
-def test_a_machine_without_a_second_loopback_address_is_told_how_to_add_one(monkeypatch):
+def test_the_error_for_a_missing_second_loopback_address_explains_how_to_add_one(monkeypatch):
     def fail_to_bind(*arguments, **keywords):
         raise OSError(errno.EADDRNOTAVAIL, "Can't assign requested address")
 

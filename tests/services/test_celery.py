@@ -1,4 +1,4 @@
-"""Celery workers on RabbitMQ with results in Redis: what is done again when a worker, or its pool, is killed."""
+"""Test Celery workers on RabbitMQ and Redis, including which tasks run again after a worker or its pool is killed."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from labsupport.services import CeleryWorkers, RabbitMQ, Redis, notebook_errors,
 from tests.waiting import until
 
 WAIT_S = 90.0
-# `held` says in a file who runs it, and waits until another file is there.
+# `hold` appends its process ID to the file "ran", and then waits until the file "go" exists.
 TASKS = """
 import os, pathlib, time
 from celery import Celery
@@ -80,7 +80,7 @@ def tasks(file, workers):
 
 
 def runners(folder):
-    """The processes that have begun a task, in order."""
+    """Return the IDs of the processes that have started the task, in order."""
     file = folder / "ran"
     return [int(line) for line in file.read_text().split()] if file.exists() else []
 
@@ -89,11 +89,11 @@ def worker_of(workers, pid):
     return next(node for node in workers.nodes if pid in node.pool)
 
 
-def test_a_task_is_run_and_its_result_comes_back(tasks):
+def test_a_task_runs_and_returns_its_result(tasks):
     assert [tasks.add.delay(number, 2).get(timeout=WAIT_S) for number in range(3)] == [2, 3, 4]
 
 
-def test_a_task_that_is_acknowledged_late_survives_its_worker(workers, tasks, tmp_path):
+def test_a_task_with_late_acknowledgement_is_redelivered_after_a_worker_crash(workers, tasks, tmp_path):
     result = tasks.late.delay(str(tmp_path))
     (first,) = until(lambda: runners(tmp_path))
     victim = worker_of(workers, first)
@@ -106,20 +106,22 @@ def test_a_task_that_is_acknowledged_late_survives_its_worker(workers, tasks, tm
     assert victim.state == "running" and len(victim.pool) == 1
 
 
-def test_a_task_that_is_acknowledged_early_dies_with_its_worker(workers, servers, tasks, tmp_path):
+def test_a_task_with_early_acknowledgement_is_lost_in_a_worker_crash(workers, servers, tasks, tmp_path):
     result = tasks.early.delay(str(tmp_path))
     (first,) = until(lambda: runners(tmp_path))
-    until(lambda: servers["broker"].queue_depth("celery") == (0, 0), "the acknowledgement")  # by another process
+    # The worker's main process sends the acknowledgement, independently of the pool process that runs the task.
+    until(lambda: servers["broker"].queue_depth("celery") == (0, 0), "the acknowledgement")
     victim = worker_of(workers, first)
     victim.kill()
     (tmp_path / "go").touch()
     victim.restart()
-    for _ in range(4):  # both workers have taken others since
+    # These tasks give both workers time to receive the first task again, if it were redelivered.
+    for _ in range(4):
         tasks.add.delay(1, 1).get(timeout=WAIT_S)
     assert len(runners(tmp_path)) == 1 and not result.ready()
 
 
-def test_a_worker_whose_pool_is_killed_says_so_and_goes_on(workers, tasks, tmp_path):
+def test_a_worker_whose_pool_is_killed_fails_the_task_and_keeps_running(workers, tasks, tmp_path):
     import billiard.exceptions
 
     result = tasks.late.delay(str(tmp_path))
@@ -130,10 +132,10 @@ def test_a_worker_whose_pool_is_killed_says_so_and_goes_on(workers, tasks, tmp_p
         result.get(timeout=WAIT_S)
     assert worker.state == "running"
     until(lambda: worker.pool and first not in worker.pool)
-    assert runners(tmp_path) == [first], "not run again, although it was to be acknowledged late"
+    assert runners(tmp_path) == [first], "the task must not run again, even with late acknowledgement"
 
 
-def test_a_warm_shutdown_finishes_what_is_in_hand(workers, tasks, tmp_path):
+def test_a_warm_shutdown_finishes_the_running_task(workers, tasks, tmp_path):
     result = tasks.early.delay(str(tmp_path))
     (first,) = until(lambda: runners(tmp_path))
     worker = worker_of(workers, first)
@@ -147,7 +149,7 @@ def test_a_warm_shutdown_finishes_what_is_in_hand(workers, tasks, tmp_path):
     worker.restart()
 
 
-def test_frozen_workers_run_nothing_until_they_go_on(workers, tasks):
+def test_paused_workers_run_no_tasks_until_they_are_resumed(workers, tasks):
     for node in workers.nodes:
         node.pause()
     result = tasks.add.delay(1, 2)
@@ -160,28 +162,28 @@ def test_frozen_workers_run_nothing_until_they_go_on(workers, tasks):
     assert result.get(timeout=WAIT_S) == 3
 
 
-def test_it_shows_itself_without_a_password_and_has_no_leader(workers, servers):
+def test_the_workers_hide_the_password_in_their_status_and_have_no_leader(workers, servers):
     shown = repr(workers)
     assert "worker-0 running" in shown and servers["broker"].password not in shown
     with pytest.raises(ServiceError, match="no leader"):
         workers.leader()
 
 
-def test_of_an_application_that_cannot_be_loaded_the_error_is_shown(servers, tmp_path):
+def test_the_startup_error_shows_why_the_application_cannot_be_loaded(servers, tmp_path):
     path = tmp_path / "wrong.py"
     path.write_text("import celery\napp = celery.Celery('wrong')\n1 / 0\n")
     with pytest.raises(ServiceError, match=r"exited during startup[\s\S]*ZeroDivisionError"):
         CeleryWorkers(path, **servers, nodes=1).start()
 
 
-def test_what_is_not_given_is_started_and_stopped_with_it():
+def test_an_omitted_broker_and_backend_start_and_stop_with_the_workers():
     before = len(running_services())
     with CeleryWorkers(nodes=1) as workers:
         assert len(running_services()) == before + 3 and workers.nodes[0].pid
     assert len(running_services()) == before
 
 
-def test_workers_take_a_pool_variables_urls_and_a_module_name(file, servers, monkeypatch):
+def test_workers_accept_a_pool_type_variables_urls_and_a_module_name(file, servers, monkeypatch):
     monkeypatch.chdir(file.parent)
     urls = {role: service.url for role, service in servers.items()}
     # A separate virtual host keeps the shared workers from taking the task.
@@ -196,7 +198,7 @@ def test_workers_take_a_pool_variables_urls_and_a_module_name(file, servers, mon
             assert result.get(timeout=WAIT_S) == [service.nodes[0].pid, "north"]
 
 
-def test_an_application_that_cannot_be_loaded_is_the_learners_error(servers, tmp_path):
+def test_an_application_that_cannot_be_loaded_raises_a_learner_error(servers, tmp_path):
     with pytest.raises(LearnerError, match="There is no file"):
         CeleryWorkers(tmp_path / "missing.py", **servers).start()
     (tmp_path / "broken.py").write_text("1 / 0")

@@ -1,4 +1,4 @@
-"""A disk that is full, or that must not be written: the machine's turn, said in three lines."""
+"""A full or unwritable disk causes a `SetupError` that states the problem, its cause and the remedy."""
 
 from __future__ import annotations
 
@@ -25,14 +25,16 @@ try:
 except LabError as error:
     print(json.dumps([type(error).__name__, error.what, error.cause, error.do]))
 """
-ONE_OF_EACH = ["Redis", "Kafka"]  # a native one, and one in Java
+# One of these is a native program, and the other runs on Java.
+ONE_OF_EACH = ["Redis", "Kafka"]
 ROOT_USER = os.getuid() == 0
 
 
 def start(kind, root):
     """Start and stop a service in another process, whose files belong below `root`."""
     argv = [sys.executable, "-c", START, str(root), kind]
-    if ROOT_USER:  # who may write anywhere, unless that is taken away
+    # Root can write anywhere unless these capabilities are dropped.
+    if ROOT_USER:
         argv = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search", *argv]
     environment = {**os.environ, "PYTHONPATH": str(REPOSITORY)}
     shown = subprocess.run(argv, capture_output=True, text=True, env=environment, timeout=120, check=False)
@@ -42,7 +44,7 @@ def start(kind, root):
 
 @contextlib.contextmanager
 def small_disk(at: Path, size: str, *options: str):
-    """A file system of its own, some kilobytes large."""
+    """Mount a file system of the given size at `at`."""
     subprocess.run(
         ["mount", "-t", "tmpfs", "-o", ",".join([f"size={size}", "mode=1777", *options]), "lab", at], check=True
     )
@@ -52,12 +54,12 @@ def small_disk(at: Path, size: str, *options: str):
         subprocess.run(["umount", "-l", at], check=True)
 
 
-needs_mount = pytest.mark.skipif(not ROOT_USER, reason="only root can mount a small disk; the container of CI is root")
+needs_mount = pytest.mark.skipif(not ROOT_USER, reason="only root can mount a small disk; CI runs as root")
 
 
 @needs_mount
 @pytest.mark.parametrize("kind", ONE_OF_EACH)
-def test_a_disk_with_too_little_room_is_the_machines_turn_at_once(kind, tmp_path):
+def test_too_little_disk_space_raises_a_setup_error(kind, tmp_path):
     with small_disk(tmp_path, "2m"):
         outcome, what, cause, do = start(kind, tmp_path)
         assert list(tmp_path.glob("lab-*")) == []
@@ -67,7 +69,7 @@ def test_a_disk_with_too_little_room_is_the_machines_turn_at_once(kind, tmp_path
 
 @needs_mount
 @pytest.mark.parametrize("kind", ONE_OF_EACH)
-def test_a_read_only_disk_is_the_machines_turn(kind, tmp_path):
+def test_a_read_only_disk_raises_a_setup_error(kind, tmp_path):
     with small_disk(tmp_path, "1m", "ro"):
         outcome, what, cause, do = start(kind, tmp_path)
     assert outcome == "SetupError"
@@ -75,7 +77,7 @@ def test_a_read_only_disk_is_the_machines_turn(kind, tmp_path):
 
 
 @pytest.mark.parametrize("kind", ONE_OF_EACH)
-def test_a_directory_that_belongs_to_somebody_else_is_the_machines_turn(kind):
+def test_a_directory_without_write_permission_raises_a_setup_error(kind):
     with tempfile.TemporaryDirectory() as directory:
         root = Path(directory, "closed")
         root.mkdir(mode=0o555)
@@ -84,7 +86,7 @@ def test_a_directory_that_belongs_to_somebody_else_is_the_machines_turn(kind):
     assert "do not have permission to write" in cause and "TMPDIR" in do and str(root) in what
 
 
-def test_no_temporary_directory_at_all_is_the_machines_turn(monkeypatch):
+def test_a_missing_temporary_directory_raises_a_setup_error(monkeypatch):
     from labsupport.errors import SetupError
     from labsupport.services import Redis
 

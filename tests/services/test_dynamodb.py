@@ -1,4 +1,4 @@
-"""DynamoDB's interface: what a lesson does with it, through the client library that it uses."""
+"""Test the DynamoDB emulator through the client library that the lessons use."""
 
 from __future__ import annotations
 
@@ -39,12 +39,12 @@ def table(client):
     client.delete_table(TableName="stock")
 
 
-def test_it_is_ready_on_entry_and_empty(service, client):
+def test_a_started_server_is_ready_and_empty(service, client):
     assert client.list_tables()["TableNames"] == []
-    assert "moto" in repr(service), "it is not Amazon's, and says so"
+    assert "moto" in repr(service), "the status must name the emulator"
 
 
-def test_a_condition_that_does_not_hold_changes_nothing(client, table):
+def test_an_update_whose_condition_fails_changes_nothing(client, table):
     client.put_item(TableName=table, Item={"sku": {"S": "book"}, "left": {"N": "1"}})
     order = {
         "TableName": table,
@@ -61,7 +61,7 @@ def test_a_condition_that_does_not_hold_changes_nothing(client, table):
     assert found["Item"]["left"] == {"N": "0"}
 
 
-def test_a_transaction_happens_as_a_whole_or_not_at_all(client, table):
+def test_a_transaction_is_atomic(client, table):
     new = {"TableName": table, "ConditionExpression": "attribute_not_exists(sku)"}
     client.transact_write_items(TransactItems=[{"Put": {**new, "Item": {"sku": {"S": "a"}}}}])
     with pytest.raises(client.exceptions.TransactionCanceledException):
@@ -70,7 +70,7 @@ def test_a_transaction_happens_as_a_whole_or_not_at_all(client, table):
     assert [item["sku"] for item in client.scan(TableName=table)["Items"]] == [{"S": "a"}]
 
 
-def test_a_frozen_server_answers_when_it_goes_on(service, client):
+def test_a_paused_server_responds_after_it_is_resumed(service, client):
     service.nodes[0].pause()
     impatient = boto3.client("dynamodb", config=IMPATIENT, **service.options)
     with pytest.raises(botocore.exceptions.ReadTimeoutError):
@@ -80,7 +80,7 @@ def test_a_frozen_server_answers_when_it_goes_on(service, client):
     assert client.list_tables()["TableNames"] == []
 
 
-def test_a_killed_server_comes_back_empty_on_the_same_port(service, client, table):
+def test_a_killed_server_restarts_empty_on_the_same_port(service, client, table):
     port = service.port
     service.nodes[0].kill()
     with pytest.raises(botocore.exceptions.EndpointConnectionError) as caught:
@@ -97,12 +97,12 @@ def test_a_killed_server_comes_back_empty_on_the_same_port(service, client, tabl
     )
 
 
-def test_it_has_one_node():
+def test_more_than_one_node_is_rejected():
     with pytest.raises(LearnerError, match="with 3 nodes"):
         DynamoDB(nodes=3)
 
 
-def test_one_that_somebody_else_runs_is_used_and_left_alone(service, monkeypatch):
+def test_an_external_server_is_used_and_never_killed(service, monkeypatch):
     monkeypatch.setenv("LAB_DYNAMODB_URL", service.url)
     with DynamoDB() as other:
         assert other.url == service.url

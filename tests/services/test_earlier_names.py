@@ -29,7 +29,7 @@ def test_a_number_as_first_argument_of_leader_is_the_timeout():
             server.leader(0.05)
 
 
-def test_a_service_and_its_class_know_the_name_of_their_system():
+def test_a_service_and_its_class_have_the_name_of_their_system():
     assert (RabbitMQ.system, Etcd().system) == ("rabbitmq", "etcd")
 
 

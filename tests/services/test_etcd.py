@@ -1,4 +1,4 @@
-"""etcd: what a lesson does with it."""
+"""Test the operations and failures of etcd that the lessons use."""
 
 from __future__ import annotations
 
@@ -36,14 +36,14 @@ def cluster():
         yield service
 
 
-def test_it_is_ready_on_entry_and_its_history_is_empty():
+def test_a_started_server_is_ready_and_has_an_empty_history():
     with Etcd() as service:
         assert service.url == f"http://127.0.0.1:{service.port}"
         assert put(service, "first", "1")["header"]["revision"] == "2", "an empty etcd is at revision 1"
         assert get(service, "first") == "1"
 
 
-def test_what_was_acknowledged_survives_a_kill_and_a_restart():
+def test_acknowledged_writes_survive_a_kill_and_a_restart():
     with Etcd() as service:
         port = service.port
         for number in range(20):
@@ -53,7 +53,7 @@ def test_what_was_acknowledged_survives_a_kill_and_a_restart():
         assert (service.port, get(service, "key/19")) == (port, "kept")
 
 
-def test_a_frozen_member_answers_when_it_goes_on(single):
+def test_a_paused_member_responds_after_it_is_resumed(single):
     node = single.nodes[0]
     node.pause()
     assert node.state == "paused"
@@ -75,7 +75,7 @@ def test_a_killed_leader_is_replaced_and_nothing_is_lost(cluster):
     assert get(first, "meanwhile") == "without the first"
 
 
-def test_a_frozen_leader_is_replaced_although_it_does_not_know(cluster):
+def test_a_paused_leader_is_replaced_and_is_no_longer_reported_after_it_resumes(cluster):
     first = cluster.leader()
     first.pause()
     second = cluster.leader(timeout_s=30)
@@ -84,19 +84,20 @@ def test_a_frozen_leader_is_replaced_although_it_does_not_know(cluster):
     assert cluster.leader() is not first
 
 
-def test_without_a_majority_nobody_leads_and_a_member_still_restarts():
+def test_without_a_majority_there_is_no_leader_but_a_member_can_restart():
     with Etcd(nodes=3) as cluster:
         put(cluster.nodes[0], "kept", "by all")
         for node in cluster.nodes:
             node.kill()
         with pytest.raises(ServiceError, match="for a leader"):
             cluster.leader(timeout_s=0.3)
-        cluster.nodes[2].restart()  # alone it can serve nobody, but it waits for the others
+        # This restart must return although the node cannot serve clients without a majority.
+        cluster.nodes[2].restart()
         cluster.nodes[0].restart()
         assert get(cluster.leader(timeout_s=30), "kept") == "by all"
 
 
-def test_a_member_that_is_terminated_hands_over(cluster):
+def test_a_terminated_leader_is_replaced(cluster):
     first = cluster.leader()
     first.terminate()
     assert cluster.leader(timeout_s=30) is not first

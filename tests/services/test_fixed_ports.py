@@ -22,7 +22,7 @@ def port():
 
 
 @pytest.mark.parametrize("kind", [Etcd, Gearman, Nats, Redis, ZooKeeper, *SLOW_TO_START])
-def test_it_listens_on_the_chosen_port(kind, port):
+def test_the_service_listens_on_the_chosen_port(kind, port):
     with kind(port=port) as service:
         assert service.port == port
         assert f"127.0.0.1:{port}" in service.url

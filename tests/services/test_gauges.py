@@ -1,4 +1,4 @@
-"""Gauges count what waits in real brokers, what is in somebody's hands, and what came again."""
+"""Gauges count the waiting, unacknowledged and redelivered messages in real brokers."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from tests.waiting import until
 
 
 def wait_for(gauge, wanted: dict[str, int]) -> None:
-    """Wait until the gauge says so; a group's broker may have to be found first."""
+    """Wait until the gauge returns `wanted`. A gauge can fail briefly while the broker is busy."""
     until(gauge, holds=lambda seen: seen == wanted, errors=(NotYet, TimeoutError))
 
 
 @pytest.mark.parametrize("kind", ["classic", "quorum"])
-def test_a_queue_of_rabbitmq(kind):
+def test_a_rabbitmq_gauge_counts_ready_unacked_and_redelivered_messages(kind):
     import pika
 
     with RabbitMQ() as rabbit, pika.BlockingConnection(pika.URLParameters(rabbit.url)) as connection:
@@ -32,10 +32,11 @@ def test_a_queue_of_rabbitmq(kind):
         wait_for(gauge, {"ready": 1, "unacked": 0, "redelivered": 0})
         channel.basic_get("jobs")
         wait_for(gauge, {"ready": 0, "unacked": 1, "redelivered": 1})
-        assert rabbit.gauge("jobs")()["redelivered"] == 0  # a new gauge begins to count anew
+        # A new gauge counts redeliveries from zero.
+        assert rabbit.gauge("jobs")()["redelivered"] == 0
 
 
-def test_the_consumers_of_a_nats_stream():
+def test_a_nats_gauge_counts_the_messages_of_each_consumer():
     import nats
 
     async def consume(server):

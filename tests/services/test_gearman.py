@@ -1,4 +1,4 @@
-"""Gearman: what a lesson does with it, by the client library that the lesson uses, with workers that are killed."""
+"""Test Gearman through the client library that the lesson uses, including crashes of its workers."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from labsupport.services.probes import NotYet
 from tests.waiting import until
 
 WAIT_S = 60.0
-# A worker that says which job it has got, reverses its text, and never finishes one that says "poison".
+# This worker prints each job's data and returns it reversed. It never finishes a job that contains "poison".
 WORKER = """
 import sys, time, gearman
 def reverse(worker, job):
@@ -42,7 +42,7 @@ def server():
 
 @contextlib.contextmanager
 def working(service):
-    """A worker process, killed at the end."""
+    """Run a worker process, and kill it at the end of the block."""
     process = subprocess.Popen([sys.executable, "-c", WORKER, *service.hosts], stdout=subprocess.PIPE, text=True)
     try:
         yield process
@@ -59,19 +59,19 @@ def submit(service, text, **more):
     return client.submit_job("reverse", text.encode(), poll_timeout=WAIT_S, **more)
 
 
-def test_a_job_goes_to_a_worker_and_its_result_comes_back(server):
+def test_a_worker_runs_a_job_and_returns_its_result(server):
     with working(server):
         done = submit(server, "abc")
     assert (done.state, done.result) == ("COMPLETE", b"cba")
 
 
-def test_it_is_ready_on_entry_and_listens_here_alone(server):
+def test_a_started_server_is_ready_and_has_a_loopback_address(server):
     assert server._ask(server.nodes[0], "ping_server") < WAIT_S
     assert server.url == f"gearman://127.0.0.1:{server.port}" and server.hosts == [f"127.0.0.1:{server.port}"]
     assert server._ask(server.nodes[0], "get_version").startswith(f"OK {server.program.version}")
 
 
-def test_a_job_whose_worker_is_killed_is_done_by_another(server):
+def test_a_job_whose_worker_is_killed_is_reassigned_to_another_worker(server):
     results = []
     asking = threading.Thread(target=lambda: results.append(submit(server, "poison first")))
     with working(server) as first:
@@ -79,7 +79,7 @@ def test_a_job_whose_worker_is_killed_is_done_by_another(server):
         assert first.stdout.readline() == "poison first\n"
         assert server.queues()["reverse"] == (1, 1, 1)
     with working(server) as second:
-        assert second.stdout.readline() == "poison first\n", "the same job, again"
+        assert second.stdout.readline() == "poison first\n", "the second worker must receive the same job"
         submit(server, "abc", background=True)
     until(lambda: server.queues()["reverse"].workers == 0)
     code = "import sys, gearman; w = gearman.GearmanWorker(sys.argv[1:]);"
@@ -90,7 +90,7 @@ def test_a_job_whose_worker_is_killed_is_done_by_another(server):
     assert [(each.state, each.result) for each in results] == [("COMPLETE", b"tsrif nosiop")]
 
 
-def test_after_so_many_tries_a_job_has_failed():
+def test_a_job_fails_after_the_configured_number_of_attempts():
     with Gearman(tries=2) as service:
         results = []
         asking = threading.Thread(target=lambda: results.append(submit(service, "poison")))
@@ -102,7 +102,7 @@ def test_after_so_many_tries_a_job_has_failed():
         assert [each.state for each in results] == ["FAILED"]
 
 
-def test_a_background_job_does_not_survive_its_server():
+def test_a_background_job_is_lost_in_a_server_crash():
     with Gearman() as service:
         submit(service, "abc", background=True)
         assert service.queues()["reverse"].jobs == 1
@@ -113,7 +113,7 @@ def test_a_background_job_does_not_survive_its_server():
         assert "reverse" not in service.queues()
 
 
-def test_a_frozen_server_answers_when_it_goes_on(server):
+def test_a_paused_server_responds_after_it_is_resumed(server):
     server.nodes[0].pause()
     with pytest.raises(NotYet):
         server._ask(server.nodes[0], "ping_server", 0.2)
@@ -123,7 +123,7 @@ def test_a_frozen_server_answers_when_it_goes_on(server):
     server._ask(server.nodes[0], "ping_server", WAIT_S)
 
 
-def test_a_server_that_is_killed_is_named():
+def test_the_explanation_of_a_client_error_names_the_killed_server():
     import gearman
 
     with Gearman() as service:

@@ -1,4 +1,4 @@
-"""The service that the contributors' guide adds: its text is run as it stands there."""
+"""Run the example service of the contributors' guide exactly as the guide prints it."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def web_servers(tmp_path, monkeypatch):
     del labsupport.WebServers
 
 
-def test_its_pages_outlive_one_of_its_servers(web_servers):
+def test_the_pages_stay_available_when_one_server_is_killed(web_servers):
     with web_servers(nodes=3) as web:
         (web.pages / "greeting.txt").write_text("hello")
         first, url = web.nodes[0], f"{web.url}/greeting.txt"
@@ -46,7 +46,7 @@ def test_its_pages_outlive_one_of_its_servers(web_servers):
     assert not web.pages.exists()
 
 
-def test_its_row_in_the_table_makes_it_known_everywhere(web_servers):
+def test_a_row_in_the_table_of_systems_exports_the_service_and_adds_it_to_fetch_and_doctor(web_servers):
     assert "WebServers" in dir(labsupport) and "WebServers" in dir(services)
     assert "python3" in {package.apt for package in prefetch.packages()}
     (row,) = [each for each in doctor.report(start=False) if each.system == "Web"]

@@ -1,4 +1,4 @@
-"""JARs: all that a system needs comes, or nothing stays."""
+"""The JAR files of a system are installed either completely or not at all."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Quiet(http.server.SimpleHTTPRequestHandler):
 
 @pytest.fixture
 def repository(tmp_path, monkeypatch):
-    """A Maven repository of our own with a thing and the part that it needs, and an empty cache."""
+    """Serve a local Maven repository with the artifact "thing" and its dependency "part", and use an empty cache."""
     for name, needed in (("thing", NEEDED), ("part", "")):
         place = tmp_path / "org" / "example" / name / "1.0"
         place.mkdir(parents=True)
@@ -42,7 +42,7 @@ def nothing_is_left():
     return list(jars.place_of(PIN).parent.iterdir()) == []
 
 
-def test_a_system_comes_once_with_what_it_needs(repository, monkeypatch, capsys):
+def test_a_system_and_its_dependencies_are_downloaded_once(repository, monkeypatch, capsys):
     found = jars.class_path(PIN, THING)
     assert [file.name for file in found] == ["part-1.0.jar", "thing-1.0.jar"] and all(map(jars.Path.is_file, found))
     monkeypatch.setenv(jars.REPOSITORY, "http://127.0.0.1:9")
@@ -51,21 +51,21 @@ def test_a_system_comes_once_with_what_it_needs(repository, monkeypatch, capsys)
     assert "Example, from Maven Central" in shown.err and shown.out == ""
 
 
-def test_of_a_system_that_is_not_complete_nothing_stays(repository):
+def test_an_incomplete_download_leaves_no_files(repository):
     (repository / "part" / "1.0" / "part-1.0.jar").unlink()
     with pytest.raises(SetupError, match="The JAR files of Example could not be installed") as caught:
         jars.class_path(PIN, THING)
     assert "part" in caught.value.cause and nothing_is_left()
 
 
-def test_without_a_network_it_says_so(repository, monkeypatch):
+def test_an_unreachable_repository_is_reported(repository, monkeypatch):
     monkeypatch.setenv(jars.REPOSITORY, "http://127.0.0.1:9")
     with pytest.raises(SetupError, match="cannot be reached"):
         jars.class_path(PIN, THING)
     assert nothing_is_left()
 
 
-def test_a_certificate_that_is_not_trusted_is_no_missing_network(repository, monkeypatch, tmp_path):
+def test_an_untrusted_certificate_is_reported_as_a_certificate_problem(repository, monkeypatch, tmp_path):
     with serving(Quiet, untrusted_certificate(tmp_path)) as port:
         monkeypatch.setenv(jars.REPOSITORY, f"https://localhost:{port}")
         with pytest.raises(SetupError, match="REQUESTS_CA_BUNDLE"):

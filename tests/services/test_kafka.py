@@ -1,4 +1,4 @@
-"""Kafka: what a lesson does with it, through the client library that it uses."""
+"""Test the Kafka service through the client library that the lessons use."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ REFUSED = (KafkaError.NOT_ENOUGH_REPLICAS, KafkaError.NOT_ENOUGH_REPLICAS_AFTER_
 
 
 def create(service, topic, **settings):
-    """A topic of one partition, copied to every broker."""
+    """Create a topic with one partition that is replicated to every broker, and return its name."""
     service.create_topic(topic, **settings)
     return topic
 
 
 def in_sync(service, topic):
-    """The brokers whose copy is complete, as its leader sees it."""
+    """Return the in-sync replicas of the topic's partition, according to its leader."""
     leader = service.leader_of(topic, timeout_s=60)
     admin = AdminClient({**service.options, "bootstrap.servers": f"127.0.0.1:{leader.port}"})
     return [
@@ -46,7 +46,7 @@ def producer_of(service, **settings):
 
 
 def deliver(producer, topic, *values):
-    """Send and wait for what the leader says; the first error is raised."""
+    """Send the values and wait for their delivery reports. Raise the first error."""
     errors = []
     for value in values:
         producer.produce(topic, value.encode(), on_delivery=lambda error, _message: errors.append(error))
@@ -73,7 +73,7 @@ def reading(service, topic, **settings):
 
 
 def consume(service, topic, count, **settings):
-    """The first values of a topic, read from its begin."""
+    """Return the first `count` values of a topic."""
     values = []
     with reading(service, topic, **settings) as consumer:
         until(lambda: len(values) >= count or _take(consumer, values, count))
@@ -97,14 +97,14 @@ def cluster():
         yield service
 
 
-def test_it_is_ready_on_entry_and_empty(single):
+def test_a_started_server_is_ready_and_empty(single):
     assert single.bootstrap_servers == f"127.0.0.1:{single.port}"
     admin = AdminClient({"bootstrap.servers": single.bootstrap_servers})
     assert list(admin.list_topics(timeout=30).topics) == []
     assert single.leader() is single.nodes[0]
 
 
-def test_what_was_acknowledged_survives_a_kill_and_a_restart(single):
+def test_acknowledged_writes_survive_a_kill_and_a_restart(single):
     topic = create(single, "kept")
     produce(single, topic, *map(str, range(20)))
     port = single.port
@@ -114,7 +114,7 @@ def test_what_was_acknowledged_survives_a_kill_and_a_restart(single):
     assert consume(single, topic, 20) == [str(number) for number in range(20)]
 
 
-def test_one_that_somebody_else_runs_is_used_and_left_alone(single, monkeypatch):
+def test_an_external_server_is_used_and_never_killed(single, monkeypatch):
     monkeypatch.setenv("LAB_KAFKA_URL", single.url)
     with Kafka() as other:
         assert other.url == single.url
@@ -123,17 +123,17 @@ def test_one_that_somebody_else_runs_is_used_and_left_alone(single, monkeypatch)
     assert single.nodes[0].state == "running"
 
 
-def test_a_topic_that_is_created_again_keeps_what_it_has(single):
+def test_creating_an_existing_topic_keeps_its_records(single):
     produce(single, create(single, "twice"), "one")
     assert consume(single, create(single, "twice"), 1) == ["one"]
 
 
-def test_a_topic_that_nobody_has_created_has_no_leader(single):
+def test_a_topic_that_does_not_exist_has_no_leader(single):
     with pytest.raises(ServiceError, match="for a leader"):
         single.leader_of("nobody-made-this", timeout_s=0.3)
 
 
-def test_a_transaction_that_is_aborted_is_not_read(single):
+def test_a_read_committed_consumer_skips_an_aborted_transaction(single):
     topic = create(single, "transactions")
     producer = Producer({**single.options, "transactional.id": "t"})
     producer.init_transactions(60)
@@ -145,7 +145,7 @@ def test_a_transaction_that_is_aborted_is_not_read(single):
     assert consume(single, topic, 1, isolation_level="read_committed") == ["yes"]
 
 
-def test_a_frozen_broker_answers_when_it_goes_on(single):
+def test_a_paused_broker_responds_after_it_is_resumed(single):
     topic = create(single, "frozen")
     single.nodes[0].pause()
     with pytest.raises(KafkaException) as caught:
@@ -157,7 +157,7 @@ def test_a_frozen_broker_answers_when_it_goes_on(single):
     produce(single, topic, "at last")
 
 
-def test_a_new_cluster_has_the_features_that_kafka_gives_to_one(single, tmp_path):
+def test_a_new_cluster_has_the_same_features_as_one_formatted_by_kafkas_storage_tool(single, tmp_path):
     settings = single._directory / "kafka-0" / "server.properties"
     elsewhere = tmp_path / "server.properties"
     elsewhere.write_text(re.sub("(?m)^log.dirs=.*", f"log.dirs={tmp_path}/data", settings.read_text()))
@@ -167,7 +167,10 @@ def test_a_new_cluster_has_the_features_that_kafka_gives_to_one(single, tmp_path
 
 
 def records(path):
-    """The records of a file of batches (https://kafka.apache.org/43/implementation/message-format/), without times."""
+    """Return the records in a file of record batches, without the batch headers that contain timestamps.
+
+    See https://kafka.apache.org/43/implementation/message-format/.
+    """
     data, found = path.read_bytes(), []
     while data:
         size = 12 + int.from_bytes(data[8:12], "big")
@@ -177,7 +180,7 @@ def records(path):
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
-def test_a_group_shares_out_a_topic_by_either_protocol(single, protocol):
+def test_a_consumer_group_reads_a_topic_with_either_group_protocol(single, protocol):
     topic = create(single, f"shared-{protocol}")
     produce(single, topic, "one", "two")
     settings = {"group.id": f"by-{protocol}", "group.protocol": protocol, "auto.offset.reset": "earliest"}
@@ -197,7 +200,7 @@ os.kill(os.getpid(), signal.SIGKILL)
 """
 
 
-def test_who_dies_in_a_group_of_the_new_protocol_is_missed_in_seconds(single):
+def test_the_new_group_protocol_detects_a_crashed_consumer_before_the_default_timeout(single):
     topic = create(single, "inherited")
     produce(single, topic, "one")
     group = {"group.id": "heirs", "group.protocol": "consumer", "auto.offset.reset": "earliest"}
@@ -207,16 +210,16 @@ def test_who_dies_in_a_group_of_the_new_protocol_is_missed_in_seconds(single):
     with contextlib.closing(Consumer(settings)) as consumer:
         consumer.subscribe([topic])
         until(lambda: _take(consumer, values, 1))
-    assert time.monotonic() - died < 45, "as long as Kafka's own settings wait"
+    assert time.monotonic() - died < 45, "Kafka's default session timeout is 45 s"
 
 
-def test_it_listens_on_the_loopback_interface_only(cluster):
+def test_the_service_listens_only_on_the_loopback_interface(cluster):
     listeners = listeners_of(cluster._directory)
     assert len(listeners) >= 6 and all(each.startswith("127.0.0.1:") for each in listeners), listeners
 
 
 @pytest.mark.long
-def test_a_killed_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster):
+def test_a_killed_partition_leader_is_replaced_and_nothing_is_lost(cluster):
     topic = create(cluster, "orders")
     produce(cluster, topic, "before", acks="all")
     first = cluster.leader_of(topic)
@@ -230,7 +233,7 @@ def test_a_killed_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster)
 
 
 @pytest.mark.long
-def test_a_frozen_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster):
+def test_a_paused_partition_leader_is_replaced_and_nothing_is_lost(cluster):
     topic = create(cluster, "cold")
     produce(cluster, topic, "before", acks="all")
     first = cluster.leader_of(topic)
@@ -243,7 +246,7 @@ def test_a_frozen_leader_of_a_partition_is_replaced_and_nothing_is_lost(cluster)
 
 
 @pytest.mark.long
-def test_too_few_copies_in_sync_refuse_what_wants_all(cluster):
+def test_a_write_with_acks_all_is_rejected_with_too_few_in_sync_replicas(cluster):
     topic = create(cluster, "careful", min_insync_replicas="3")
     victim = next(node for node in cluster.nodes if node is not cluster.leader_of(topic))
     victim.kill()
@@ -256,12 +259,13 @@ def test_too_few_copies_in_sync_refuse_what_wants_all(cluster):
 
 
 @pytest.mark.long
-def test_without_a_majority_nobody_leads_and_a_node_still_restarts(cluster):
+def test_without_a_majority_there_is_no_leader_but_a_node_can_restart(cluster):
     for node in cluster.nodes:
         node.kill()
     with pytest.raises(ServiceError, match="for a leader"):
         cluster.leader_of("orders", timeout_s=0.3)
-    cluster.nodes[2].restart()  # alone it can elect nobody, but it waits for the others
+    # This restart must return although the node cannot elect a leader without a majority.
+    cluster.nodes[2].restart()
     cluster.nodes[0].restart()
     cluster.nodes[1].restart()
     assert consume(cluster, "orders", 2) == ["before", "meanwhile"]
@@ -274,19 +278,21 @@ def parted():
 
 
 def known(nodes, topic):
-    """The leader of a topic, by epoch and number, as each broker knows it."""
+    """Return the distinct (epoch, broker ID) pairs that the given brokers report for the topic's leader."""
     return {kafka.metadata(node.port, topic, timeout_s=10)[1][0] for node in nodes}
 
 
 @pytest.mark.long
-def test_a_leader_that_is_cut_off_acknowledges_alone_what_is_lost_when_it_joins_the_others(parted):
+def test_a_write_that_only_an_isolated_leader_acknowledged_is_lost_when_the_partition_heals(parted):
     topic = create(parted, "parted")
-    hasty = producer_of(parted, acks="1", retries=0)
-    deliver(hasty, topic, "first")
-    produce(parted, topic, "before", acks="all")  # with which all have the first as well
+    acks_one_producer = producer_of(parted, acks="1", retries=0)
+    deliver(acks_one_producer, topic, "first")
+    # Once this write is acknowledged, all replicas also have the first record.
+    produce(parted, topic, "before", acks="all")
     first = parted.leader_of(topic)
     parted.partition([[first]])
-    deliver(hasty, topic, "acknowledged by one")  # at once: nobody else leads for another 3 s
+    # This write must follow immediately, because another broker becomes the leader after 3 s.
+    deliver(acks_one_producer, topic, "acknowledged by one")
     until(lambda: parted.leader_of(topic, timeout_s=60) is not first)
     others = ",".join(f"127.0.0.1:{node.port}" for node in parted.nodes if node is not first)
     produce(parted, topic, "during", acks="all", bootstrap_servers=others)
@@ -297,7 +303,7 @@ def test_a_leader_that_is_cut_off_acknowledges_alone_what_is_lost_when_it_joins_
 
 
 @pytest.mark.long
-def test_a_leader_is_told_when_every_broker_that_is_not_cut_off_from_it_knows_it(parted):
+def test_a_leader_is_reported_only_once_every_broker_on_its_side_knows_it(parted):
     topic = create(parted, "told")
     first, before = parted.leader_of(topic), known(parted.nodes, topic)
     parted.partition([[first]])
@@ -310,10 +316,10 @@ def test_a_leader_is_told_when_every_broker_that_is_not_cut_off_from_it_knows_it
 
 
 @pytest.mark.long
-def test_brokers_and_controllers_that_call_each_other_again_are_behind_the_relay_still(parted):
+def test_brokers_and_controllers_reconnect_through_the_relay(parted):
     relay = parted._between
     relay.call(lambda: [link.reset() for link in list(relay.links)])
-    # Of a new topic all hear; the controller may take a broker for dead until it has called again.
+    # Creating a topic involves every broker. It can fail until each broker has reconnected to the controller.
     until(lambda: create(parted, f"again-{time.monotonic_ns()}"), errors=(KafkaException,))
     assert joined(node.pid for node in parted.nodes) == set()
 

@@ -1,4 +1,4 @@
-"""What all services have in common: starting, stopping, breaking, and what they say when that is not possible."""
+"""Test the behavior that all services share: starting, stopping, injecting failures and reporting errors."""
 
 from __future__ import annotations
 
@@ -35,7 +35,8 @@ from tests.services.owners import listeners_of, processes_of
 from tests.waiting import until
 
 ALL = [Nats, Redis, RabbitMQ, Etcd]
-HEAVY = [ZooKeeper, Kafka, Cassandra, DynamoDB]  # started as seldom as can be
+# These services are slow to start, so few tests use them.
+HEAVY = [ZooKeeper, Kafka, Cassandra, DynamoDB]
 
 
 @pytest.fixture
@@ -45,7 +46,7 @@ def server():
 
 
 @pytest.mark.parametrize("kind", ALL)
-def test_a_service_runs_inside_the_with_block_only(kind):
+def test_a_service_runs_only_inside_the_with_block(kind):
     with kind() as service:
         (node,) = service.nodes
         pid, directory = node.pid, service._directory
@@ -60,7 +61,7 @@ def test_a_service_runs_inside_the_with_block_only(kind):
 
 
 @pytest.mark.parametrize("kind", ALL)
-def test_it_listens_on_the_loopback_interface_only(kind):
+def test_the_service_listens_only_on_the_loopback_interface(kind):
     with kind(nodes=3) as service:
         listeners = listeners_of(service._directory)
     assert len(listeners) >= 6
@@ -78,7 +79,7 @@ def test_it_listens_on_the_loopback_interface_only(kind):
     ],
     ids=["url", "nodes", "leader", "logs", "port"],
 )
-def test_a_service_that_does_not_run_says_so(use):
+def test_using_a_service_that_is_not_running_raises_a_service_error(use):
     service = Redis()
     with pytest.raises(ServiceError, match="has not been started"):
         use(service)
@@ -88,9 +89,9 @@ def test_a_service_that_does_not_run_says_so(use):
     service.stop()
     with pytest.raises(ServiceError, match="has been stopped"):
         use(service)
-    for deed in (node.kill, node.pause, node.resume, node.restart, node.terminate):
+    for operation in (node.kill, node.pause, node.resume, node.restart, node.terminate):
         with pytest.raises(ServiceError, match="has been stopped"):
-            deed()
+            operation()
 
 
 def test_a_stopped_service_can_be_started_again():
@@ -107,14 +108,14 @@ def test_starting_twice_does_nothing(server):
     assert server.nodes[0].pid == pid
 
 
-def test_an_exception_in_the_with_block_stops_it():
+def test_an_exception_in_the_with_block_stops_the_service():
     with pytest.raises(ZeroDivisionError), Redis() as service:
         directory = service._directory
         1 / 0  # noqa: B018
     assert processes_of(directory) == [] and not directory.exists()
 
 
-def test_a_node_that_died_by_itself_is_stopped(server):
+def test_a_crashed_node_is_reported_as_stopped(server):
     node = server.nodes[0]
     os.kill(node.pid, signal.SIGKILL)
     until(lambda: node.state == "stopped")
@@ -123,20 +124,20 @@ def test_a_node_that_died_by_itself_is_stopped(server):
     assert node.state == "running"
 
 
-def test_what_cannot_be_done_to_a_node_is_refused_in_words(server):
+def test_an_operation_that_is_invalid_in_a_nodes_state_raises_a_service_error(server):
     node = server.nodes[0]
     node.pause()
     with pytest.raises(ServiceError, match="is paused"):
         node.terminate()
     node.kill()
-    for deed in (node.kill, node.pause, node.resume, node.terminate):
+    for operation in (node.kill, node.pause, node.resume, node.terminate):
         with pytest.raises(ServiceError, match="is not running"):
-            deed()
+            operation()
     with pytest.raises(ServiceError, match="for a leader"):
         server.leader(timeout_s=0.05)
 
 
-def test_a_node_that_runs_can_be_restarted_at_once(server):
+def test_a_running_node_can_be_restarted_without_killing_it_first(server):
     first = server.nodes[0].pid
     server.nodes[0].restart()
     assert server.nodes[0].pid != first
@@ -147,7 +148,7 @@ def test_a_node_that_runs_can_be_restarted_at_once(server):
     [(Kafka, "data/.lock"), (RabbitMQ, "var/lib/rabbitmq/mnesia/rabbit-0@localhost.pid"), (Gearman, "pid")],
 )
 @pytest.mark.long
-def test_a_lock_file_that_a_killed_node_leaves_does_not_keep_it_from_coming_back(kind, lock):
+def test_a_stale_lock_file_does_not_prevent_a_restart(kind, lock):
     with kind() as service:
         node = service.nodes[0]
         node.kill()
@@ -156,30 +157,30 @@ def test_a_lock_file_that_a_killed_node_leaves_does_not_keep_it_from_coming_back
         assert node.state == "running"
 
 
-def test_terminate_lets_it_shut_down_in_order(server):
+def test_terminate_shuts_a_node_down_cleanly(server):
     server.nodes[0].terminate()
     assert server.nodes[0].state == "stopped"
     assert "bye" in server.nodes[0].logs(5)
 
 
-def test_a_broker_inherits_nothing_that_would_change_it(monkeypatch):
+def test_a_broker_does_not_inherit_variables_that_would_reconfigure_it(monkeypatch):
     for name in ("ETCD_NAME", "RABBITMQ_NODENAME", "RABBITMQ_NODE_PORT", "ERL_FLAGS", "ERL_EPMD_PORT", "http_proxy"):
         monkeypatch.setenv(name, "1")
     for service in start_all(Etcd(), RabbitMQ(), Nats()):
         service.stop()
 
 
-def test_two_of_the_same_kind_do_not_meet():
+def test_two_services_of_the_same_kind_have_different_ports_and_passwords():
     with Redis() as one, Redis() as other:
         assert one.port != other.port and one.password != other.password
         with pytest.raises(base.NotYet, match=r"WRONGPASS|invalid"), resp.connected(one.port, other.password) as client:
             client.ping()
 
 
-# ---- ports
+# ---- Ports
 
 
-def test_a_port_of_ours_is_drawn_by_nobody_else(monkeypatch):
+def test_another_process_cannot_reserve_a_reserved_port(monkeypatch):
     [ours] = ports.draw(1)
     code = f"""from labsupport.services import ports
 numbers = iter([{ours}, *range(ports.LOWEST, ports.HIGHEST)])
@@ -191,7 +192,7 @@ print(ports.draw(1) != [{ours}])"""
 
 
 @pytest.mark.parametrize("kind", [*ALL, ZooKeeper, Kafka, DynamoDB])
-def test_a_port_that_is_taken_between_the_draw_and_the_start_is_replaced(kind, monkeypatch):
+def test_a_port_that_is_taken_between_its_reservation_and_the_start_is_replaced(kind, monkeypatch):
     real, strangers = ports.draw, []
 
     def draw(count):
@@ -206,7 +207,7 @@ def test_a_port_that_is_taken_between_the_draw_and_the_start_is_replaced(kind, m
 
 
 @pytest.mark.parametrize("arguments", [{"nodes": 0}, {"nodes": 2.5}, {"nodes": 10}])
-def test_what_makes_no_sense_is_the_learners_turn(arguments):
+def test_an_invalid_number_of_nodes_raises_a_learner_error(arguments):
     with pytest.raises(LearnerError):
         Redis(**arguments)
 
@@ -223,7 +224,7 @@ def test_a_port_that_was_taken_while_its_node_was_down_is_reported(server):
     assert node.state == "running"
 
 
-def test_a_restart_that_fails_shows_the_last_words_at_once(server):
+def test_a_failed_restart_shows_the_end_of_the_log(server):
     node = server.nodes[0]
     node.kill()
     (node._directory / "redis-0.conf").write_text("nonsense 1\n")
@@ -231,10 +232,10 @@ def test_a_restart_that_fails_shows_the_last_words_at_once(server):
         node.restart()
 
 
-# ---- starting
+# ---- Starting
 
 
-def test_several_start_at_the_same_time():
+def test_start_all_starts_several_services():
     services = start_all(Redis(), Nats(), Etcd())
     assert set(services) <= set(running_services())
     for service in services:
@@ -242,7 +243,7 @@ def test_several_start_at_the_same_time():
     assert not set(services) & set(running_services())
 
 
-def test_when_one_of_several_fails_none_is_left(monkeypatch):
+def test_start_all_stops_the_other_services_if_one_fails(monkeypatch):
     good, bad = Redis(), Redis()
     monkeypatch.setattr(bad, "_plan", lambda: 1 / 0)
     with pytest.raises(ZeroDivisionError):
@@ -250,19 +251,19 @@ def test_when_one_of_several_fails_none_is_left(monkeypatch):
     assert good not in running_services()
 
 
-def test_a_program_that_ends_at_once_is_shown_with_its_last_words(monkeypatch, tmp_path):
-    liar = tmp_path / "redis-server"
-    liar.write_text("#!/bin/sh\necho Redis v=7.0.0\n[ $1 = --version ] || { echo I give up; exit 7; }\n")
-    liar.chmod(0o755)
+def test_an_exit_during_startup_is_reported_with_the_status_and_the_log(monkeypatch, tmp_path):
+    failing_server = tmp_path / "redis-server"
+    failing_server.write_text("#!/bin/sh\necho Redis v=7.0.0\n[ $1 = --version ] || { echo I give up; exit 7; }\n")
+    failing_server.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     with pytest.raises(ServiceError, match=r"with status 7[\s\S]*I give up"):
         Redis().start()
 
 
-def test_a_program_that_never_answers_is_given_up(monkeypatch, tmp_path):
-    mute = tmp_path / "redis-server"
-    mute.write_text("#!/bin/sh\necho Redis v=7.0.0\n[ $1 = --version ] || exec sleep 600\n")
-    mute.chmod(0o755)
+def test_starting_a_program_that_never_responds_times_out(monkeypatch, tmp_path):
+    silent_server = tmp_path / "redis-server"
+    silent_server.write_text("#!/bin/sh\necho Redis v=7.0.0\n[ $1 = --version ] || exec sleep 600\n")
+    silent_server.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setattr(Redis, "ready_timeout_s", 0.5)
     service = Redis()
@@ -271,7 +272,7 @@ def test_a_program_that_never_answers_is_given_up(monkeypatch, tmp_path):
     assert service not in running_services()
 
 
-def test_an_interrupted_start_leaves_nothing(monkeypatch):
+def test_an_interrupted_start_leaves_no_process_or_file(monkeypatch):
     seen = []
 
     def interrupted(self, node, timeout_s):
@@ -284,7 +285,7 @@ def test_an_interrupted_start_leaves_nothing(monkeypatch):
     assert processes_of(seen[0]) == [] and not seen[0].exists()
 
 
-def test_an_interrupt_ends_all_that_start(monkeypatch):
+def test_an_interrupt_of_start_all_stops_every_service(monkeypatch):
     asked, seen = threading.Event(), []
 
     def never(self, node, timeout_s):
@@ -299,7 +300,8 @@ def test_an_interrupt_ends_all_that_start(monkeypatch):
     monkeypatch.setattr(Etcd, "_probe", never)
     monkeypatch.setattr(Etcd, "ready_timeout_s", 1e6)
     store, etcd = Redis(), Etcd()
-    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell starts what runs behind it without
+    # A shell starts background jobs with SIGINT ignored, so the handler may be missing.
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)
     threading.Thread(target=interrupt).start()
     try:
         with pytest.raises(KeyboardInterrupt):
@@ -310,7 +312,7 @@ def test_an_interrupt_ends_all_that_start(monkeypatch):
     assert processes_of(seen[0]) == [] and not seen[0].exists()
 
 
-def test_a_stop_wins_against_a_restart_in_another_thread(monkeypatch):
+def test_stop_cancels_a_restart_in_another_thread(monkeypatch):
     service = Redis().start()
     node, waiting = service.nodes[0], threading.Event()
 
@@ -337,7 +339,7 @@ def test_a_stop_wins_against_a_restart_in_another_thread(monkeypatch):
     assert processes_of(directory) == []
 
 
-def test_the_course_offers_every_system_by_its_name():
+def test_labsupport_exports_every_system():
     assert set(dir(services)) - set(dir(labsupport)) == {"Service"}
 
 
@@ -351,25 +353,25 @@ def test_importing_a_service_starts_nothing_and_needs_no_client_library():
     assert shown.stdout.strip() == "[]"
 
 
-# ---- addresses of others
+# ---- External servers
 
 
 @pytest.mark.parametrize("kind", ALL)
 def test_an_address_in_the_environment_is_used_and_nothing_is_started(kind, monkeypatch):
-    with kind() as somebodys:
-        monkeypatch.setenv(kind.pin.variable, somebodys.url)
+    with kind() as external:
+        monkeypatch.setenv(kind.pin.variable, external.url)
         with kind() as service:
-            assert service.url == somebodys.url
+            assert service.url == external.url
             assert service._directory is None
             assert service.leader().state == "running"
-            for deed in ("kill", "terminate", "pause", "resume", "restart"):
+            for operation in ("kill", "terminate", "pause", "resume", "restart"):
                 with pytest.raises(ServiceError, match="did not start this"):
-                    getattr(service.nodes[0], deed)()
-        assert somebodys.nodes[0].state == "running", "stopping ours is not stopping theirs"
+                    getattr(service.nodes[0], operation)()
+        assert external.nodes[0].state == "running", "stop() must leave an external server running"
 
 
 @pytest.mark.parametrize("kind", [*ALL, *HEAVY])
-def test_an_address_at_which_nobody_answers_is_reported(kind, monkeypatch):
+def test_an_unreachable_external_server_is_reported(kind, monkeypatch):
     (port,) = ports.draw(1)
     url = kind()._url_of("127.0.0.1", port)
     monkeypatch.setenv(kind.pin.variable, url)
@@ -378,22 +380,22 @@ def test_an_address_at_which_nobody_answers_is_reported(kind, monkeypatch):
     assert kind().password not in str(caught.value)
 
 
-def test_an_address_that_is_none_is_the_machines_turn(monkeypatch):
+def test_a_malformed_external_address_raises_a_setup_error(monkeypatch):
     monkeypatch.setenv("LAB_REDIS_URL", "localhost")
     with pytest.raises(SetupError, match="LAB_REDIS_URL"):
         Redis().start()
 
 
-def test_a_cluster_is_our_own_although_one_address_is_given(monkeypatch):
+def test_a_cluster_starts_locally_if_there_are_too_few_external_addresses(monkeypatch):
     monkeypatch.setenv("LAB_ETCD_URL", "http://127.0.0.1:1")
     with Etcd(nodes=3) as cluster:
         assert all(type(node) is ServiceNode for node in cluster.nodes)
 
 
-# ---- how it looks
+# ---- Status and logs
 
 
-def test_it_shows_itself_in_one_line_without_its_password(server):
+def test_the_status_is_one_line_without_the_password(server):
     server.nodes[0].pause()
     line = repr(server)
     assert line.count("\n") == 0 and "redis-0 paused" in line and server.password not in line
@@ -404,6 +406,6 @@ def test_it_shows_itself_in_one_line_without_its_password(server):
     assert repr(Redis()) == "Redis, not started"
 
 
-def test_its_logs_are_there(server):
+def test_logs_returns_the_last_lines_of_the_servers_log(server):
     assert "Ready to accept connections" in server.logs()
     assert len(server.nodes[0].logs(2).splitlines()) == 2

@@ -1,4 +1,4 @@
-"""NATS: what a lesson does with it."""
+"""Test the operations and failures of NATS that the lessons use."""
 
 from __future__ import annotations
 
@@ -25,7 +25,8 @@ async def store(url, count, stream="ORDERS", replicas=1):
         try:
             await jetstream.publish(f"{stream}.new", str(number).encode(), timeout=5)
             number += 1
-        except nats.js.errors.NoStreamResponseError:  # a new stream is known to its own server first
+        # The other servers learn about a new stream shortly after its leader does.
+        except nats.js.errors.NoStreamResponseError:
             assert number == 0
             await asyncio.sleep(0.01)
     await client.close()
@@ -50,7 +51,7 @@ def cluster():
         yield service
 
 
-def test_it_is_ready_on_entry_and_shows_no_trace_of_the_probe(single):
+def test_a_started_server_is_ready_and_has_no_data_from_the_readiness_probe(single):
     async def talk():
         client = await nats.connect(single.url, allow_reconnect=False)
         inbox = await client.subscribe("greetings.*")
@@ -63,7 +64,7 @@ def test_it_is_ready_on_entry_and_shows_no_trace_of_the_probe(single):
     assert run(talk()) == (b"hello", [])
 
 
-def test_nobody_gets_in_without_the_password(single):
+def test_a_client_without_the_password_is_rejected(single):
     async def intrude():
         await nats.connect(f"nats://127.0.0.1:{single.port}", allow_reconnect=False, error_cb=ignore)
 
@@ -74,7 +75,7 @@ def test_nobody_gets_in_without_the_password(single):
         run(intrude())
 
 
-def test_what_was_acknowledged_survives_a_kill_and_a_restart():
+def test_acknowledged_writes_survive_a_kill_and_a_restart():
     with Nats() as service:
         port = service.port
         run(store(service.url, 20))
@@ -84,7 +85,7 @@ def test_what_was_acknowledged_survives_a_kill_and_a_restart():
         assert (service.port, run(stored(service.url))) == (port, 20)
 
 
-def test_a_frozen_server_keeps_its_connections_and_answers_when_it_goes_on(single):
+def test_a_paused_server_keeps_its_connections_and_responds_after_it_is_resumed(single):
     async def talk():
         client = await nats.connect(single.url)
         inbox = await client.subscribe("slow")
@@ -101,7 +102,7 @@ def test_a_frozen_server_keeps_its_connections_and_answers_when_it_goes_on(singl
     assert run(talk()) == b"late, not lost"
 
 
-def test_a_single_server_leads_itself_and_its_streams(single):
+def test_a_single_server_is_the_leader_of_the_cluster_and_of_its_streams(single):
     run(store(single.url, 1, "ALONE"))
     assert single.leader() is single.leader("ALONE") is single.nodes[0]
 
@@ -118,7 +119,7 @@ def test_a_cluster_replaces_the_leader_of_a_stream(cluster):
     assert run(stored(first.url, "REPLICATED")) == 10
 
 
-def test_a_frozen_leader_of_a_stream_is_replaced_and_what_it_acknowledged_is_kept(cluster):
+def test_a_paused_stream_leader_is_replaced_and_acknowledged_messages_survive(cluster):
     run(store(cluster.url, 10, "FROZEN", replicas=3))
     first = cluster.leader("FROZEN")
     first.pause()
@@ -129,7 +130,7 @@ def test_a_frozen_leader_of_a_stream_is_replaced_and_what_it_acknowledged_is_kep
     until(lambda: cluster.leader("FROZEN", timeout_s=60) is not first)
 
 
-def test_a_cluster_replaces_its_own_leader(cluster):
+def test_a_paused_metadata_leader_is_replaced(cluster):
     first = cluster.leader()
     first.pause()
     second = cluster.leader(timeout_s=30)
@@ -137,7 +138,7 @@ def test_a_cluster_replaces_its_own_leader(cluster):
     first.resume()
 
 
-def test_a_cluster_is_ready_without_a_trace_of_the_probe():
+def test_a_started_cluster_has_no_stream_from_the_readiness_probe():
     async def streams(url):
         client = await nats.connect(url)
         found = await client.jetstream(timeout=5).streams_info()
@@ -156,6 +157,6 @@ def test_without_a_majority_there_is_no_leader():
             cluster.leader(timeout_s=0.3)
 
 
-def test_a_stream_that_does_not_exist_is_named(single):
+def test_the_error_for_a_missing_stream_names_it(single):
     with pytest.raises(ServiceError, match="no stream 'NOWHERE'"):
         single.leader("NOWHERE")

@@ -1,4 +1,4 @@
-"""In a notebook, a cell that lost its broker says which one, and what to do; in a real kernel."""
+"""In a real kernel, a cell that loses its connection to a broker shows which node is down and what to do."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ channel.queue_declare("jobs")
 
 @pytest.fixture(scope="module")
 def shown():
-    """Cell -> the error it showed (name, text without colours), run in one kernel from top to bottom."""
+    """Run all cells in one kernel, and return each cell's error names and its error text without color codes."""
     notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(source.strip()) for source in CELLS.values()])
     NotebookClient(notebook, timeout=120, kernel_name="python3", allow_errors=True).execute()
     errors = {}
@@ -82,7 +82,7 @@ def shown():
         ("pika", "rabbit-0 of RabbitMQ is not running (it was killed", "StreamLostError", "rabbit.nodes[0].restart()"),
     ],
 )
-def test_a_lost_broker_is_named_in_three_lines(cell, what, client_says, do, shown):
+def test_a_lost_connection_is_explained_in_three_lines(cell, what, client_says, do, shown):
     import re
 
     names, text = shown[cell]
@@ -94,7 +94,7 @@ def test_a_lost_broker_is_named_in_three_lines(cell, what, client_says, do, show
     assert do in third
 
 
-def test_the_full_traceback_is_one_word_away(shown):
+def test_the_tb_magic_shows_the_original_traceback(shown):
     names, text = shown["full traceback"]
     assert names == ["ConnectionError"]
     assert "Traceback (most recent call last)" in text and "client.get('a')" in text
@@ -110,13 +110,13 @@ def test_the_full_traceback_is_one_word_away(shown):
         ("a reply, not a connection", "ResponseError"),
     ],
 )
-def test_every_other_error_is_shown_as_ever(cell, name, shown):
+def test_other_errors_keep_their_tracebacks(cell, name, shown):
     names, text = shown[cell]
     assert names == [name]
     assert "Traceback (most recent call last)" in text
 
 
-def test_a_service_error_of_our_own_is_left_as_it_is(shown):
+def test_a_service_error_is_shown_unchanged(shown):
     names, text = shown["stopped"]
     assert names == ["ServiceError"] and "has been stopped" in text
 

@@ -1,4 +1,4 @@
-"""Partitions between the nodes of a real cluster: who is cut off serves nobody, the others go on, and all heals."""
+"""Test partitions in real clusters: an isolated node stops serving, the majority continues, and healing repairs it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests import waiting
 
 WAIT_S = 60.0
 
-# While a cluster changes, a connection may fail and a leader may go.
+# While a cluster reacts to a partition, connections can fail and there may be no leader.
 until = functools.partial(waiting.until, errors=(OSError, EOFError, NotYet, ServiceError))
 
 
@@ -42,7 +42,7 @@ def leader_among(etcd, nodes):
 
 
 def served(node, key):
-    """Whether a linearizable read of a node is answered."""
+    """Return whether the node responds to a linearizable read."""
     try:
         get(node, key)
     except (OSError, NotYet):
@@ -64,7 +64,7 @@ def etcd(cluster):
         until(lambda: served(node, "any"))  # noqa: B023
 
 
-def test_a_leader_that_is_cut_off_is_replaced_and_serves_nobody(etcd):
+def test_an_isolated_leader_is_replaced_and_serves_no_clients(etcd):
     first = etcd.leader()
     others = [node for node in etcd.nodes if node is not first]
     etcd.partition([[first], others])
@@ -75,30 +75,30 @@ def test_a_leader_that_is_cut_off_is_replaced_and_serves_nobody(etcd):
     until(lambda: get(first, "during") == "the partition")
 
 
-def test_it_is_seen_who_speaks_to_whom_and_nothing_crosses_a_cut(etcd):
-    lonely, *others = (node.name for node in etcd.nodes)
-    until(lambda: {lonely, *others} <= {name for way in etcd.traffic for name in way})
-    etcd.partition([[lonely]])
+def test_traffic_is_counted_per_direction_and_none_crosses_a_partition(etcd):
+    isolated, *others = (node.name for node in etcd.nodes)
+    until(lambda: {isolated, *others} <= {name for way in etcd.traffic for name in way})
+    etcd.partition([[isolated]])
     before = etcd.traffic
     until(lambda: etcd.traffic[tuple(others)] > before[tuple(others)])
-    assert all(etcd.traffic[way] == before[way] for way in before if lonely in way)
+    assert all(etcd.traffic[way] == before[way] for way in before if isolated in way)
 
 
-def test_a_node_in_no_group_is_with_the_others_left_over(etcd):
-    lonely = etcd.nodes[2]
-    etcd.partition([[lonely.name]])
-    until(lambda: not served(lonely, "key"))
+def test_the_nodes_that_are_in_no_group_form_one_side_of_the_partition(etcd):
+    isolated = etcd.nodes[2]
+    etcd.partition([[isolated.name]])
+    until(lambda: not served(isolated, "key"))
     until(lambda: put(leader_among(etcd, etcd.nodes[:2]), "key", "value"))
 
 
-def test_nobody_serves_when_all_are_apart(etcd):
+def test_no_node_serves_clients_when_all_are_isolated(etcd):
     etcd.partition([[node] for node in etcd.nodes])
     for node in etcd.nodes:
         until(lambda: not served(node, "key"))  # noqa: B023
 
 
-def test_a_cut_may_have_one_direction():
-    """Between this process, which is node "a", and a server that is node "b" for the relay."""
+def test_a_partition_can_block_a_single_direction():
+    """The relay treats this process as node "a", and the listening socket as node "b"."""
     nodes = [types.SimpleNamespace(name="a", pid=os.getpid())]
     with socket.create_server(("127.0.0.1", 0)) as listener, Peers(lambda: nodes) as peers:
         a = socket.create_connection(("127.0.0.1", peers.front("b", listener.getsockname()[1])), WAIT_S)
@@ -123,7 +123,7 @@ def test_a_cut_may_have_one_direction():
             assert a.recv(100) == b"later"
 
 
-def test_who_is_no_node_is_behind_no_partition():
+def test_a_partition_does_not_affect_a_process_that_is_not_a_node():
     with socket.create_server(("127.0.0.1", 0)) as listener, Peers(list) as peers:
         port = peers.front("b", listener.getsockname()[1])
         peers.cut(frozenset({("a", "b"), ("b", "a")}))
@@ -134,7 +134,7 @@ def test_who_is_no_node_is_behind_no_partition():
                 assert connection.recv(100) == b"hello"
 
 
-def test_nobody_is_known_to_have_opened_a_connection_that_is_over():
+def test_a_closed_connection_is_attributed_to_no_node():
     with socket.create_server(("127.0.0.1", 0)) as listener, Peers(list) as peers:
         with socket.create_connection(("127.0.0.1", peers.front("b", listener.getsockname()[1])), WAIT_S):
             [link] = until(lambda: list(peers.links))
@@ -143,17 +143,18 @@ def test_nobody_is_known_to_have_opened_a_connection_that_is_over():
         assert asyncio.run_coroutine_threadsafe(peers.caller(link), peers.loop).result(WAIT_S) == ""
 
 
-def test_a_node_that_restarts_during_a_partition_stays_behind_it(etcd):
-    lonely = next(node for node in etcd.nodes if node is not etcd.leader())
-    etcd.partition([[lonely]])
-    lonely.kill()
-    lonely._launch()  # `restart` waits until it answers, and it cannot
-    until(lambda: lonely.state == "running" and not served(lonely, "key"))
+def test_a_node_that_restarts_during_a_partition_stays_isolated(etcd):
+    isolated = next(node for node in etcd.nodes if node is not etcd.leader())
+    etcd.partition([[isolated]])
+    isolated.kill()
+    # `restart` would wait for the node to respond, which it cannot do while it is isolated.
+    isolated._launch()
+    until(lambda: isolated.state == "running" and not served(isolated, "key"))
     etcd.heal()
-    until(lambda: served(lonely, "key"))
+    until(lambda: served(isolated, "key"))
 
 
-def test_what_cannot_be_cut_is_refused_in_words(etcd):
+def test_an_invalid_partition_raises_a_learner_error(etcd):
     with pytest.raises(LearnerError, match="no node 'etcd-7'"):
         etcd.partition([["etcd-7"]])
     with Etcd() as direct, pytest.raises(LearnerError, match="without support for network partitions") as caught:
@@ -161,13 +162,13 @@ def test_what_cannot_be_cut_is_refused_in_words(etcd):
     assert "Etcd(nodes=3, partitions=True)" in caught.value.do
 
 
-def test_a_service_that_is_stopped_has_no_relay_any_more():
+def test_stopping_a_service_closes_its_relay():
     with Etcd(partitions=True) as etcd:
         relay = etcd._between
     assert relay.closed
 
 
-def test_a_redis_primary_that_is_cut_off_takes_a_write_that_is_lost():
+def test_a_write_that_an_isolated_redis_primary_acknowledged_is_lost():
     with Redis(nodes=3, partitions=True) as service:
 
         def ask(node, *command):
@@ -177,7 +178,8 @@ def test_a_redis_primary_that_is_cut_off_takes_a_write_that_is_lost():
         first = service.leader()
         until(lambda: ask(first, "SET", "key", "before"))
         until(lambda: all(ask(node, "GET", "key") == "before" for node in service.nodes))
-        service.partition([[first]])  # the sentinels are on the other side
+        # The sentinels are on the majority side.
+        service.partition([[first]])
         second = until(lambda: (found := service.leader()) is not first and found)
         assert ask(first, "SET", "key", "acknowledged")
         assert ask(second, "GET", "key") == "before"

@@ -110,7 +110,7 @@ def test_terminate_does_not_wait_for_clients(servers, psycopg):
     node.restart()
 
 
-def test_only_the_password_gives_access_and_never_as_a_superuser(servers, psycopg):
+def test_access_requires_the_password_and_never_grants_superuser_rights(servers, psycopg):
     node = servers.nodes[0]
     with pytest.raises(psycopg.OperationalError, match="password authentication failed"):
         psycopg.connect(node.url, password="wrong")
@@ -150,7 +150,7 @@ def test_the_wiretap_holds_a_statement_back_before_it_runs(servers, psycopg):
                 pass
 
 
-def test_a_paused_server_ends_with_its_killed_owner_and_leaves_nothing(tmp_path, psycopg):
+def test_a_paused_server_is_cleaned_up_when_its_owner_is_killed(tmp_path, psycopg):
     code = """
 from labsupport import PostgreSQL
 server = PostgreSQL().start(external=False)

@@ -1,7 +1,7 @@
-"""The proxy: what a client and a server see of each fault, and that nothing is changed where there is none.
+"""Test how each fault of the proxy affects a client and a server, and that data is unchanged without a fault.
 
-Method: a server that echoes, real sockets on both sides, and for a few tests a real Redis and a real etcd. No test
-measures a time but as "at least".
+Most tests use an echo server with real sockets on both sides, and a few use a real Redis or etcd. The tests of delays
+assert lower bounds, which also hold on a busy machine.
 """
 
 from __future__ import annotations
@@ -22,11 +22,12 @@ from labsupport.services.probes import http
 from tests.waiting import until
 
 WAIT_S = 20.0
-SILENCE_S = 0.15  # nothing is expected; on a slow machine a byte that comes too late is not noticed, never the reverse
+# A test waits this long to see that no data arrives. A slow machine can hide late data, but cannot cause a failure.
+SILENCE_S = 0.15
 
 
 class Echo:
-    """A server that sends back what it gets, and remembers how each connection ended: "closed" or "reset"."""
+    """An echo server that records how each connection ended: "closed" or "reset"."""
 
     def __init__(self) -> None:
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -60,7 +61,7 @@ def receive(client: socket.socket, size: int) -> bytes:
     return bytes(data)
 
 
-def hears_nothing(client: socket.socket) -> bool:
+def receives_nothing(client: socket.socket) -> bool:
     client.settimeout(SILENCE_S)
     try:
         client.recv(1)
@@ -98,25 +99,28 @@ def client(connect):
     return client
 
 
-# ---- no fault
+# ---- Without faults
 
 
-def test_its_url_is_the_servers_with_another_port(echo, proxy):
+def test_the_proxys_url_is_the_servers_url_with_another_port(echo, proxy):
     assert proxy.url == f"echo://lab:secret@127.0.0.1:{proxy.port}/place?of=rest"
-    with Proxy(proxy.url.partition("@")[2].partition("/")[0]) as bare:  # as Kafka's and ZooKeeper's clients want it
+    # Kafka and ZooKeeper clients use addresses without a scheme.
+    with Proxy(proxy.url.partition("@")[2].partition("/")[0]) as bare:
         assert bare.url == f"127.0.0.1:{bare.port}"
-    with Proxy(proxy.url.replace("127.0.0.1", "LocalHost")) as named:  # whose name is written in another way elsewhere
+    # URL parsing converts a host name to lowercase, and the proxy must still replace it.
+    with Proxy(proxy.url.replace("127.0.0.1", "LocalHost")) as named:
         assert named.url == f"echo://lab:secret@127.0.0.1:{named.port}/place?of=rest"
 
 
-def test_much_data_passes_whole_in_both_directions(proxy, connect):
+def test_a_large_transfer_arrives_intact_in_both_directions(proxy, connect):
     client, data = connect(), os.urandom(8_000_000)
     threading.Thread(target=client.sendall, args=(data,), daemon=True).start()
     assert receive(client, len(data)) == data
-    until(lambda: proxy.bytes == {"server": len(data), "client": len(data)})  # the last are counted once they are sent
+    # Bytes are counted after they are sent, so the counters can lag behind.
+    until(lambda: proxy.bytes == {"server": len(data), "client": len(data)})
 
 
-def test_an_orderly_end_passes_and_the_other_direction_goes_on(echo, proxy, client):
+def test_a_half_close_is_forwarded_and_the_other_direction_stays_open(echo, proxy, client):
     client.sendall(b"last words")
     client.shutdown(socket.SHUT_WR)
     assert receive(client, 10) == b"last words"
@@ -124,13 +128,13 @@ def test_an_orderly_end_passes_and_the_other_direction_goes_on(echo, proxy, clie
     until(lambda: echo.ends == ["closed"] and not proxy.links)
 
 
-def test_a_broken_connection_is_broken_at_the_other_end_too(echo, client):
+def test_a_reset_by_the_client_is_forwarded_to_the_server(echo, client):
     client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")
     client.close()
     until(lambda: echo.ends == ["reset"])
 
 
-def test_a_connection_to_a_server_that_is_down_lasts_until_its_client_has_spoken(echo, proxy, connect):
+def test_a_connection_to_a_stopped_server_is_reset_once_the_client_sends_data(echo, proxy, connect):
     echo.listener.shutdown(socket.SHUT_RDWR)
     echo.listener.close()
     client = connect()
@@ -145,7 +149,7 @@ def test_a_connection_to_a_server_that_is_down_lasts_until_its_client_has_spoken
     until(lambda: not proxy.links)
 
 
-def test_it_leaves_no_thread_no_port_and_no_connection(echo):
+def test_a_closed_proxy_leaves_no_thread_port_or_connection(echo):
     before = threading.active_count()
     with Proxy(echo.url) as proxy, socket.create_connection(("127.0.0.1", proxy.port), WAIT_S) as client:
         client.sendall(b"hello")
@@ -155,17 +159,18 @@ def test_it_leaves_no_thread_no_port_and_no_connection(echo):
         with contextlib.suppress(ConnectionError):
             assert client.recv(1) == b""
     until(lambda: len(echo.ends) == 1)
-    assert threading.active_count() <= before + 1  # that of the server, which may be ending
+    # The echo server's thread for this connection may not have exited yet.
+    assert threading.active_count() <= before + 1
     with pytest.raises(ConnectionRefusedError):
         socket.create_connection(("127.0.0.1", proxy.port), WAIT_S)
     with pytest.raises(LearnerError, match="closed"):
         proxy.heal()
 
 
-# ---- the faults
+# ---- Faults
 
 
-def test_latency_delays_each_direction_and_what_is_on_its_way(proxy, client):
+def test_latency_applies_to_each_direction_and_to_data_in_flight(proxy, client):
     proxy.latency(60)
     began = time.monotonic()
     client.sendall(b"slow")
@@ -177,12 +182,12 @@ def test_latency_delays_each_direction_and_what_is_on_its_way(proxy, client):
     assert receive(client, 4) == b"slow" and time.monotonic() - began >= 0.06
     proxy.latency(3_600_000)
     client.sendall(b"next week")
-    assert hears_nothing(client)
+    assert receives_nothing(client)
     proxy.latency(0)
     assert receive(client, 9) == b"next week"
 
 
-def test_bandwidth_bounds_what_passes_in_a_second(proxy, client):
+def test_bandwidth_limits_the_transfer_rate(proxy, client):
     proxy.bandwidth(500, toward="client")
     began = time.monotonic()
     client.sendall(b"x" * 150_000)
@@ -192,47 +197,47 @@ def test_bandwidth_bounds_what_passes_in_a_second(proxy, client):
     assert len(receive(client, 500_000)) == 500_000 and time.monotonic() - began < 60
 
 
-def test_in_a_blackhole_nothing_passes_and_after_it_all_arrives_in_order(echo, proxy, client):
+def test_a_blackhole_holds_all_data_and_healing_delivers_it_in_order(echo, proxy, client):
     proxy.blackhole()
     client.sendall(b"one two ")
     client.sendall(b"three")
-    assert hears_nothing(client) and echo.received == b"hello"
+    assert receives_nothing(client) and echo.received == b"hello"
     proxy.heal()
     assert receive(client, 13) == b"one two three"
 
 
-def test_a_blackhole_may_have_one_direction(echo, proxy, client):
+def test_a_blackhole_can_block_a_single_direction(echo, proxy, client):
     proxy.blackhole(toward="client")
     client.sendall(b"heard")
     until(lambda: echo.received == b"helloheard")
-    assert hears_nothing(client)
+    assert receives_nothing(client)
     proxy.heal()
     assert receive(client, 5) == b"heard"
 
 
-def test_no_new_connection_reaches_the_server_while_nothing_passes(echo, proxy, connect):
+def test_no_new_connection_reaches_the_server_during_a_blackhole(echo, proxy, connect):
     proxy.blackhole(toward="client")
     client = connect()
     client.sendall(b"hello")
-    assert hears_nothing(client) and echo.accepted == 0
+    assert receives_nothing(client) and echo.accepted == 0
     proxy.heal()
     assert receive(client, 5) == b"hello" and echo.accepted == 1
 
 
-def test_a_sender_waits_when_much_has_been_swallowed(proxy, client):
+def test_a_sender_blocks_once_a_blackhole_has_filled_the_buffers(proxy, client):
     proxy.blackhole()
     client.settimeout(SILENCE_S)
     with pytest.raises(TimeoutError):
         client.sendall(bytes(50_000_000))
 
 
-def test_a_half_open_connection_is_silent_until_its_peer_is_back_and_knows_it_not(echo, proxy, client, connect):
+def test_a_half_open_connection_with_unsent_data_is_silent_until_healing_resets_it(echo, proxy, client, connect):
     proxy.half_open()
     client.sendall(b"lost")
-    assert hears_nothing(client)
+    assert receives_nothing(client)
     second = connect()
     second.sendall(b"new")
-    assert receive(second, 3) == b"new", "a new connection is not concerned"
+    assert receive(second, 3) == b"new", "a new connection must be unaffected"
     proxy.heal()
     with pytest.raises(ConnectionResetError):
         client.recv(1)
@@ -241,10 +246,10 @@ def test_a_half_open_connection_is_silent_until_its_peer_is_back_and_knows_it_no
     until(lambda: echo.ends == ["reset"])
 
 
-def test_who_only_listens_on_a_half_open_connection_never_hears_of_it(proxy, client):
+def test_a_client_detects_a_half_open_connection_only_by_sending(proxy, client):
     proxy.half_open()
     proxy.heal()
-    assert hears_nothing(client) and len(proxy.links) == 1
+    assert receives_nothing(client) and len(proxy.links) == 1
     client.sendall(b"?")
     with pytest.raises(ConnectionResetError):
         client.recv(1)
@@ -260,20 +265,22 @@ def test_a_reset_breaks_both_ends_and_a_new_connection_works(echo, proxy, client
     assert receive(again, 5) == b"again"
 
 
-def test_a_reset_ends_what_is_on_its_way_whatever_else_changes_then(proxy, client):
+def test_a_reset_cancels_data_in_flight_even_during_another_change(proxy, client):
     proxy.latency(3_600_000)
     client.sendall(b"next week")
-    assert hears_nothing(client)
+    assert receives_nothing(client)
     proxy.call(lambda: (proxy.announce(), [link.reset() for link in list(proxy.links)]))
-    until(lambda: proxy.call(lambda: len(asyncio.all_tasks())) == 1)  # which listens
+    # Only the task that accepts connections should remain.
+    until(lambda: proxy.call(lambda: len(asyncio.all_tasks())) == 1)
 
 
-def test_a_connection_is_cut_after_exactly_so_many_bytes(proxy, client, connect):
+def test_a_connection_is_cut_after_exactly_the_given_number_of_bytes(proxy, client, connect):
     proxy.cut_after(7, toward="client")
-    for each in (client, connect()):  # counted from now, and on each connection
+    # The bytes are counted from the call of `cut_after`, separately for each connection.
+    for each in (client, connect()):
         each.sendall(b"twelve bytes")
         assert receive(each, 12) == b"twelve "
-        each.sendall(b"anybody there?")  # no
+        each.sendall(b"anybody there?")
     until(lambda: not proxy.links)
     proxy.heal()
     whole = connect()
@@ -281,7 +288,7 @@ def test_a_connection_is_cut_after_exactly_so_many_bytes(proxy, client, connect)
     assert receive(whole, 12) == b"twelve bytes"
 
 
-def test_what_cannot_be_is_refused_in_words(echo, proxy):
+def test_invalid_arguments_raise_a_learner_error(echo, proxy):
     for wrong, words in [
         (lambda: proxy.latency(-1), "cannot be negative"),
         (lambda: proxy.bandwidth(0), "must be positive"),
@@ -295,24 +302,25 @@ def test_what_cannot_be_is_refused_in_words(echo, proxy):
             wrong()
 
 
-# ---- real systems
+# ---- Real systems
 
 
-def test_a_redis_client_logs_in_through_it_and_meets_its_faults():
+def test_a_redis_client_logs_in_through_the_proxy_and_is_affected_by_its_faults():
     with Redis() as server, Proxy(server) as proxy:
         client = redis_client.Redis.from_url(proxy.url, single_connection_client=True, retry=None, retry_on_error=[])
         assert client.set("key", "value")
         proxy.blackhole(toward="client")
-        client.connection.update_current_socket_timeout(SILENCE_S)  # not before: no answer can come now
+        # The short timeout is set only now, when no response can arrive.
+        client.connection.update_current_socket_timeout(SILENCE_S)
         with pytest.raises(redis_client.TimeoutError):
             client.incr("counter")
         proxy.heal()
         until(lambda: redis_client.Redis.from_url(server.url).get("counter") is not None)
-        assert client.get("counter") == b"1", "the answer was lost, the effect was not"
+        assert client.get("counter") == b"1", "the response was lost, but the command must have been applied"
         client.close()
 
 
-def test_an_etcd_member_is_reached_through_it():
+def test_an_etcd_member_is_reachable_through_the_proxy():
     with Etcd() as etcd, Proxy(etcd.nodes[0]) as proxy:
         assert http.request(proxy.port, "/version", timeout_s=WAIT_S)["etcdserver"]
 

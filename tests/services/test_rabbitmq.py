@@ -1,4 +1,4 @@
-"""RabbitMQ: what a lesson does with it."""
+"""Test the operations and failures of RabbitMQ that the lessons use."""
 
 from __future__ import annotations
 
@@ -44,18 +44,18 @@ def cluster():
         yield service
 
 
-def test_it_is_ready_on_entry(single):
+def test_a_started_broker_is_ready(single):
     channel = channel_to(single)
     fill(channel, "greetings", 1)
     assert channel.basic_get("greetings", auto_ack=True)[2] == b"0"
 
 
-def test_nobody_gets_in_without_the_password(single):
+def test_a_client_without_the_password_is_rejected(single):
     with pytest.raises(pika.exceptions.AMQPConnectionError):
         pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", single.port))
 
 
-def test_a_namespace_sees_and_is_seen_by_no_other(single):
+def test_namespaces_are_isolated_from_each_other(single):
     with single.namespace() as one, single.namespace() as other:
         channel = pika.BlockingConnection(pika.URLParameters(one)).channel()
         channel.confirm_delivery()
@@ -68,13 +68,13 @@ def test_a_namespace_sees_and_is_seen_by_no_other(single):
                 pika.BlockingConnection(pika.URLParameters(urlsplit(other)._replace(path=place).geturl()))
 
 
-def test_somebody_elses_broker_is_not_looked_into(single, monkeypatch):
+def test_an_external_broker_cannot_be_inspected(single, monkeypatch):
     monkeypatch.setenv(RabbitMQ.pin.variable, single.url)
     with RabbitMQ() as theirs, pytest.raises(ServiceError, match="did not start this"):
         theirs.gauge("jobs")
 
 
-def test_a_namespace_ends_with_its_connections_and_its_account(single):
+def test_leaving_a_namespace_closes_its_connections_and_deletes_its_account(single):
     with single.namespace() as url:
         held = pika.BlockingConnection(pika.URLParameters(url)).channel()
         fill(held, "left behind", 3)
@@ -84,7 +84,7 @@ def test_a_namespace_ends_with_its_connections_and_its_account(single):
         pika.BlockingConnection(pika.URLParameters(url))
 
 
-def test_a_namespace_has_all_kinds_of_queues_whatever_the_one_before_it_took_with_it(single):
+def test_a_new_namespace_supports_dead_lettering_after_its_supervisor_was_stopped(single):
     single._ask(single.nodes[0], "supervisor:terminate_child(rabbit_sup, rabbit_fifo_dlx_sup)")
     at_least_once = {"x-dead-letter-exchange": "", "x-dead-letter-strategy": "at-least-once"}
     with single.namespace() as url:
@@ -94,11 +94,12 @@ def test_a_namespace_has_all_kinds_of_queues_whatever_the_one_before_it_took_wit
         assert single.queue_depth("waits", vhost=urlsplit(url).path[1:]) == (1, 0)
 
 
-def test_a_namespace_has_so_many_connections_and_queues_and_no_more(monkeypatch):
+def test_a_namespace_limits_the_number_of_connections_and_queues(monkeypatch):
     monkeypatch.setattr(rabbitmq_module, "NAMESPACE_LIMIT", 3)
     with RabbitMQ() as rabbit, rabbit.namespace() as url:
         first, *_ = [pika.BlockingConnection(pika.URLParameters(url)) for _ in range(3)]
-        place = f'{{vhost, <<"{urlsplit(url).path[1:]}">>}}'  # which counts a client after it was let in
+        # The broker counts a connection asynchronously after accepting it, so the test waits for the count.
+        place = f'{{vhost, <<"{urlsplit(url).path[1:]}">>}}'
         until(lambda: rabbit._ask_any(f"rabbit_connection_tracking:count_tracked_items_in({place})") == "3")
         with pytest.raises(pika.exceptions.AMQPConnectionError, match="limit"):
             pika.BlockingConnection(pika.URLParameters(url))
@@ -109,14 +110,14 @@ def test_a_namespace_has_so_many_connections_and_queues_and_no_more(monkeypatch)
             channel.queue_declare("one more")
 
 
-def test_a_broker_that_cannot_forget_a_namespace_is_killed():
+def test_a_broker_that_cannot_delete_a_namespace_is_killed():
     with RabbitMQ() as rabbit:
         with rabbit.namespace():
             rabbit._ask(rabbit.nodes[0], "rabbit:stop()", timeout_s=20.0)
         assert rabbit.nodes[0].state == "stopped"
 
 
-def test_a_broker_that_was_down_keeps_what_is_to_be_kept_and_has_ended_its_connections():
+def test_an_outage_closes_connections_and_keeps_only_durable_queues():
     with RabbitMQ() as rabbit, rabbit.namespace() as url:
         process, channel = rabbit.nodes[0].pid, pika.BlockingConnection(pika.URLParameters(url)).channel()
         channel.confirm_delivery()
@@ -161,7 +162,7 @@ def test_the_shortened_boot_has_every_kind_of_queue(arguments, single):
 
 
 @pytest.mark.parametrize("arguments", [{}, QUORUM], ids=["classic", "quorum"])
-def test_what_was_confirmed_survives_a_kill_and_a_restart(arguments):
+def test_confirmed_messages_survive_a_kill_and_a_restart(arguments):
     with RabbitMQ() as service, service.namespace() as url:
         port, channel = service.port, pika.BlockingConnection(pika.URLParameters(url)).channel()
         channel.confirm_delivery()
@@ -173,7 +174,7 @@ def test_what_was_confirmed_survives_a_kill_and_a_restart(arguments):
 
 
 @pytest.mark.long
-def test_a_queue_declared_a_moment_before_the_kill_survives_it():
+def test_a_queue_declared_just_before_a_kill_survives_it():
     with RabbitMQ() as service:
         for number in range(4):
             channel_to(service).queue_declare(f"new-{number}", durable=True)
@@ -182,7 +183,7 @@ def test_a_queue_declared_a_moment_before_the_kill_survives_it():
             channel_to(service).queue_declare(f"new-{number}", passive=True)
 
 
-def test_the_depth_of_a_queue_counts_what_waits_and_what_is_out(single):
+def test_queue_depth_counts_ready_and_unacknowledged_messages(single):
     for queue, arguments in (("classic", {}), ("quorum", QUORUM)):
         channel = channel_to(single)
         fill(channel, queue, 5, **arguments)
@@ -197,12 +198,12 @@ def test_a_queue_can_have_any_name(name, single):
     assert single.queue_depth(name) == (1, 0)
 
 
-def test_a_queue_that_does_not_exist_is_named(single):
+def test_the_error_for_a_missing_queue_names_it(single):
     with pytest.raises(ServiceError, match="no queue 'nowhere'"):
         single.queue_depth("nowhere")
 
 
-def test_a_frozen_node_answers_when_it_goes_on(single):
+def test_a_paused_node_responds_after_it_is_resumed(single):
     single.nodes[0].pause()
     assert single.nodes[0].state == "paused"
     single.nodes[0].resume()
@@ -210,7 +211,7 @@ def test_a_frozen_node_answers_when_it_goes_on(single):
 
 
 @pytest.mark.long
-def test_a_quorum_queue_outlives_its_leader(cluster):
+def test_a_quorum_queue_survives_the_crash_of_its_leader(cluster):
     fill(channel_to(cluster), "orders", 10, **QUORUM)
     first = cluster.leader("orders")
     first.kill()
@@ -223,7 +224,7 @@ def test_a_quorum_queue_outlives_its_leader(cluster):
 
 
 @pytest.mark.long
-def test_a_quorum_queue_outlives_a_leader_that_is_terminated(cluster):
+def test_a_quorum_queue_survives_the_termination_of_its_leader(cluster):
     fill(channel_to(cluster), "planned", 3, **QUORUM)
     first = cluster.leader("planned")
     first.terminate()
@@ -231,7 +232,7 @@ def test_a_quorum_queue_outlives_a_leader_that_is_terminated(cluster):
     first.restart()
 
 
-def test_several_can_ask_a_node_at_the_same_time(single):
+def test_several_threads_can_query_a_node_concurrently(single):
     fill(channel_to(single), "looked at", 3)
     with futures.ThreadPoolExecutor(4) as pool:
         depths = list(pool.map(lambda _: single.queue_depth("looked at", timeout_s=0).ready, range(40)))
@@ -247,14 +248,14 @@ def test_a_classic_queue_has_no_leader(cluster):
 
 
 @pytest.mark.long
-def test_stop_leaves_no_process_at_once():
+def test_no_process_is_left_when_stop_returns():
     with RabbitMQ(nodes=3) as cluster:
         directory = cluster._directory
         assert len(processes_of(directory)) >= 4
     assert processes_of(directory) == []
 
 
-def test_a_version_that_nobody_tried_boots_plainly(monkeypatch):
+def test_an_untested_version_uses_the_normal_boot_sequence(monkeypatch):
     monkeypatch.setattr(erlang, "SHORTENED", ("0.0.",))
     with RabbitMQ() as service:
         assert not (service._directory / "descriptions").exists()
@@ -262,12 +263,13 @@ def test_a_version_that_nobody_tried_boots_plainly(monkeypatch):
 
 
 @pytest.mark.long
-def test_a_cluster_that_was_killed_as_a_whole_comes_back_node_by_node():
+def test_a_cluster_whose_nodes_were_all_killed_can_be_restarted_node_by_node():
     with RabbitMQ(nodes=3) as cluster:
         fill(channel_to(cluster), "kept", 3, **QUORUM)
         for node in cluster.nodes:
             node.kill()
-        for node in cluster.nodes:  # the first waits for the one that stopped last
+        # The first restart must return although that node waits for the one that stopped last.
+        for node in cluster.nodes:
             node.restart()
         assert cluster.queue_depth("kept", timeout_s=60) == (3, 0)
 

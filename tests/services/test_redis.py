@@ -1,4 +1,4 @@
-"""Redis (or Valkey): what a lesson does with it."""
+"""Test the operations and failures of Redis (or Valkey) that the lessons use."""
 
 from __future__ import annotations
 
@@ -29,25 +29,25 @@ def client_of(node, **options):
     return redis.Redis.from_url(node.url, socket_timeout=5, decode_responses=True, **options)
 
 
-def test_it_is_ready_on_entry_and_shows_no_trace_of_the_probe(single):
+def test_a_started_server_is_ready_and_has_no_data_from_the_readiness_probe(single):
     client = client_of(single)
     assert client.keys() == []
     assert client.set("greeting", "hello") and client.get("greeting") == "hello"
 
 
-def test_it_starts_where_the_system_lacks_our_locale(monkeypatch):
+def test_the_server_starts_if_its_locale_is_not_installed(monkeypatch):
     ours = node.environment
     monkeypatch.setattr(node, "environment", lambda home, **more: ours(home, **{"LANG": "no.where", **more}))
     with Redis() as service:
         assert client_of(service).ping()
 
 
-def test_nobody_gets_in_without_the_password(single):
+def test_a_client_without_the_password_is_rejected(single):
     with pytest.raises(redis.AuthenticationError):
         redis.Redis(port=single.port, retry=None).ping()
 
 
-def test_an_account_may_use_the_server_and_not_shut_it_down(single):
+def test_an_account_can_use_the_server_but_cannot_administer_it(single):
     client = redis.Redis.from_url(single.account(), decode_responses=True)
     assert client.set("greeting", "hello") and client.eval("return redis.call('GETDEL', 'greeting')", 0) == "hello"
     for command in ("SHUTDOWN", "CONFIG SET port 1", "ACL DELUSER default"):
@@ -55,14 +55,15 @@ def test_an_account_may_use_the_server_and_not_shut_it_down(single):
             client.execute_command(*command.split())
 
 
-def test_its_files_may_be_on_a_disk_with_a_space_in_its_name(tmp_path, monkeypatch):
+def test_the_data_directory_can_have_a_space_in_its_path(tmp_path, monkeypatch):
     (tmp_path / "My Disk").mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "My Disk"))
-    with Redis(nodes=3) as service:  # sentinels write their settings anew
+    # The test uses a cluster because sentinels rewrite their configuration files.
+    with Redis(nodes=3) as service:
         assert client_of(service.leader()).ping()
 
 
-def test_what_was_acknowledged_survives_a_kill_and_a_restart():
+def test_acknowledged_writes_survive_a_kill_and_a_restart():
     with Redis() as service:
         port, client = service.port, client_of(service)
         for number in range(500):
@@ -73,7 +74,7 @@ def test_what_was_acknowledged_survives_a_kill_and_a_restart():
         assert client_of(service).llen("numbers") == 500
 
 
-def test_a_frozen_server_keeps_its_connections_and_answers_when_it_goes_on(single):
+def test_a_paused_server_keeps_its_connections_and_responds_after_it_is_resumed(single):
     client = redis.Redis.from_url(single.url, single_connection_client=True, retry=None)
     client.ping()
     single.nodes[0].pause()
@@ -111,7 +112,7 @@ def test_the_sentinels_replace_a_killed_primary_and_clients_find_the_new_one(clu
     until(lambda: client_of(first).get("before") == "the failover")
 
 
-def test_a_frozen_primary_is_replaced_and_follows_when_it_goes_on(cluster):
+def test_a_paused_primary_is_replaced_and_becomes_a_replica_after_it_is_resumed(cluster):
     first = cluster.leader()
     client_of(first).set("copied", "before")
     assert client_of(first).wait(2, 5000) == 2
@@ -125,16 +126,17 @@ def test_a_frozen_primary_is_replaced_and_follows_when_it_goes_on(cluster):
 
 
 def follows_and_has(node, key, value):
-    with contextlib.suppress(redis.ConnectionError, redis.TimeoutError):  # who becomes a replica drops its clients
+    # A node that becomes a replica disconnects its clients.
+    with contextlib.suppress(redis.ConnectionError, redis.TimeoutError):
         return client_of(node).role()[0] == "slave" and client_of(node).get(key) == value
     return False
 
 
-def test_a_sentinel_is_a_node_like_any_other(cluster):
+def test_a_sentinel_can_be_killed_and_restarted(cluster):
     assert [node.name for node in cluster.sentinels] == ["sentinel-0", "sentinel-1", "sentinel-2"]
     sentinel = cluster.sentinels[0]
     sentinel.kill()
-    assert cluster.leader().state == "running", "two sentinels are enough to ask"
+    assert cluster.leader().state == "running", "two sentinels must be enough to find the primary"
     sentinel.restart()
     assert sentinel.state == "running"
 

@@ -60,7 +60,7 @@ def test_a_partition_stops_both_sides_until_it_heals(cluster):
     until(lambda: states(cluster) == {"ok"})
 
 
-def test_it_has_no_leader_and_at_least_three_primaries(cluster):
+def test_a_cluster_has_no_leader_and_needs_at_least_three_primaries(cluster):
     with pytest.raises(ServiceError, match="no leader"):
         cluster.leader()
     with pytest.raises(LearnerError, match="at least 3"):

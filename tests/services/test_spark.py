@@ -1,4 +1,4 @@
-"""Spark: work that is done again when an executor or a worker dies."""
+"""Test Spark's access control, and the recomputation of tasks after an executor or a worker crashes."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def cluster():
 
 @pytest.fixture
 def job(cluster, tmp_path):
-    """A sum of 8 numbers whose tasks wait for a file; started in another thread."""
+    """Start a job whose 8 tasks wait for a file, and yield a function that releases them and returns the outcome."""
     ran, go, results = tmp_path / "ran", tmp_path / "go", []
     paths = str(ran), str(go)
 
@@ -49,7 +49,8 @@ def job(cluster, tmp_path):
     numbers = cluster.session(**SETTINGS).sparkContext.parallelize(range(8), 8).map(double)
     thread = threading.Thread(target=lambda: results.append(numbers.sum()))
     thread.start()
-    until(lambda: ran.exists() and len(ran.read_text().split()) >= 2)  # one on each worker
+    # Wait until a task has started on each of the two workers.
+    until(lambda: ran.exists() and len(ran.read_text().split()) >= 2)
 
     def finish():
         go.touch()
@@ -73,7 +74,8 @@ def processes_of(cluster):
 def test_every_port_rejects_another_user_and_the_owner_can_run_a_job(cluster):
     context = cluster.session(**SETTINGS).sparkContext
     body = b"hello"
-    rpc_request = struct.pack(">qbqi", 21 + len(body), 3, 1, len(body)) + body  # Frame length, type, ID, body length.
+    # The header holds the frame length, the message type, the request ID and the body length.
+    rpc_request = struct.pack(">qbqi", 21 + len(body), 3, 1, len(body)) + body
     rejections = []
     for process in processes_of(cluster):
         is_daemon = "--webui-port" in (argv := process.cmdline())
@@ -112,17 +114,17 @@ def test_work_is_shared_by_the_executors_of_both_workers(cluster, job):
 
 
 @pytest.mark.long
-def test_what_was_lost_with_an_executor_is_computed_again(cluster, job):
+def test_the_tasks_of_a_killed_executor_are_recomputed(cluster, job):
     victim = cluster.nodes[0]
     (lost,) = victim.executors
     victim.kill_executors()
     until(lambda: victim.executors and lost not in victim.executors)
     results, ran = job()
-    assert results == [56] and len(ran) > 8, "some of it ran twice"
+    assert results == [56] and len(ran) > 8, "some tasks must have run twice"
 
 
 @pytest.mark.long
-def test_what_was_lost_with_a_worker_is_computed_again_and_the_worker_comes_back(cluster, job):
+def test_the_tasks_of_a_killed_worker_are_recomputed_and_the_worker_can_restart(cluster, job):
     victim = cluster.nodes[1]
     victim.kill()
     results, ran = job()
@@ -134,7 +136,7 @@ def test_what_was_lost_with_a_worker_is_computed_again_and_the_worker_comes_back
 
 
 @pytest.mark.long
-def test_a_frozen_worker_is_missed_and_known_again_when_it_goes_on(cluster):
+def test_the_master_drops_a_paused_worker_and_registers_it_again_after_it_is_resumed(cluster):
     node = cluster.nodes[0]
 
     def known():
@@ -151,7 +153,7 @@ def test_a_frozen_worker_is_missed_and_known_again_when_it_goes_on(cluster):
 
 
 @pytest.mark.long
-def test_there_is_one_session(cluster):
+def test_a_process_has_only_one_session(cluster):
     assert cluster.session(**SETTINGS) is cluster.session(**SETTINGS)
     with Spark(nodes=1) as second, pytest.raises(ServiceError, match="already"):
         second.session()
@@ -159,7 +161,7 @@ def test_there_is_one_session(cluster):
 
 
 @pytest.mark.long
-def test_the_session_has_the_given_settings_and_the_master_leads(cluster):
+def test_the_session_has_the_given_settings_and_the_master_is_the_leader(cluster):
     assert cluster.session(**SETTINGS).conf.get("spark.sql.shuffle.partitions") == "7"
     assert cluster.leader() is cluster.master
     assert cluster.port == cluster.master.port
@@ -178,7 +180,7 @@ def test_a_driver_that_the_learner_builds_from_the_url_is_accepted(cluster):
     assert finished.stdout.split()[-1].startswith("app-")
 
 
-def test_it_leaves_nothing(cluster):
+def test_stop_ends_the_driver_and_removes_the_files(cluster):
     from pyspark import SparkContext
 
     driver, directory = SparkContext._gateway.proc, cluster._directory
@@ -188,7 +190,7 @@ def test_it_leaves_nothing(cluster):
     assert not directory.exists() and cluster not in running_services()
 
 
-def test_a_java_that_was_cut_down_is_not_enough(monkeypatch):
+def test_a_java_without_the_required_modules_is_rejected(monkeypatch):
     monkeypatch.setattr(java, "_modules", lambda path: "java.base")
     monkeypatch.setattr(java, "_all", lambda complete: iter([java.Java("/small/java", "17.0.2")]))
     with pytest.raises(SetupError, match="full installation of Java 17 to 25") as caught:

@@ -1,4 +1,4 @@
-"""Thrift: what its compiler makes of a definition is one module, and several of them do not meet."""
+"""Loading a Thrift IDL file returns one module, which is independent of the modules for other versions of the file."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def definition(tmp_path):
 
 
 def carried(thing, into):
-    """What a struct of another version reads of the bytes that a thing writes."""
+    """Serialize the struct `thing`, deserialize the bytes into the struct `into`, and return `into`."""
     from thrift.protocol.TBinaryProtocol import TBinaryProtocol
     from thrift.transport.TTransport import TMemoryBuffer
 
@@ -39,7 +39,7 @@ def carried(thing, into):
     return into
 
 
-def test_all_that_a_definition_declares_is_in_one_module(definition):
+def test_all_declarations_of_an_idl_file_are_in_one_module(definition):
     shop = thrift.load(definition)
     names = {name for name in dir(shop) if not name.startswith("__")}
     assert names == {"Base", "FIRST", "Item", "LIMIT", "Shop", "Size", "SoldOut", "URL"}
@@ -48,7 +48,7 @@ def test_all_that_a_definition_declares_is_in_one_module(definition):
     assert issubclass(shop.Shop.Client, shop.Base.Client) and shop.Shop.Processor(object())
 
 
-def test_an_old_and_a_new_version_live_side_by_side(tmp_path):
+def test_two_versions_of_an_idl_file_can_be_loaded_together(tmp_path):
     path, versions = tmp_path / "v.thrift", []
     for fields in "1: i32 a", "1: i32 a, 2: string b = 'unsaid'":
         path.write_text(f"struct Thing {{ {fields} }}")
@@ -58,7 +58,7 @@ def test_an_old_and_a_new_version_live_side_by_side(tmp_path):
     assert carried(old.Thing(a=1), new.Thing()).b == "unsaid"
 
 
-def test_what_is_no_definition_is_refused_with_its_line(tmp_path):
+def test_an_invalid_idl_file_is_rejected_with_the_line_number(tmp_path):
     path = tmp_path / "bad.thrift"
     path.write_text("struct X {\n  1: i32 a,\n  2 i32\n}\n")
     with pytest.raises(LearnerError, match=r"bad\.thrift is not a valid Thrift IDL file") as caught:
@@ -68,7 +68,7 @@ def test_what_is_no_definition_is_refused_with_its_line(tmp_path):
         thrift.load(tmp_path / "nowhere.thrift")
 
 
-def test_without_the_compiler_and_without_a_download_it_says_how_to_get_it(definition, monkeypatch):
+def test_the_error_for_a_missing_compiler_includes_the_install_command(definition, monkeypatch):
     monkeypatch.setattr(programs, "_ALSO_LOOK_IN", ())
     monkeypatch.setenv("PATH", str(definition.parent))
     monkeypatch.setattr(type(thrift.PIN), "sources", lambda pin: [])  # Otherwise the compiler would be downloaded.

@@ -1,4 +1,4 @@
-"""Systems that are kept running outside a notebook: where they are, and that they end when they are told to."""
+"""Test the commands `up`, `down` and `fetch`, which run and install systems outside a notebook."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ WAIT_S = 60.0
 
 
 class Up:
-    """The command as a process, in a temporary directory of its own, so that `down` finds no other."""
+    """The `up` command as a process. It has its own temporary directory, so that `down` stops no other process."""
 
     def __init__(self, place, *words):
         self.environment = {**os.environ, "TMPDIR": str(place)}
@@ -72,7 +72,7 @@ def is_closed(url):
         return probe.connect_ex(("127.0.0.1", int(re.search(r":(\d+)(/|$)", url)[1]))) != 0
 
 
-def test_it_prints_where_each_system_is_and_runs_until_down(run, tmp_path):
+def test_up_prints_each_systems_address_and_runs_until_down(run, tmp_path):
     running = run("Redis", "etcd")
     urls = running.urls(2)
     assert set(urls) == {"LAB_REDIS_URL", "LAB_ETCD_URL"}
@@ -80,14 +80,15 @@ def test_it_prints_where_each_system_is_and_runs_until_down(run, tmp_path):
     with resp.connected(int(port), password, timeout_s=WAIT_S) as client:
         assert client.ping()
     assert http.request(int(urls["LAB_ETCD_URL"][0].rpartition(":")[2]), "/version", timeout_s=WAIT_S)["etcdserver"]
-    running.process.send_signal(signal.SIGSTOP)  # as Ctrl-Z does, after which people type `down`
+    # `down` must also work after the user has suspended the command with Ctrl-Z.
+    running.process.send_signal(signal.SIGSTOP)
     assert running.down().stderr == "Stopped 1.\n"
     assert running.process.wait(WAIT_S) == 0
     assert directories(tmp_path) == [] and all(is_closed(each[0]) for each in urls.values())
     assert running.down().stderr == "Nothing was running.\n"
 
 
-def test_ctrl_c_ends_a_cluster_of_which_a_node_has_ended(run, tmp_path):
+def test_ctrl_c_stops_a_cluster_that_has_a_crashed_node(run, tmp_path):
     running = run("nats", "--nodes", "3")
     urls = running.urls(1)["LAB_NATS_URL"]
     assert len(urls) == 3
@@ -98,7 +99,7 @@ def test_ctrl_c_ends_a_cluster_of_which_a_node_has_ended(run, tmp_path):
     assert directories(tmp_path) == [] and all(map(is_closed, urls))
 
 
-def test_a_stop_while_it_starts_leaves_nothing(run, tmp_path):
+def test_down_during_startup_leaves_no_files(run, tmp_path):
     running = run("nats", "etcd", "--nodes", "3")
     until(lambda: len(directories(tmp_path)) >= 2)
     running.down()
@@ -118,14 +119,14 @@ def command(pid):
     return " ".join(psutil.Process(pid).cmdline())
 
 
-def test_what_cannot_be_kept_running_is_refused_in_words(monkeypatch, capsys):
+def test_up_rejects_an_unsupported_system(monkeypatch, capsys):
     monkeypatch.setattr(environment, "enter", lambda argv, **needs: None)
     assert cli.main(["up", "oracle"]) == 2
     assert "There is no system 'oracle'" in capsys.readouterr().err
     assert "celery" not in up.systems() and "nats" in up.systems()
 
 
-def test_fetch_brings_every_extra_but_the_developers(monkeypatch):
+def test_fetch_installs_everything_except_the_developer_tools(monkeypatch):
     brought = []
     monkeypatch.setattr(prefetch.environment, "add", lambda *names: brought.extend(names))
     monkeypatch.setattr(pins, "_add", lambda *names: None)
@@ -139,7 +140,7 @@ def test_fetch_brings_every_extra_but_the_developers(monkeypatch):
     assert not {"dev", "Chromium"} & set(brought)
 
 
-def test_what_a_lesson_needs_is_brought_before_it_runs(monkeypatch):
+def test_prefetching_a_lesson_installs_its_dependencies(monkeypatch):
     brought = []
     monkeypatch.setattr(prefetch.environment, "add", lambda *names: brought.extend(names))
     monkeypatch.setattr(pins, "_add", lambda *names: brought.extend(names))

@@ -1,4 +1,4 @@
-"""ZooKeeper: what a lesson does with it, through the client library that it uses."""
+"""Test the ZooKeeper service through the client library that the lessons use."""
 
 from __future__ import annotations
 
@@ -42,11 +42,11 @@ def ensemble():
         yield service
 
 
-def test_it_is_ready_on_entry_and_its_tree_is_untouched(single):
+def test_a_started_server_is_ready_and_its_tree_is_unmodified(single):
     assert single.url == f"zookeeper://127.0.0.1:{single.port}" and single.hosts == f"127.0.0.1:{single.port}"
     with client(single.hosts) as session:
         assert session.get_children("/") == ["zookeeper"]
-        assert session.create("/first-", sequence=True) == "/first-0000000000", "nobody has created anything before"
+        assert session.create("/first-", sequence=True) == "/first-0000000000", "no znode was created earlier"
         session.create("/kept", b"1")
         session.set("/kept", b"2", version=0)
         with pytest.raises(kazoo.exceptions.BadVersionError):
@@ -54,7 +54,7 @@ def test_it_is_ready_on_entry_and_its_tree_is_untouched(single):
         assert session.get("/kept")[0] == b"2"
 
 
-def test_what_was_acknowledged_survives_a_kill_and_a_restart(single):
+def test_acknowledged_writes_survive_a_kill_and_a_restart(single):
     with client(single.hosts) as session:
         session.create("/survives", b"yes")
     port = single.port
@@ -64,7 +64,7 @@ def test_what_was_acknowledged_survives_a_kill_and_a_restart(single):
         assert (single.port, session.get("/survives")[0]) == (port, b"yes")
 
 
-def test_a_frozen_server_answers_when_it_goes_on(single):
+def test_a_paused_server_responds_after_it_is_resumed(single):
     with client(single.hosts) as session:
         single.nodes[0].pause()
         with pytest.raises(KazooTimeoutError) as caught:
@@ -75,7 +75,7 @@ def test_a_frozen_server_answers_when_it_goes_on(single):
         assert session.retry(session.exists, "/zookeeper")
 
 
-def test_one_that_somebody_else_runs_is_used_and_left_alone(single, monkeypatch):
+def test_an_external_server_is_used_and_never_killed(single, monkeypatch):
     monkeypatch.setenv("LAB_ZOOKEEPER_URL", single.url)
     with ZooKeeper() as other:
         assert other.url == single.url
@@ -84,11 +84,11 @@ def test_one_that_somebody_else_runs_is_used_and_left_alone(single, monkeypatch)
     assert single.nodes[0].state == "running"
 
 
-def test_a_single_server_leads_itself(single):
+def test_a_single_server_is_the_leader(single):
     assert single.leader() is single.nodes[0]
 
 
-def test_it_listens_on_the_loopback_interface_only(ensemble):
+def test_the_service_listens_only_on_the_loopback_interface(ensemble):
     listeners = listeners_of(ensemble._directory)
     assert len(listeners) >= 7 and all(each.startswith("127.0.0.1:") for each in listeners), listeners
 
@@ -110,7 +110,7 @@ def test_a_killed_leader_is_replaced_and_nothing_is_lost(ensemble):
 
 
 @pytest.mark.long
-def test_a_frozen_leader_is_replaced_although_it_does_not_know(ensemble):
+def test_a_paused_leader_is_replaced_and_is_no_longer_reported_after_it_resumes(ensemble):
     first = ensemble.leader()
     with client(ensemble.hosts) as session:
         session.create("/acknowledged")
@@ -124,25 +124,27 @@ def test_a_frozen_leader_is_replaced_although_it_does_not_know(ensemble):
 
 
 @pytest.mark.long
-def test_what_a_dead_client_held_is_released_when_its_session_ends(ensemble):
+def test_an_ephemeral_znode_is_deleted_when_its_session_ends(ensemble):
     with client(ensemble.hosts) as watcher:
         with client(ensemble.hosts) as holder:
             holder.create("/lock", ephemeral=True)
-            watcher.sync("/")  # its server may be another one
+            # The watcher may be connected to another server, which can lag behind.
+            watcher.sync("/")
             assert watcher.exists("/lock")
         watcher.sync("/")
         assert watcher.exists("/lock") is None
 
 
 @pytest.mark.long
-def test_without_a_majority_nobody_leads_and_a_server_still_restarts(ensemble):
+def test_without_a_majority_there_is_no_leader_but_a_server_can_restart(ensemble):
     with client(ensemble.hosts) as session:
         session.ensure_path("/kept")
     for node in ensemble.nodes:
         node.kill()
     with pytest.raises(ServiceError, match="for a leader"):
         ensemble.leader(timeout_s=0.3)
-    ensemble.nodes[2].restart()  # alone it can serve nobody, but it waits for the others
+    # This restart must return although the node cannot serve clients without a majority.
+    ensemble.nodes[2].restart()
     ensemble.nodes[0].restart()
     ensemble.nodes[1].restart()
     ensemble.leader(timeout_s=30)
@@ -150,7 +152,7 @@ def test_without_a_majority_nobody_leads_and_a_server_still_restarts(ensemble):
         assert session.exists("/kept")
 
 
-def test_a_leader_that_is_cut_off_is_replaced_and_serves_nobody():
+def test_an_isolated_leader_is_replaced_and_serves_no_clients():
     with ZooKeeper(nodes=3, partitions=True) as service:
         first = service.leader()
         service.partition([[first]])
@@ -165,19 +167,21 @@ def test_a_leader_that_is_cut_off_is_replaced_and_serves_nobody():
             assert session.get("/during")[0] == b"the partition"
 
 
-def test_a_server_that_restarts_during_a_partition_stays_behind_it():
+def test_a_server_that_restarts_during_a_partition_stays_isolated():
     with ZooKeeper(nodes=3, partitions=True) as service:
-        lonely = service.nodes[0]  # the others call it, as it has the lowest number
-        service.partition([[lonely]])
-        lonely.kill()
-        lonely._launch()  # `restart` waits until it serves, and it cannot
-        until(lambda: lonely.state == "running" and not serves(lonely))
+        # This server has the lowest ID, so the other servers open the election connections to it.
+        isolated = service.nodes[0]
+        service.partition([[isolated]])
+        isolated.kill()
+        # `restart` would wait for the server to accept sessions, which it cannot do while it is isolated.
+        isolated._launch()
+        until(lambda: isolated.state == "running" and not serves(isolated))
         service.heal()
-        until(lambda: serves(lonely))
+        until(lambda: serves(isolated))
 
 
 def serves(node):
-    """Whether a session with a server comes about: most servers have to agree to it."""
+    """Return whether the server can create a session, which requires a majority of the ensemble."""
     connection = KazooClient(at(node), timeout=2)
     try:
         connection.start(timeout=2)
