@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import functools
 import gc
 import sys
 import threading
@@ -36,18 +37,33 @@ class Endless(BaseException):
     """Raised inside a handler that does not return, to interrupt it. ``except Exception`` cannot catch it."""
 
 
+def _cpu_clock_of(thread: int) -> Callable[[], float]:
+    """Return a function that reads the CPU time of the thread with ID `thread`, in seconds.
+
+    The clock of the whole process would charge a handler for the work of other threads. It is used only on systems
+    where one thread cannot read another thread's clock, such as macOS.
+    """
+    if not hasattr(time, "pthread_getcpuclockid"):
+        return time.process_time
+    return functools.partial(time.clock_gettime, time.pthread_getcpuclockid(thread))
+
+
 def _watch(thread: int, over: threading.Event) -> None:
     """Watch the thread with ID `thread` until the event `over` is set. Raise `Endless` in that thread whenever one
     handler call uses more than `MOST_S` seconds of CPU time.
     """
-    last, since = None, 0.0
+    read_cpu_time = _cpu_clock_of(thread)
+    previous_call = None
+    call_started_s = 0.0
     while not over.wait(PERIOD_S):
-        call, worked = _call_in(sys._current_frames().get(thread)), time.process_time()
-        if call is None or call is not last:
-            last, since = call, worked
-        elif worked - since > MOST_S:
+        call = _call_in(sys._current_frames().get(thread))
+        cpu_time_s = read_cpu_time()
+        if call is None or call is not previous_call:
+            previous_call = call
+            call_started_s = cpu_time_s
+        elif cpu_time_s - call_started_s > MOST_S:
             ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(Endless))
-            since = worked
+            call_started_s = cpu_time_s
 
 
 @contextlib.contextmanager

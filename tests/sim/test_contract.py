@@ -407,6 +407,28 @@ def test_a_long_run_of_short_handlers_is_not_ended(monkeypatch):
     World(Busy, nodes=1).run()
 
 
+@pytest.mark.skipif(not hasattr(time, "pthread_getcpuclockid"), reason="this system has no per-thread CPU clocks")
+def test_the_work_of_another_thread_is_not_charged_to_a_handler(monkeypatch):
+    def compute():
+        while time.thread_time() < 10 * watchdog.MOST_S:
+            pass
+
+    def handler():
+        other = threading.Thread(target=compute)
+        other.start()
+        other.join()
+        return "finished"
+
+    @watchdog.driver
+    def dispatch():
+        return handler()
+
+    monkeypatch.setattr(watchdog, "MOST_S", 0.1)
+    monkeypatch.setattr(watchdog, "PERIOD_S", 0.01)
+    with watchdog.watching([]):
+        assert dispatch() == "finished"
+
+
 def test_an_exception_ends_the_run_and_shows_the_line_and_the_last_events():
     class Broken(Node):
         def on_start(self, ctx):
