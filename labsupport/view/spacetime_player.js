@@ -298,6 +298,11 @@
     }
   }
 
+  // Format a time for the axis, to the millisecond or better.
+  function timeLabel(seconds) {
+    return `${Number(seconds < 1 ? seconds.toPrecision(4) : seconds.toFixed(3))} s`;
+  }
+
   function paint() {
     const sheet = begin();
     spans.forEach(span => paintSpan(sheet, span));
@@ -306,10 +311,14 @@
     flights.forEach(flight => paintFlight(sheet, flight));
     if (logs && sheet.focus !== null) sheet.back.push(stroke(`M${x(sheet.focus)} 14V${height - 18}`, "currentColor", 1));
     let free = LEFT;
+    let previousLabel = "";
     for (const place of sheet.seen) {
       if (x(place) < free || events[place][AT] < 0) continue; // real nodes start before the time does
+      const label = timeLabel(events[place][AT]);
+      if (label === previousLabel) continue;
+      previousLabel = label;
       free = x(place) + 76;
-      sheet.marks.push(text(x(place) - 3, height - 5, `${+events[place][AT].toPrecision(4)} s`));
+      sheet.marks.push(text(x(place) - 3, height - 5, label));
     }
     const names = lanes.map((name, lane) => hidden.lanes.has(lane) ? "" : text(8, y(lane) + 4, name, 'font-weight="600"'));
     const window_ = `x="${LEFT - 6}" width="${width - LEFT + 6}" height="${height}" viewBox="${LEFT - 6} 0 ${width - LEFT + 6} ${height}"`;

@@ -248,11 +248,17 @@ class _Still:
         free, before = 0.0, ""
         for place in range(self.first, len(self.facts.events)):
             x, at_s = self.x(place), self.facts.events[place].at_s
-            time = f"{at_s:.4g} s"
+            time = _time_label(at_s)
             # Do not label negative times. They belong to the startup of a real cluster.
             if x >= free and at_s >= 0 and time != before:
                 free, before = x + 76, time
                 yield text(x - 3, self.height - 5, time)
+
+
+def _time_label(at_s: float) -> str:
+    """Format a time for the axis, to the millisecond or better. The player in spacetime_player.js does the same."""
+    digits = f"{at_s:.4g}" if at_s < 1 else f"{at_s:.3f}".rstrip("0").rstrip(".")
+    return f"{digits} s"
 
 
 LEGEND_NAMES = {"arrives": "delivered", "again": "duplicate", "late": "reordered", "under way": "in flight"}
