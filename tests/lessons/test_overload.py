@@ -69,6 +69,11 @@ def test_a_chart_scales_an_incomplete_last_second():
         (lambda: simulate(Forwarder, [Phase(10**6, 30)]), "more than 100,000 requests"),
         (lambda: simulate(Forwarder(), [Phase(1, 30)]), "not a Node class"),
         (lambda: simulate(Forwarder, [Phase(1, 30)]).goodput(0, 2), "cannot be measured"),
+        (lambda: simulate(Forwarder, [Phase(1, 30)]).goodput((0, 1)), "start_s=.* is not a time"),
+        (lambda: simulate(Forwarder, [Phase(1, 30)]).latencies(0, "1"), "end_s='1' is not a time"),
+        (lambda: simulate(Forwarder, [Phase(1, 30)]).in_flight(None), "at_s=None is not a time"),
+        (lambda: waterfall(None), "needs a list of spans"),
+        (lambda: waterfall(["checkout"]), "not a recorded span"),
     ],
 )
 def test_invalid_arguments_are_explained(call, words):

@@ -57,6 +57,20 @@ def test_an_invalid_command_gets_an_error_result_and_changes_nothing(invalid):
     assert store.snapshot() == []
 
 
+@pytest.mark.parametrize(
+    ("mistake", "explanation"),
+    [
+        (lambda: contract.KeyValueStore().restore(None), "not a snapshot"),
+        (lambda: contract.as_client_request(["read", "x"]), "not a message"),
+        (lambda: contract.result_response(1, contract.ReadKey("x")), "pass the request first"),
+        (lambda: contract.not_leader_response("n2", contract.ReadKey("x")), "pass the request first"),
+    ],
+)
+def test_the_contract_explains_a_wrong_argument(mistake, explanation):
+    with pytest.raises(LearnerError, match=explanation):
+        mistake()
+
+
 # ------------------------------------------------------------------------------------------------ the checks
 
 

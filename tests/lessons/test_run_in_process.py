@@ -1,6 +1,8 @@
 """Lesson 15's `run_in_process`, which lets a notebook's function crash without ending the kernel."""
 
+import asyncio
 import os
+import threading
 import time
 
 import pytest
@@ -17,6 +19,19 @@ def test_the_function_runs_in_another_process_and_its_output_is_printed(capsys):
 def test_an_exception_is_reported_with_its_text():
     with pytest.raises(LearnerError, match="ZeroDivisionError"):
         process.run_in_process(lambda: 1 / 0)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "explanation"),
+    [
+        ([None], "needs a function"),
+        ([asyncio.sleep, 1], "async function"),
+        ([print, threading.Lock()], "cannot be copied to another process"),
+    ],
+)
+def test_a_call_that_cannot_run_in_another_process_is_explained(arguments, explanation):
+    with pytest.raises(LearnerError, match=explanation):
+        process.run_in_process(*arguments)
 
 
 def test_a_function_that_hangs_is_killed(monkeypatch):

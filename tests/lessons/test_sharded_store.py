@@ -16,10 +16,10 @@ from labsupport.lessons.l17_raft_project.contract import ClientRequest, KeyValue
 from labsupport.lessons.l18_sharded_store.anomalies import require_strict_serializability
 from labsupport.lessons.l18_sharded_store.checks.controller import fewest_moves
 from labsupport.lessons.l18_sharded_store.checks.migration import MigrationCheck
-from labsupport.lessons.l18_sharded_store.contract import NUM_SHARDS, StoreResponse, shard_of
+from labsupport.lessons.l18_sharded_store.contract import NUM_SHARDS, StoreResponse, group_of, replicas_of, shard_of
 from labsupport.lessons.l18_sharded_store.deployment import Deployment, key_in
 from labsupport.lessons.l18_sharded_store.failures import StoreFailed, Symptom
-from labsupport.lessons.l18_sharded_store.groups import GroupMember
+from labsupport.lessons.l18_sharded_store.groups import GroupClient, GroupMember
 from labsupport.lessons.l18_sharded_store.supplied_raft import SuppliedRaft
 from tests.judging import TESTS, answer_files
 
@@ -145,11 +145,74 @@ def test_a_malformed_response_is_reported(results):
         (lambda store: store.execute(), "at least one operation"),
         (lambda store: store.execute(["read", "x"], client="ann"), "no client called 'ann'"),
         (lambda store: Deployment(server=KeyValueServer, replicas=0), "replicas=0"),
+        (lambda store: Deployment(server=KeyValueServer, replicas=3.0), "replicas=3.0"),
+        (lambda store: Deployment(server=KeyValueServer, groups="g1"), "not a list of names"),
+        (lambda store: Deployment(server=KeyValueServer, groups=["eu-west"]), "cannot be the name of a group"),
+        (lambda store: Deployment(server=KeyValueServer, groups=["ctl"]), "cannot be the name of a group"),
+        (lambda store: store.submit("g1-a", ["read", "x"]), "not a Raft group"),
+        (lambda store: store.submit("g1", {"read", "x"}), "command cannot be serialized"),
+        (lambda store: store.last_responder("g9"), "no node or group called 'g9'"),
+        (lambda store: store.reconfigure("join", "g1"), "not a valid join, leave or move"),
+        (lambda store: store.reconfigure("move", "x", "g1"), "not a valid join, leave or move"),
+        (lambda store: store.execute(["append", "x", {1}]), "operation cannot be serialized"),
+        (lambda store: store.execute(["read", "x"], router="g1"), "no router called 'g1'"),
+        (lambda store: store.start(["read", "x"], routers="r1"), "not a list of routers"),
+        (lambda store: store.retry(None, ["r1"]), "not a client's request"),
+        (lambda store: store.wait([]), "not a call"),
+        (lambda store: store.run_until(False, 1.0), "needs a function"),
+        (lambda store: store.run_until(list, None), "timeout_s=None"),
+        (lambda store: store.sleep(-1), "seconds=-1"),
+        (lambda store: store.crash(), "No node or group was given"),
+        (lambda store: store.crash(["g1", "g2"]), "each name as its own argument"),
+        (lambda store: store.crash("g1", for_s="1"), "for_s='1'"),
+        (lambda store: store.restart("g1", after_s=-1), "after_s=-1"),
+        (lambda store: store.cut("g1"), "needs two sides"),
+        (lambda store: store.disturb("g1", "g2", link=0.5, effect="are lost"), "link=0.5"),
     ],
 )
 def test_a_deployment_explains_a_wrong_argument(mistake, explanation):
     with pytest.raises(LearnerError, match=explanation):
         mistake(Deployment(server=KeyValueServer, router=reference.Router))
+
+
+@pytest.mark.parametrize(
+    ("mistake", "explanation"),
+    [
+        (lambda: shard_of(["read", "x"]), "not a key"),
+        (lambda: group_of(None), "not a node's name"),
+        (lambda: replicas_of("g1", Node()), "as its context"),
+        (lambda: GroupClient(Node()), "needs a node's context"),
+        (lambda: type("Server", (SuppliedRaft, GroupMember), {}), "lists GroupMember after its Raft class"),
+    ],
+)
+def test_the_contract_explains_a_wrong_argument(mistake, explanation):
+    with pytest.raises(LearnerError, match=explanation):
+        mistake()
+
+
+@pytest.mark.parametrize(
+    ("setting", "explanation"),
+    [
+        ({"state_machine": KeyValueStore()}, "not a class or a function"),
+        ({"state_machine": lambda self: KeyValueStore}, "cannot apply commands"),
+        ({"state_machine": lambda self: None}, "cannot apply commands"),
+        ({"initial_members": "n1"}, "initial_members is a string"),
+        ({"snapshot_threshold": None}, "snapshot_threshold is None"),
+    ],
+)
+def test_the_supplied_raft_explains_a_wrong_setting(setting, explanation):
+    with pytest.raises(LearnerError, match=explanation):
+        World(type("Server", (SuppliedRaft,), setting), nodes=1).run(0.1)
+
+
+def test_a_value_that_the_script_appends_twice_is_not_blamed_on_the_store():
+    store = Deployment(*(getattr(reference, role) for role in ROLES))
+    store.reconfigure("join", ["g1", "g2"])
+    store.execute(["append", "x", 1], ["append", "y", 1])
+    store.verify()
+    store.execute(["append", "x", 1])
+    with pytest.raises(LearnerError, match="append a different value"):
+        store.verify()
 
 
 def test_a_random_failure_is_shrunk_and_replay_reproduces_it(monkeypatch):

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import inspect
 import os
+import pickle
 import subprocess
 import sys
 from collections.abc import Callable
@@ -27,16 +29,15 @@ def run_in_process(function: Callable[..., object], *args: Any, **kwargs: Any) -
         args, kwargs: The arguments for `function`. They must be picklable, so pass a URL instead of a connection.
 
     Raises:
-        LearnerError: The function raised an exception, or did not finish within a minute.
+        LearnerError: `function` is not an ordinary function, the call cannot be pickled, or the function raised an
+            exception or did not finish within a minute.
 
     >>> import os, signal
     >>> from labsupport.lessons.l15_transactions.process import run_in_process
     >>> run_in_process(lambda: os.kill(os.getpid(), signal.SIGKILL))
     -9
     """
-    import cloudpickle
-
-    call = cloudpickle.dumps((function, args, kwargs))
+    call = _pickled_call(function, args, kwargs)
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, sys.path))}
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     with OwnedProcess([sys.executable, "-c", PROGRAM], env=environment, **pipes) as process:
@@ -58,3 +59,27 @@ def run_in_process(function: Callable[..., object], *args: Any, **kwargs: Any) -
             do="fix the error, and run the cell again",
         )
     return process.returncode
+
+
+def _pickled_call(function: Callable[..., object], args: tuple, kwargs: dict[str, Any]) -> bytes:
+    import cloudpickle
+
+    if not callable(function):
+        raise LearnerError(
+            f"run_in_process needs a function, but it got {function!r}.",
+            cause="you may have called the function and passed its result",
+            do="write run_in_process(function, argument) instead of run_in_process(function(argument))",
+        )
+    if inspect.iscoroutinefunction(function):
+        raise LearnerError(
+            "run_in_process cannot run an async function.",
+            do="pass an ordinary function that calls it with asyncio.run",
+        )
+    try:
+        return cloudpickle.dumps((function, args, kwargs))
+    except (TypeError, pickle.PicklingError) as error:
+        raise LearnerError(
+            f"The call cannot be copied to another process: {error}.",
+            cause="an argument, or a global variable that the function uses, holds a connection, a server or a lock",
+            do="pass the server's URL instead, and connect inside the function",
+        ) from None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import math
+import numbers
 from collections.abc import Iterable, Sequence
 
 from labsupport.errors import LearnerError
@@ -83,7 +84,8 @@ class LoadReport:
         duration_s: How long the users send requests.
 
     Raises:
-        LearnerError: The period that a method is asked to measure is empty or not within the test.
+        LearnerError: The period that a method is asked to measure is empty or not within the test, or a time is not a
+            number.
 
     >>> from labsupport import Node
     >>> from labsupport.lessons.l16_overload.prices import PriceQuery
@@ -130,6 +132,7 @@ class LoadReport:
 
     def in_flight(self, at_s: float) -> int:
         """Return the number of requests that had been sent but not yet answered at the time `at_s`."""
+        _require_time("at_s", at_s)
         return sum(request.sent_s <= at_s < request.answered_s for request in self.requests)
 
     def chart(self, title: str = "Load test") -> TimeSeries:
@@ -153,9 +156,18 @@ class LoadReport:
 
     def _end_of_period(self, start_s: float, end_s: float | None) -> float:
         end_s = self.duration_s if end_s is None else end_s
+        _require_time("start_s", start_s)
+        _require_time("end_s", end_s)
         if not 0 <= start_s < end_s <= self.duration_s:
             raise LearnerError(
                 f"The period from {start_s:g} s to {end_s:g} s cannot be measured.",
                 do=f"choose a start before the end, both between 0 and {self.duration_s:g} s",
             )
         return end_s
+
+
+def _require_time(parameter: str, seconds: object) -> None:
+    if not isinstance(seconds, numbers.Real):
+        raise LearnerError(
+            f"{parameter}={seconds!r} is not a time.", do="pass the number of seconds since the start of the test"
+        )

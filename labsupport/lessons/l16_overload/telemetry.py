@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from labsupport import environment
+from labsupport.errors import LearnerError
 from labsupport.view.waterfall import Span, Waterfall
 
 if TYPE_CHECKING:
@@ -36,7 +37,7 @@ def waterfall(spans: Iterable[ReadableSpan]) -> Waterfall:
         spans: The spans, such as the result of `InMemorySpanExporter.get_finished_spans`.
 
     Raises:
-        LearnerError: There are no spans.
+        LearnerError: There are no spans, or `spans` is not a collection of spans that the SDK has recorded.
 
     >>> from labsupport.lessons.l16_overload.telemetry import install_opentelemetry, waterfall
     >>> install_opentelemetry()
@@ -46,6 +47,16 @@ def waterfall(spans: Iterable[ReadableSpan]) -> Waterfall:
     >>> len(waterfall([span]).traces)
     1
     """
+    do = "pass the result of exporter.get_finished_spans(), or a list of some of those spans"
+    if not isinstance(spans, Iterable):
+        raise LearnerError(
+            f"waterfall needs a list of spans, but it got an object of type {type(spans).__name__}.", do=do
+        )
+    spans = list(spans)
+    for span in spans:
+        # The API's placeholder for a span that is not sampled has a context, but no times.
+        if not hasattr(span, "start_time"):
+            raise LearnerError(f"waterfall got a value of type {type(span).__name__}, not a recorded span.", do=do)
     return Waterfall(map(plain_span, spans))
 
 

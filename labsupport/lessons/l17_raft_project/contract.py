@@ -23,7 +23,10 @@ all servers of the new configuration. All other keys are up to the implementatio
 from __future__ import annotations
 
 import copy
+import reprlib
 from typing import Any, Protocol
+
+from labsupport.errors import LearnerError
 
 # The registry of messages holds one class per wire type, so both lessons must use the same classes.
 from labsupport.lessons.l10_raft.messages import (
@@ -143,7 +146,14 @@ class KeyValueStore:
 
     def restore(self, state: Any) -> None:
         """Replace the state with one that `snapshot` returned."""
-        self.values = dict(copy.deepcopy(state))
+        try:
+            self.values = dict(copy.deepcopy(state))
+        except (TypeError, ValueError):
+            raise LearnerError(
+                f"KeyValueStore.restore got {reprlib.repr(state)}, which is not a snapshot.",
+                cause="the server may not have saved a snapshot yet" if state is None else "",
+                do="call restore only with a value that snapshot() returned",
+            ) from None
 
 
 # ------------------------------------------------------------------------------------------------ clients
@@ -265,6 +275,9 @@ def as_client_request(request: ClientRequest | ReadKey | WriteKey | CompareAndSe
     Args:
         request: A `ReadKey`, `WriteKey`, `CompareAndSet` or `ClientRequest`. A `ReadKey` becomes a read-only request.
 
+    Raises:
+        LearnerError: `request` is not a message.
+
     >>> from labsupport.lessons.l17_raft_project.contract import WriteKey, as_client_request
     >>> as_client_request(WriteKey("x", 1)).command
     ['write', 'x', 1]
@@ -275,6 +288,11 @@ def as_client_request(request: ClientRequest | ReadKey | WriteKey | CompareAndSe
         return ClientRequest(["write", request.key, request.value])
     if isinstance(request, CompareAndSet):
         return ClientRequest(["cas", request.key, request.from_, request.to])
+    if not _is_message(request):
+        raise LearnerError(
+            f"as_client_request got {reprlib.repr(request)}, which is not a message.",
+            do="pass the message that your handler received",
+        )
     return request
 
 
@@ -285,12 +303,20 @@ def result_response(request: ClientRequest | ReadKey | WriteKey | CompareAndSet,
         request: The request as the client sent it, before `as_client_request` translated it.
         result: The value that `StateMachine.apply` returned for the request's command.
 
+    Raises:
+        LearnerError: `result` is a message, for example because the arguments are swapped.
+
     >>> from labsupport.lessons.l17_raft_project.contract import ClientRequest, ReadKey, result_response
     >>> result_response(ClientRequest(["read", "x"]), 1)
     ClientResponse(result=1)
     >>> result_response(ReadKey("x"), 1)
     KeyRead(value=1)
     """
+    if _is_message(result):
+        raise LearnerError(
+            f"result_response got the message {result!r} as its result.",
+            do="pass the request first, and then the value that the state machine returned",
+        )
     if isinstance(request, ReadKey):
         return Error(KEY_DOES_NOT_EXIST, "the key does not exist") if result is None else KeyRead(result)
     if isinstance(request, WriteKey):
@@ -307,12 +333,24 @@ def not_leader_response(request: Any, leader_hint: str | None) -> Any:
         request: The request to reject, as the client or the administrator sent it.
         leader_hint: The server that is believed to be the leader, or None if none is known.
 
+    Raises:
+        LearnerError: `leader_hint` is a message, for example because the arguments are swapped.
+
     >>> from labsupport.lessons.l17_raft_project.contract import ClientRequest, ReadKey, not_leader_response
     >>> not_leader_response(ClientRequest(["read", "x"]), "n2")
     NotLeader(leader_hint='n2')
     >>> not_leader_response(ReadKey("x"), "n2").code
     11
     """
+    if _is_message(leader_hint):
+        raise LearnerError(
+            f"not_leader_response got the message {leader_hint!r} as its leader_hint.",
+            do="pass the request first, and then the leader's name or None",
+        )
     if isinstance(request, (ReadKey, WriteKey, CompareAndSet)):
         return Error(TEMPORARILY_UNAVAILABLE, f"not the leader; the last known leader is {leader_hint}")
     return NotLeader(leader_hint)
+
+
+def _is_message(value: object) -> bool:
+    return hasattr(value, "wire_type")

@@ -9,6 +9,7 @@ from __future__ import annotations
 import zlib
 from typing import Any
 
+from labsupport.errors import LearnerError
 from labsupport.node.messages import message
 
 NUM_SHARDS = 10
@@ -24,10 +25,17 @@ def shard_of(key: str) -> int:
     Args:
         key: A key of the store. It belongs to the same shard in every process and in every run.
 
+    Raises:
+        LearnerError: `key` is not a string.
+
     >>> from labsupport.lessons.l18_sharded_store.contract import shard_of
     >>> shard_of("x"), shard_of("y")
     (3, 9)
     """
+    if not isinstance(key, str):
+        raise LearnerError(
+            f"shard_of got {key!r}, which is not a key.", do="pass a string, such as the second element of an operation"
+        )
     # The built-in `hash` is unsuitable, because it returns different values in different processes.
     return zlib.crc32(key.encode()) % NUM_SHARDS
 
@@ -38,10 +46,15 @@ def group_of(node: str) -> str:
     Args:
         node: A node's name, such as "g2-a" or "r1".
 
+    Raises:
+        LearnerError: `node` is not a string.
+
     >>> from labsupport.lessons.l18_sharded_store.contract import group_of
     >>> group_of("g2-a"), group_of("g2-agent")
     ('g2', 'g2')
     """
+    if not isinstance(node, str):
+        raise LearnerError(f"group_of got {node!r}, which is not a node's name.", do="pass a name, such as ctx.me")
     return node.partition("-")[0]
 
 
@@ -52,11 +65,18 @@ def replicas_of(group: str, ctx: Any) -> list[str]:
         group: The name of a group, such as "g1" or `CONTROLLER`. An unknown group has no servers.
         ctx: The calling node's context. Only `ctx.me` and `ctx.peers` are used.
 
+    Raises:
+        LearnerError: `ctx` is not a context.
+
     >>> from types import SimpleNamespace
     >>> from labsupport.lessons.l18_sharded_store.contract import replicas_of
     >>> replicas_of("g1", SimpleNamespace(me="r1", peers=("g1-a", "g1-agent", "g1-b", "g2-a")))
     ['g1-a', 'g1-b']
     """
+    if not hasattr(ctx, "peers"):
+        raise LearnerError(
+            f"replicas_of got {ctx!r} as its context.", do="pass the group's name first, and then your handler's ctx"
+        )
     return sorted(node for node in (ctx.me, *ctx.peers) if group_of(node) == group and node != f"{group}-{AGENT}")
 
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import functools
 import itertools
 import json
+import math
 import string
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
 
 from labsupport.errors import LearnerError
@@ -20,6 +22,7 @@ from labsupport.lessons.l18_sharded_store.network import ADMIN, BROKEN, Network,
 from labsupport.node.codec import body
 from labsupport.node.contract import Node
 from labsupport.node.faults import Link
+from labsupport.node.json_values import plain
 from labsupport.node.messages import RequestFailed
 
 ROUTERS = ("r1", "r2")
@@ -75,7 +78,8 @@ class Deployment:
         world: The simulation, a `World`. Use ``world.trace`` to see its events, and ``world["g1-a"]`` to see a node.
 
     Raises:
-        LearnerError: `replicas` is not a number from 1 to 7.
+        LearnerError: `replicas` is not a number from 1 to 7, or `groups` is not a list of valid names. A method also
+            raises this exception for an argument of the wrong type, or a negative duration.
         StoreFailed: A node raised an exception, the nodes flooded the network, or a response was malformed or did not
             arrive within ten simulated seconds. Any method that waits can raise this exception.
 
@@ -100,8 +104,9 @@ class Deployment:
         replicas: int = 1,
         seed: int = 0,
     ) -> None:
-        if replicas not in range(1, 8):
+        if not isinstance(replicas, int) or replicas not in range(1, 8):
             raise LearnerError(f"Deployment(replicas={replicas!r}) is not valid.", do="pass a number from 1 to 7")
+        _require_group_names(groups)
         letters = string.ascii_lowercase[:replicas]
         roles = dict.fromkeys(ROUTERS, router)
         for group in groups:
@@ -124,6 +129,12 @@ class Deployment:
         Raises:
             StoreFailed: A node raised an exception, the nodes flooded the network, or a response was malformed.
         """
+        if not callable(condition):
+            raise LearnerError(
+                f"run_until needs a function, but it got {condition!r}.",
+                do="pass a function such as `lambda: call.is_done`, so that the condition can be tested repeatedly",
+            )
+        _require_duration("timeout_s", timeout_s)
         world = self.world
         end_s = world.now_s + timeout_s
         with world.watching():
@@ -145,6 +156,7 @@ class Deployment:
         Raises:
             StoreFailed: A node raised an exception, the nodes flooded the network, or a response was malformed.
         """
+        _require_duration("seconds", seconds)
         self.run_until(lambda: False, seconds)
 
     def wait(self, *calls: Call) -> None:
@@ -153,6 +165,12 @@ class Deployment:
         Raises:
             StoreFailed: A response did not arrive within ten simulated seconds, or `run_until` detected a failure.
         """
+        for call in calls:
+            if not isinstance(call, Call):
+                raise LearnerError(
+                    f"wait got {call!r}, which is not a call.",
+                    do="pass each result of start or start_command as its own argument",
+                )
         awaited = calls or [call for call in self._calls if not call.is_abandoned]
         if not self.run_until(lambda: all(call.is_done for call in awaited), self.deadline_s):
             raise self._stuck(next(call for call in awaited if not call.is_done))
@@ -189,7 +207,8 @@ class Deployment:
         Raises:
             LearnerError: The deployment has no such group.
         """
-        self._require_sites([group])
+        self._require_group(group)
+        plain(command, what="The command")
         call = Call(f"the command {json.dumps(command)} to {group}")
         self._calls.append(call)
 
@@ -210,6 +229,7 @@ class Deployment:
 
     def last_responder(self, group: str) -> str:
         """Return the replica of `group` that most recently returned a result, which is probably its leader."""
+        self._require_group(group)
         for _, kind, node, envelope in reversed(self.world.records):
             if kind == "send" and group_of(node) == group and envelope[3].wire_type == "client_response":
                 return node
@@ -223,10 +243,17 @@ class Deployment:
             arguments: The elements of the command that follow the request ID.
 
         Raises:
-            LearnerError: The deployment has no controller.
+            LearnerError: The deployment has no controller, or the arguments do not have the form of such a command.
             StoreFailed: The response did not arrive within ten simulated seconds, or `run_until` detected a failure.
         """
-        return self.submit(CONTROLLER, [kind, self.new_request_id(), *arguments])
+        match [kind, *arguments]:
+            case ["join" | "leave", [*_]] | ["move", int(), str()]:
+                return self.submit(CONTROLLER, [kind, self.new_request_id(), *arguments])
+        raise LearnerError(
+            f"{[kind, *arguments]!r} is not a valid join, leave or move command.",
+            do='pass ("join", ["g1", "g2"]), ("leave", ["g1"]) or ("move", shard, "g2"), and use submit for any other '
+            "command",
+        )
 
     def new_request_id(self) -> str:
         """Return an unused request ID for a command to the controller."""
@@ -262,11 +289,12 @@ class Deployment:
             LearnerError: There is no operation, an operation is invalid, a router or the client does not exist, or no
                 client is idle.
         """
-        self._require_sites(routers)
+        self._require_routers(routers)
         if not operations:
             raise LearnerError("A request needs at least one operation.", do='pass one, such as ["read", "x"]')
         for operation in operations:
             _require_operation(operation)
+            plain(operation, what="The operation")
         if client is not None and client not in self._sequences:
             raise LearnerError(f"There is no client called {client!r}.", do=f"choose from {', '.join(CLIENTS)}")
         client = client or self.idle_client()
@@ -307,7 +335,12 @@ class Deployment:
             call: The result of `execute_and_lose_response`.
             routers: The routers that the client tries in turn, until one of them responds.
         """
-        assert call.request is not None
+        if not isinstance(call, Call) or call.request is None:
+            raise LearnerError(
+                f"retry got {call!r}, which is not a client's request.",
+                do="pass the result of execute_and_lose_response",
+            )
+        self._require_routers(routers)
         self.world.spawn(call.request.client, functools.partial(self._send, call, routers))
 
     async def _send(self, call: Call, routers: Sequence[str], ctx: Any) -> None:
@@ -344,13 +377,13 @@ class Deployment:
     def verify(self) -> None:
         """Wait for all requests, read every key that they used, and check that the history is strictly serializable.
 
-        Each value must have been appended only once.
-
         Raises:
+            LearnerError: The script appended the same value to a key twice, which looks like a duplicate.
             StoreFailed: The history is not strictly serializable, or `wait` detected a failure.
         """
         self.wait()
         recorded = [call for call in self._calls if call.number is not None]
+        _require_distinct_appends(recorded)
         keys = sorted({key for call in recorded for key in call.keys})
         # An abandoned request may take effect between two of these reads. A second round shows its final outcome.
         rounds = 2 if any(call.is_abandoned for call in recorded) else 1
@@ -383,6 +416,8 @@ class Deployment:
             LearnerError: The deployment has no node or group with one of these names.
         """
         self._require_sites(sites)
+        if for_s is not None:
+            _require_duration("for_s", for_s)
         if not self.world.events:
             self.sleep(STEP_S)  # A node must have started before it can crash.
         for node in self.world.nodes_of(sites):
@@ -402,6 +437,7 @@ class Deployment:
             LearnerError: The deployment has no node or group with one of these names.
         """
         self._require_sites(sites)
+        _require_duration("after_s", after_s)
         for node in self.world.nodes_of(sites):
             self.world.later(after_s, functools.partial(self.world.restart, node))
 
@@ -442,6 +478,13 @@ class Deployment:
             LearnerError: The deployment has no node or group with one of these names.
         """
         self._require_sites([first, *others])
+        if not others:
+            raise LearnerError(
+                f"A network fault needs two sides, but only {first} was given.",
+                do=f"also pass the nodes or groups whose links to {first} are affected",
+            )
+        if link is not None and not isinstance(link, Link):
+            raise LearnerError(f"link={link!r} is not valid.", do="pass a Link such as Link(loss=0.5), or None")
         pairs = set(itertools.product(self.world.nodes_of([first]), self.world.nodes_of(others)))
         if one_way:
             links = f"from {first} to {', '.join(others)}"
@@ -457,8 +500,31 @@ class Deployment:
         for rule in list(self.world.rules):
             self.world.remove_rule(rule)
 
-    def _require_sites(self, sites: Iterable[str]) -> None:
+    def _require_group(self, group: str) -> None:
+        self._require_sites([group])
+        if f"{group}-a" not in self.world.nodes:
+            raise LearnerError(
+                f"{group!r} is not a Raft group of this deployment.",
+                do='pass the name of a group that has servers, such as "g1", and not the name of a node',
+            )
+
+    def _require_routers(self, routers: Sequence[str]) -> None:
+        if not isinstance(routers, (list, tuple)) or not routers:
+            raise LearnerError(f"routers={routers!r} is not a list of routers.", do='pass a list such as ["r1", "r2"]')
+        for router in routers:
+            if router not in ROUTERS:
+                raise LearnerError(f"There is no router called {router!r}.", do=f"choose from {', '.join(ROUTERS)}")
+        self._require_sites(routers)
+
+    def _require_sites(self, sites: Sequence[str]) -> None:
+        if not sites:
+            raise LearnerError("No node or group was given.", do='pass at least one name, such as "g1"')
         for site in sites:
+            if not isinstance(site, str):
+                raise LearnerError(
+                    f"{site!r} is not the name of a node or group.",
+                    do="pass each name as its own argument, and a duration by keyword",
+                )
             if not self.world.nodes_of([site]):
                 known = ", ".join(dict.fromkeys(map(group_of, self.world.nodes)))
                 raise LearnerError(
@@ -478,6 +544,36 @@ def neighbor_of(key: str) -> str:
     """Return another key in the shard of `key`."""
     candidates = (f"{key}{number}" for number in itertools.count())
     return next(candidate for candidate in candidates if shard_of(candidate) == shard_of(key))
+
+
+def _require_group_names(groups: Sequence[str]) -> None:
+    if isinstance(groups, str) or not isinstance(groups, Collection):
+        raise LearnerError(f"groups={groups!r} is not a list of names.", do='pass a list such as ["g1", "g2"]')
+    for group in groups:
+        if not isinstance(group, str) or "-" in group or group in ("", CONTROLLER, ADMIN, LOADER, *ROUTERS, *CLIENTS):
+            raise LearnerError(
+                f"{group!r} cannot be the name of a group.",
+                cause="a name must be a string without a hyphen, and must not belong to the controller, a router or a "
+                "client",
+                do='use names such as "g1" and "g2"',
+            )
+
+
+def _require_duration(parameter: str, seconds: object) -> None:
+    if not isinstance(seconds, (int, float)) or not 0 <= seconds < math.inf:
+        raise LearnerError(f"{parameter}={seconds!r} is not a duration.", do="pass a number of seconds, zero or more")
+
+
+def _require_distinct_appends(calls: Iterable[Call]) -> None:
+    operations = (operation for call in calls if call.request for operation in call.request.operations)
+    appends = collections.Counter(json.dumps(operation) for operation in operations if operation[0] == "append")
+    for append, count in appends.items():
+        if count > 1:
+            raise LearnerError(
+                f"The script sent {append} {count} times, so the history cannot be verified.",
+                cause="a repeated value cannot be told from an append that the store applied twice",
+                do="append a different value each time",
+            )
 
 
 def _require_operation(operation: Any) -> None:

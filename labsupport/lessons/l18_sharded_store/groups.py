@@ -21,6 +21,9 @@ class GroupMember(Node):
     List it before the Raft class, and override `create_state_machine`. It sets the three attributes of lesson 17's
     contract before the Raft class's `on_start` runs. Snapshots are frequent, so that short tests exercise them.
 
+    Raises:
+        LearnerError: A subclass lists this class after its Raft class.
+
     >>> from labsupport.lessons.l17_raft_project.contract import KeyValueStore
     >>> from labsupport.lessons.l18_sharded_store.deployment import Deployment
     >>> from labsupport.lessons.l18_sharded_store.groups import GroupMember
@@ -35,6 +38,18 @@ class GroupMember(Node):
     """
 
     snapshot_threshold = SNAPSHOT_THRESHOLD
+
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        super().__init_subclass__(**kwargs)
+        # In the wrong order, the Raft class would ignore the settings, and all nodes would silently form one group.
+        rafts = [
+            base for base in cls.__mro__ if hasattr(base, "on_client_request") and not issubclass(base, GroupMember)
+        ]
+        if rafts and cls.__mro__.index(rafts[-1]) < cls.__mro__.index(GroupMember):
+            raise LearnerError(
+                f"{cls.__name__} lists GroupMember after its Raft class, so it would not join its group.",
+                do=f"write `class {cls.__name__}(GroupMember, {rafts[0].__name__}):`",
+            )
 
     def on_start(self, ctx: Any) -> Any:
         group = group_of(ctx.me)
@@ -53,6 +68,9 @@ class GroupClient:
     Args:
         ctx: The context of the node that uses the client. Several coroutines of that node can share one client.
 
+    Raises:
+        LearnerError: `ctx` is not a context.
+
     >>> from labsupport import Node, World
     >>> from labsupport.lessons.l18_sharded_store.groups import GroupClient
     >>> from labsupport.lessons.l18_sharded_store.supplied_raft import SuppliedRaft
@@ -66,6 +84,11 @@ class GroupClient:
     """
 
     def __init__(self, ctx: Any) -> None:
+        if not hasattr(ctx, "rpc"):
+            raise LearnerError(
+                f"GroupClient needs a node's context, but it got an object of type {type(ctx).__name__}.",
+                do="write GroupClient(ctx) in on_start",
+            )
         self._ctx = ctx
         self._leaders: dict[str, str] = {}
 

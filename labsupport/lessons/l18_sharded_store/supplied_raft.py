@@ -27,6 +27,9 @@ class SuppliedRaft(Node):
         snapshot_threshold: The number of applied entries at which the log is replaced with a snapshot.
         machine: This replica's state machine, for inspection while debugging.
 
+    Raises:
+        LearnerError: One of the first three attributes is invalid when the node starts.
+
     >>> from labsupport import World
     >>> from labsupport.lessons.l18_sharded_store.supplied_raft import SuppliedRaft
     >>> world = World(SuppliedRaft, nodes=3)
@@ -40,8 +43,14 @@ class SuppliedRaft(Node):
     snapshot_threshold = 100
 
     def on_start(self, ctx: Any) -> None:
+        _require_settings(self)
         members = self.initial_members or (ctx.me, *ctx.peers)
         self.machine = self.state_machine()
+        if isinstance(self.machine, type) or not hasattr(self.machine, "apply"):
+            raise LearnerError(
+                f"The state machine of {ctx.me} is {self.machine!r}, which cannot apply commands.",
+                do="make create_state_machine or state_machine return an instance, as in `return KeyValueStore()`",
+            )
         self._group_ctx = _GroupContext(ctx, members)
         raft_class = _Replica if len(members) > 1 else _OnlyReplica
         self._raft = raft_class(self.machine, self.snapshot_threshold)
@@ -76,6 +85,22 @@ class SuppliedRaft(Node):
 
     def on_install_snapshot(self, message: Any, sender: str, ctx: Any) -> None:
         self._raft.on_install_snapshot(message, sender, self._group_ctx)
+
+
+def _require_settings(server: SuppliedRaft) -> None:
+    name = type(server).__name__
+    if not callable(server.state_machine):
+        raise LearnerError(
+            f"{name}.state_machine is not a class or a function.",
+            cause="each replica needs its own instance, and a new one after every restart",
+            do="assign the class itself, as in `state_machine = KeyValueStore`",
+        )
+    if isinstance(server.initial_members, str):
+        raise LearnerError(f"{name}.initial_members is a string.", do='assign a list of names, such as ["n1"], or None')
+    if not isinstance(server.snapshot_threshold, (int, float)) or server.snapshot_threshold < 1:
+        raise LearnerError(
+            f"{name}.snapshot_threshold is {server.snapshot_threshold!r}.", do="assign a number of at least 1"
+        )
 
 
 class _GroupContext:
