@@ -218,7 +218,7 @@ class ProcessRunner(Runner):
             self._fire(host, name)
 
     def _after(self, host: Host, seconds: float, wait: Wait, call: str) -> None:
-        self.loop.call_later(seconds, self._guarded, self._late, host, wait.token)
+        self.loop.call_later(seconds, self._guarded, self._late, host, wait.wait_id)
 
     def _late(self, host: Host, token: int) -> None:
         # If the response arrived before this timeout, `host.waits` no longer has an entry for the request.

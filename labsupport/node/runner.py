@@ -35,22 +35,23 @@ class Wait:
     """A record of what a suspended coroutine is waiting for: the response to a request, or the end of a sleep.
 
     The class has no `__init__`: there is one object per request, and assigning its attributes directly makes the
-    simulator measurably faster.
+    simulator measurably faster. The attributes have a prefix because a learner may mistake this object for the
+    response. Reading a field such as ``token`` from it must then fail, instead of returning the runner's value.
 
     Attributes:
-        token: Identifies the wait on its node. For a request, it is also the msg_id.
-        dest: The node that was sent the request, or "" for a sleep.
-        what: The type of the request, or "" for a sleep.
-        seconds: The timeout, or the length of the sleep.
+        wait_id: Identifies the wait on its node. For a request, it is also the msg_id.
+        wait_peer: The node that was sent the request, or "" for a sleep.
+        wait_type: The type of the request, or "" for a sleep.
+        wait_s: The timeout, or the length of the sleep.
         coro: The coroutine to resume.
     """
 
-    __slots__ = ("_call", "coro", "dest", "seconds", "token", "what")
+    __slots__ = ("_call", "coro", "wait_id", "wait_peer", "wait_s", "wait_type")
 
-    token: int
-    dest: str
-    what: str
-    seconds: float
+    wait_id: int
+    wait_peer: str
+    wait_type: str
+    wait_s: float
     coro: Any
     # The call that created this object: (context, "rpc" or "sleep", seconds, receiving node, request).
     _call: tuple[Context, str, float, str, Any]
@@ -378,12 +379,12 @@ class Runner:
 
     def _expire(self, host: Host, wait: Wait) -> None:
         """Resume a coroutine whose sleep has ended or whose request has timed out."""
-        if not wait.dest:
+        if not wait.wait_peer:
             self._log((self.now_us, "wake", host.name, None))
             self._resume(wait.coro)
             return
-        self._log((self.now_us, "timeout", host.name, (wait.dest, wait.what)))
-        late = TimeoutError(f"{wait.dest} did not respond to {wait.what} within {wait.seconds} s")
+        self._log((self.now_us, "timeout", host.name, (wait.wait_peer, wait.wait_type)))
+        late = TimeoutError(f"{wait.wait_peer} did not respond to {wait.wait_type} within {wait.wait_s} s")
         self._resume(wait.coro, None, late)
 
     # Coroutines
@@ -432,10 +433,10 @@ class Runner:
         if call == "rpc":
             self._send(host, dest, message, token)
         host.waits[token] = wait
-        wait.token = token
-        wait.dest = dest
-        wait.what = message.wire_type if dest else ""
-        wait.seconds = seconds
+        wait.wait_id = token
+        wait.wait_peer = dest
+        wait.wait_type = message.wire_type if dest else ""
+        wait.wait_s = seconds
         wait.coro = None
         self._after(host, seconds, wait, call)
 

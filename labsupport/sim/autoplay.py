@@ -31,10 +31,10 @@ def _due_us(world: Steps, step: RunStep) -> float:
         return host.timers[step.detail]
     events = [(at_us, kind, detail) for at_us, kind, node, detail in world.records if node == step.node]
     if step.kind == "timeout":
-        wait = next(wait for wait in host.waits.values() if (wait.dest, wait.what) == step.detail)
-        started_us = max(at_us for at_us, kind, envelope in events if kind == "send" and envelope[5] == wait.token)
+        wait = next(wait for wait in host.waits.values() if (wait.wait_peer, wait.wait_type) == step.detail)
+        started_us = max(at_us for at_us, kind, envelope in events if kind == "send" and envelope[5] == wait.wait_id)
     else:
         # The trace does not record when a sleep begins. Assume that it began at the node's latest start or wake-up.
-        wait = next(wait for wait in host.waits.values() if not wait.dest)
+        wait = next(wait for wait in host.waits.values() if not wait.wait_peer)
         started_us = max(at_us for at_us, kind, _ in events if kind in ("start", "restart", "wake"))
-    return started_us + wait.seconds * SECOND
+    return started_us + wait.wait_s * SECOND

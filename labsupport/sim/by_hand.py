@@ -203,9 +203,9 @@ def _possible(world: Steps) -> Iterator[Choice]:
             step = RunStep("timer", name, timer, max(soon, due))
             yield Choice(f"timer {timer!r} of {name} fires", step, formerly=f"timer {timer!r} of {name} goes off")
         for wait in host.waits.values():
-            if not wait.dest:
-                due = soon + int(wait.seconds * SECOND)
-                yield Choice(f"{name} has slept for {wait.seconds:g} s", RunStep("wake", name, at_us=due))
+            if not wait.wait_peer:
+                due = soon + int(wait.wait_s * SECOND)
+                yield Choice(f"{name} has slept for {wait.wait_s:g} s", RunStep("wake", name, at_us=due))
     for envelope in world.pending.values():
         yield _of_message("lose", envelope, soon)
     for envelope in list(world.delivered.values())[-AGAIN:]:
@@ -214,11 +214,11 @@ def _possible(world: Steps) -> Iterator[Choice]:
             yield _of_message("deliver", envelope, soon, again=True)
     for name, host in up.items():
         for wait in host.waits.values():
-            if wait.dest:
+            if wait.wait_peer:
                 yield Choice(
-                    f"{name} times out waiting for {wait.dest} to respond to {wait.what}",
-                    RunStep("timeout", name, (wait.dest, wait.what), soon),
-                    formerly=f"{name} gives up waiting for {wait.dest} to answer {wait.what}",
+                    f"{name} times out waiting for {wait.wait_peer} to respond to {wait.wait_type}",
+                    RunStep("timeout", name, (wait.wait_peer, wait.wait_type), soon),
+                    formerly=f"{name} gives up waiting for {wait.wait_peer} to answer {wait.wait_type}",
                 )
     for name, host in world.hosts.items():
         if not host.client:

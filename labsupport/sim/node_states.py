@@ -51,7 +51,7 @@ class Life:
         cls, host: Host, lived: tuple[Lived, ...], sent: Iterable[tuple] = (), heard: frozenset[str] = frozenset()
     ) -> Life:
         """Return a summary of the current state of the node on `host`."""
-        text, waits = state.of_host(host), tuple((wait.token, wait.dest) for wait in host.waits.values())
+        text, waits = state.of_host(host), tuple((wait.wait_id, wait.wait_peer) for wait in host.waits.values())
         face, timers = nameless(text, host.name), tuple(host.timers)
         return cls(host.name, lived, text, face, timers, waits, not host.saw_clock, tuple(sent), heard)
 

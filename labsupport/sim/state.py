@@ -54,7 +54,7 @@ def of_host(host: Host) -> str:
     """Serialize a node's attributes, timers, coroutines, disk and globals as a string for comparing states."""
     if not host.up:
         return f"down {told(host.disk)}"
-    waits = [(token, wait.dest, wait.what, _suspended(wait.coro)) for token, wait in host.waits.items()]
+    waits = [(token, wait.wait_peer, wait.wait_type, _suspended(wait.coro)) for token, wait in host.waits.items()]
     return f"{told(vars(host.node))} {sorted(map(told, host.timers))} {waits} {told(host.disk)}{_beside(host)}"
 
 

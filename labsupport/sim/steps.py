@@ -160,7 +160,9 @@ class Steps(Core):
             return step.detail if step.detail in host.timers else None
         if step.kind in ("timeout", "wake"):
             dest, what = step.detail or ("", "")
-            waits = (wait for wait in host.waits.values() if wait.dest == dest and (wait.what == what or not dest))
+            waits = (
+                wait for wait in host.waits.values() if wait.wait_peer == dest and (wait.wait_type == what or not dest)
+            )
             return next(waits, None)
         return host
 
@@ -180,7 +182,7 @@ class Steps(Core):
                 self.delivered[thing[0]] = thing
             self._deliver(host, thing)
         else:
-            del host.waits[thing.token]
+            del host.waits[thing.wait_id]
             self._expire(host, thing)
 
     @watchdog.driver

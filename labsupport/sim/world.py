@@ -268,7 +268,7 @@ class World(Parted, Core):
         while queue:
             due, turn, next_host, next_wait = head = queue.popleft()
             # The last timeout is scheduled in any case, because it determines the time at which an idle run ends.
-            if next_wait.token in next_host.waits or not queue:
+            if next_wait.wait_id in next_host.waits or not queue:
                 queue.appendleft(head)
                 heappush(self._heap, (due, turn, self._timeout_due, next_host, delay_us))
                 break
@@ -277,7 +277,7 @@ class World(Parted, Core):
     def _wait_due(self, host: Host, wait: Wait) -> int:
         if host.paused:
             host.backlog.append((self._wait_due, host, wait))
-        elif host.waits.pop(wait.token, None) is not None:
+        elif host.waits.pop(wait.wait_id, None) is not None:
             self._expire(host, wait)
             return 1
         return 0

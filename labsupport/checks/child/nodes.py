@@ -108,7 +108,7 @@ class HostedNodes(Core):
                 self._fire(host, name)
             case protocol.ResponseReceived():
                 wait = host.waits.pop(event.token)
-                self._answer(wait, from_body(event.body, wait.dest))
+                self._answer(wait, from_body(event.body, wait.wait_peer))
             case protocol.WaitExpired():
                 self._expire(host, host.waits.pop(event.token))
             case protocol.NodeStarted():
@@ -140,9 +140,9 @@ class HostedNodes(Core):
     def _after(self, host: Host, seconds: float, wait: Wait, call: str) -> None:
         if call == "rpc":
             dest, wire_type, fields = self._request
-            self.record_action(protocol.Rpc(wait.token, dest, wire_type, fields, timeout_s=seconds))
+            self.record_action(protocol.Rpc(wait.wait_id, dest, wire_type, fields, timeout_s=seconds))
         else:
-            self.record_action(protocol.Sleep(wait.token, seconds))
+            self.record_action(protocol.Sleep(wait.wait_id, seconds))
 
     def _arm(self, host: Host, name: str, seconds: float) -> None:
         host.timers[name] = 0
