@@ -1,11 +1,11 @@
-"""Checkers: pure functions from a history to a finding, which says pass, fail or unknown and why.
+"""Consistency checkers: pure functions that take a history and return a `finding.Finding` (pass, fail or unknown).
 
-    linearizability  linearizable(history): registers with cas
-    transactions     transactions(history, workload, model): isolation, over list-append and rw-register
-    kafka            partitioned_log(history): offsets, lost writes, skipped polls
-    convergence      broadcast, counter_total
-    ids              unique_ids(history)
+    linearizability  linearizable(history): registers with reads, writes and compare-and-set
+    transactions     transactions(history, workload, model): isolation of list-append and rw-register transactions
+    kafka            partitioned_log(history): inconsistent offsets, lost writes and skipped messages
+    convergence      broadcast(history) and counter_total(history): eventual consistency of sets and counters
+    ids              unique_ids(history): duplicate IDs
 
-All answers are a `finding.Finding`. Most checkers want every value to be written once: then a read tells which write it
-has seen, and nothing has to be guessed.
+Most checkers require that each value is written only once. A read then identifies the write that it saw, so the checker
+does not have to search for it.
 """

@@ -1,9 +1,14 @@
-"""Which transaction has to come before which: what their reads and writes tell, and the shortest cycles in it.
+"""Build the dependency graph of transactions from their reads and writes, and find its shortest cycles.
 
-Each key has *versions*, one after the other: a list that is appended to, or the values of a register. Whoever wrote a
-version comes before whoever read it (wr), and before whoever wrote the next one (ww); whoever read a version comes
-before whoever wrote the next one (rw). A list shows its whole order to everybody who reads it. A register shows its
-order only where a transaction read one version and wrote the next, and every version comes after the initial None.
+Each key goes through a sequence of **versions**: the states of an append-only list, or the values of a register. An
+edge from one transaction to another means that the first must precede the second. The data gives three kinds of edges:
+
+- wr (write-read): the second transaction read a version that the first wrote.
+- ww (write-write): the second wrote the next version after one that the first wrote.
+- rw (read-write, or anti-dependency): the second wrote the next version after one that the first read.
+
+A read of a list reveals the order of all its versions so far. For a register, we know only that the initial None comes
+first, and that a version that a transaction read precedes the version that the same transaction then wrote.
 
 Source: A. Adya, *Weak Consistency: A Generalized Theory and Optimistic Implementations for Distributed Transactions*,
 MIT 1999; K. Kingsbury and P. Alvaro, *Elle: Inferring Isolation Anomalies from Experimental Observations*, VLDB 2020.
@@ -22,180 +27,229 @@ from labsupport.checkers.finding import Anomaly
 from labsupport.checkers.values import canonical, written_twice
 from labsupport.node.history import Ending, Operation
 
-WW, WR, RW, REALTIME = "ww", "wr", "rw", "realtime"
+WW = "ww"
+WR = "wr"
+RW = "rw"
+REALTIME = "realtime"
 PROCESS = "process"
-READS = frozenset({"r", "read"})
-INITIAL = None  # the version that nobody has written
+READ_KINDS = frozenset({"r", "read"})
+INITIAL = None  # This identifies the version of a key before its first write.
 
-Version = tuple[Hashable, Hashable]  # a key, and the value that was written last
+Version = tuple[Hashable, Hashable]  # A version is identified by its key and the value that was written last.
 
 
 @dataclasses.dataclass
 class Write:
-    """One write: by which transaction, and whether it was that transaction's last of the key."""
+    """One write or append.
 
-    number: int
+    Args:
+        transaction: The index of the transaction.
+        value: The value that was written.
+        is_final: Whether this is the transaction's last write to the key. Others must not see its earlier ones.
+    """
+
+    transaction: int
     value: object
-    last: bool = False
+    is_final: bool = False
 
 
 @dataclasses.dataclass
 class Read:
-    """One read of a committed transaction; as a list, also of a register."""
+    """One read of a committed transaction.
 
-    number: int
+    Args:
+        transaction: The index of the transaction.
+        key: The key, in canonical form.
+        elements: The result as a list of canonical values. For a register, it has at most one element.
+        result: The result as it appears in messages.
+        is_external: Whether this is the transaction's first access to the key, so that it sees only others' writes.
+    """
+
+    transaction: int
     key: Hashable
     elements: list[Hashable]
-    shown: Any
-    first: bool  # whether the transaction had not touched the key before, so that it shows what others have done
+    result: Any
+    is_external: bool
 
     @property
     def version(self) -> Version:
+        """The version that this read saw."""
         return self.key, self.elements[-1] if self.elements else INITIAL
 
 
 class Dependencies:
-    """What transactions tell about one another; transactions are numbers.
+    """The dependency graph of transactions. Each node is the index of a transaction.
 
     Args:
-        transactions: "txn" operations.
-        lists: whether keys hold lists that are appended to; else registers.
+        transactions: Operations of the kind "txn".
+        lists: Whether the keys hold append-only lists. Otherwise they hold registers.
 
     Attributes:
-        anomalies: those that need no cycle.
-        after: for each transaction those that come later, with the kinds of dependency and the reason of each.
+        anomalies: The anomalies that are not cycles, such as reads of aborted writes.
+        edges: `edges[source][target]` maps each kind of edge between two transactions to its reason.
     """
 
     def __init__(self, transactions: Sequence[Operation], lists: bool) -> None:
-        self.transactions, self.lists = transactions, lists
-        self.after: list[dict[int, dict[str, str]]] = [{} for _ in transactions]
-        self.writers = self._writers()
+        self.transactions = transactions
+        self.lists = lists
+        self.edges: list[dict[int, dict[str, str]]] = [{} for _ in transactions]
+        self.writes = self._index_writes()
         self.reads: list[Read] = []
-        self.anomalies = [anomaly for number in range(len(transactions)) for anomaly in self._alone(number)]
-        self.outside = [read for read in self.reads if read.first]
-        following = self._of_lists() if lists else self._of_registers()
-        for version, writes in following.items():
-            before = self.writers.get(version)
-            for write in writes:
-                if before is not None:
-                    why = f"its write of {before.value!r} precedes {write.value!r} in {version[0]}"
-                    self.add(before.number, write.number, WW, why)
-        for read in self.outside:
-            if (seen := self.writers.get(read.version)) is not None:
-                self.add(seen.number, read.number, WR, f"the latter read its write of {seen.value!r} to {read.key}")
-            for write in following.get(read.version, ()):
-                why = f"it read {read.key} as {read.shown!r}, without {write.value!r}"
-                self.add(read.number, write.number, RW, why)
+        self.anomalies = [anomaly for index in range(len(transactions)) for anomaly in self._scan_reads(index)]
+        self.external_reads = [read for read in self.reads if read.is_external]
+        successors = self._list_successors() if lists else self._register_successors()
+        for version, next_writes in successors.items():
+            previous = self.writes.get(version)
+            if previous is None:
+                continue
+            for write in next_writes:
+                reason = f"its write of {previous.value!r} precedes {write.value!r} in {version[0]}"
+                self.add_edge(previous.transaction, write.transaction, WW, reason)
+        for read in self.external_reads:
+            if (seen := self.writes.get(read.version)) is not None:
+                reason = f"the latter read its write of {seen.value!r} to {read.key}"
+                self.add_edge(seen.transaction, read.transaction, WR, reason)
+            for write in successors.get(read.version, ()):
+                reason = f"it read {read.key} as {read.result!r}, without {write.value!r}"
+                self.add_edge(read.transaction, write.transaction, RW, reason)
 
-    def add(self, before: int, after: int, kind: str, why: str) -> None:
-        """One transaction has to come before another; one never depends on itself, and nothing on what was aborted."""
-        endings = self.transactions[before].ending, self.transactions[after].ending
-        if before != after and Ending.FAILED not in endings:
-            self.after[before].setdefault(after, {}).setdefault(kind, why)
+    def add_edge(self, source: int, target: int, kind: str, reason: str) -> None:
+        """Record that `source` must precede `target`, unless they are the same transaction or either one aborted."""
+        endings = (self.transactions[source].ending, self.transactions[target].ending)
+        if source != target and Ending.FAILED not in endings:
+            self.edges[source].setdefault(target, {}).setdefault(kind, reason)
 
     # -------------------------------------------------------------------------------------------- single transactions
 
-    def _writers(self) -> dict[Version, Write]:
-        """Who wrote each version; of transactions that failed too."""
-        writers: dict[Version, Write] = {}
-        for number, operation in enumerate(self.transactions):
-            last: dict[Hashable, Write] = {}
-            for what, key, value in operation.value:
-                if what in READS:
+    def _index_writes(self) -> dict[Version, Write]:
+        """Map each version to the write that created it, including the writes of aborted transactions."""
+        writes: dict[Version, Write] = {}
+        for index, operation in enumerate(self.transactions):
+            final_writes: dict[Hashable, Write] = {}
+            for kind, raw_key, value in operation.value:
+                if kind in READ_KINDS:
                     continue
-                version = canonical(key), canonical(value)
-                if version in writers:
-                    raise written_twice(key, value)
-                writers[version] = last[version[0]] = Write(number, value)
-            for write in last.values():
-                write.last = True
-        return writers
+                key = canonical(raw_key)
+                version = (key, canonical(value))
+                if version in writes:
+                    raise written_twice(raw_key, value)
+                writes[version] = Write(index, value)
+                final_writes[key] = writes[version]
+            for write in final_writes.values():
+                write.is_final = True
+        return writes
 
-    def _alone(self, number: int) -> Iterator[Anomaly]:
-        """Note the reads of one transaction, and tell what is wrong with them by themselves."""
-        operation = self.transactions[number]
-        known: dict[Hashable, tuple[bool, list]] = {}  # what it has to see in a key, and whether that is all of it
-        for what, name, value in operation.result if operation.ending is Ending.OK else ():
-            key = canonical(name)
-            whole, mine = known.get(key, (False, []))
-            if what not in READS:  # a register forgets what was there
-                known[key] = (whole, [*mine, canonical(value)]) if self.lists else (True, [canonical(value)])
-                continue
-            shown = (value or []) if self.lists else value
-            elements = [canonical(one) for one in (shown if self.lists else [] if value is INITIAL else [value])]
-            self.reads.append(Read(number, key, elements, shown, first=key not in known))
-            if len(set(elements)) < len(elements):
-                summary = f"{operation.text} read an element of {name} twice."
-                yield Anomaly("duplicate elements", summary, (), (operation,), name)
-            for place, element in enumerate(elements, 1):
-                yield from self._of_one_value(operation, name, element, newest=place == len(elements))
-            if mine != (elements if whole else elements[max(len(elements) - len(mine), 0) :]):
-                summary = f"{operation.text} does not see its own earlier read or write of {name}."
-                yield Anomaly("internal", summary, (), (operation,), name)
-            known[key] = (True, elements)
-
-    def _of_one_value(self, operation: Operation, name: Any, value: Hashable, newest: bool) -> Iterator[Anomaly]:
-        """What is wrong with a value that a transaction has read; `newest` says that it was the latest."""
-        write = self.writers.get((canonical(name), value))
-        if write is None:
-            summary = f"{operation.text} read {value!r}, which no transaction wrote."
-            yield Anomaly("never written", summary, (), (operation,), name)
+    def _scan_reads(self, index: int) -> Iterator[Anomaly]:
+        """Append the reads of a committed transaction to `self.reads`, and yield the anomalies in their results."""
+        operation = self.transactions[index]
+        if operation.ending is not Ending.OK:
             return
-        both = (self.transactions[write.number], operation)
-        if both[0].ending is Ending.FAILED:
-            summary = f"{operation.text} read {write.value!r}, which an aborted transaction wrote."
-            yield Anomaly("G1a", summary, (), both, name)
-        elif newest and not write.last and both[0] is not operation:
-            summary = f"{operation.text} read {write.value!r}, an intermediate value that its writer later overwrote."
-            yield Anomaly("G1b", summary, (), both, name)
+        # The transaction's own steps determine what it must read from a key. This maps a key to a flag and those
+        # elements. The flag is false if they are only a suffix, because the transaction appended without reading.
+        expectations: dict[Hashable, tuple[bool, list]] = {}
+        for kind, raw_key, value in operation.result:
+            key = canonical(raw_key)
+            is_complete, expected = expectations.get(key, (False, []))
+            if kind not in READ_KINDS:
+                if self.lists:
+                    expectations[key] = (is_complete, [*expected, canonical(value)])
+                else:
+                    expectations[key] = (True, [canonical(value)])
+                continue
+            if self.lists:
+                result = value or []
+                elements = [canonical(element) for element in result]
+            else:
+                result = value
+                elements = [] if value is INITIAL else [canonical(value)]
+            self.reads.append(Read(index, key, elements, result, is_external=key not in expectations))
+            if len(set(elements)) < len(elements):
+                summary = f"{operation.text} read an element of {raw_key} twice."
+                yield Anomaly("duplicate elements", summary, operations=(operation,), key=raw_key)
+            for position, element in enumerate(elements, 1):
+                yield from self._check_value_read(operation, raw_key, element, is_newest=position == len(elements))
+            suffix_start = 0 if is_complete else max(len(elements) - len(expected), 0)
+            if elements[suffix_start:] != expected:
+                summary = f"{operation.text} does not see its own earlier read or write of {raw_key}."
+                yield Anomaly("internal", summary, operations=(operation,), key=raw_key)
+            expectations[key] = (True, elements)
+
+    def _check_value_read(self, reader: Operation, key: Any, value: Hashable, is_newest: bool) -> Iterator[Anomaly]:
+        """Yield an anomaly if a value that `reader` saw was never written, was aborted, or was an intermediate write.
+
+        `is_newest` is true for the value of a register and for the last element of a list.
+        """
+        write = self.writes.get((canonical(key), value))
+        if write is None:
+            summary = f"{reader.text} read {value!r}, which no transaction wrote."
+            yield Anomaly("never written", summary, operations=(reader,), key=key)
+            return
+        writer = self.transactions[write.transaction]
+        if writer.ending is Ending.FAILED:
+            summary = f"{reader.text} read {write.value!r}, which an aborted transaction wrote."
+            yield Anomaly("G1a", summary, operations=(writer, reader), key=key)
+        elif is_newest and not write.is_final and writer is not reader:
+            summary = f"{reader.text} read {write.value!r}, an intermediate value that its writer later overwrote."
+            yield Anomaly("G1b", summary, operations=(writer, reader), key=key)
 
     # -------------------------------------------------------------------------------------------- the order of versions
 
-    def _of_lists(self) -> dict[Version, list[Write]]:
-        """What follows on each version: the longest read of a key shows the order of all before it."""
-        longest = {read.key: read for read in sorted(self.reads, key=lambda read: len(read.elements))}
+    def _list_successors(self) -> dict[Version, list[Write]]:
+        """Map each version of a list to the writes that follow it, taking the order from the key's longest read.
+
+        Every other read must be a prefix of the longest one. The first read that is not is added to `self.anomalies`.
+        """
+        longest_reads = {read.key: read for read in sorted(self.reads, key=lambda read: len(read.elements))}
         for read in self.reads:
-            other = longest[read.key]
-            if read.elements != other.elements[: len(read.elements)]:
-                both = self.transactions[read.number], self.transactions[other.number]
-                summary = f"{both[0].text} and {both[1].text} read the elements of {read.key} in incompatible orders."
-                self.anomalies.append(Anomaly("incompatible order", summary, (), both, read.key))
+            longest = longest_reads[read.key]
+            if read.elements != longest.elements[: len(read.elements)]:
+                first = self.transactions[read.transaction]
+                second = self.transactions[longest.transaction]
+                summary = f"{first.text} and {second.text} read the elements of {read.key} in incompatible orders."
+                self.anomalies.append(Anomaly("incompatible order", summary, operations=(first, second), key=read.key))
                 break
-        unseen: dict[Hashable, list[Write]] = {}  # committed, so they come after all that was seen
-        for (key, value), write in self.writers.items():
-            if self._committed(write) and (key not in longest or value not in longest[key].elements):
-                unseen.setdefault(key, []).append(write)
-        following: dict[Version, list[Write]] = {}
-        for key, read in longest.items():
-            later = unseen.get(key, [])
+        # A committed append that the longest read lacks must come after all the elements of that read.
+        unseen_writes: dict[Hashable, list[Write]] = {}
+        for (key, value), write in self.writes.items():
+            if self._is_committed(write) and (key not in longest_reads or value not in longest_reads[key].elements):
+                unseen_writes.setdefault(key, []).append(write)
+        successors: dict[Version, list[Write]] = {}
+        for key, read in longest_reads.items():
+            next_writes = unseen_writes.get(key, [])
             for element in reversed(read.elements):
-                following[key, element] = later
-                writer = self.writers.get((key, element))
-                if writer is not None and self.transactions[writer.number].ending is not Ending.FAILED:
-                    later = [writer]
-            following[key, INITIAL] = later
-        return following
+                successors[key, element] = next_writes
+                append = self.writes.get((key, element))
+                if append is not None and self.transactions[append.transaction].ending is not Ending.FAILED:
+                    next_writes = [append]
+            successors[key, INITIAL] = next_writes
+        return successors
 
-    def _of_registers(self) -> dict[Version, list[Write]]:
-        """The same where a transaction read one version and wrote the next; two that did so have lost an update."""
-        following: dict[Version, list[Write]] = {}
-        last = {(write.number, key): write for (key, _), write in self.writers.items() if write.last}
-        for read in self.outside:
-            if (write := last.get((read.number, read.key))) is not None:
-                following.setdefault(read.version, []).append(write)
-        for (key, value), writes in following.items():
+    def _register_successors(self) -> dict[Version, list[Write]]:
+        """Map each version of a register to the writes that are known to follow it.
+
+        If two transactions both read and replaced the same version, a lost update is added to `self.anomalies`.
+        """
+        successors: dict[Version, list[Write]] = {}
+        final_writes = {(write.transaction, key): write for (key, _), write in self.writes.items() if write.is_final}
+        for read in self.external_reads:
+            if (write := final_writes.get((read.transaction, read.key))) is not None:
+                successors.setdefault(read.version, []).append(write)
+        for (key, value), writes in successors.items():
             if len(writes) > 1:
-                both = self.transactions[writes[0].number], self.transactions[writes[1].number]
-                summary = f"{both[0].text} and {both[1].text} both read {key} as {value!r} and replaced it."
-                self.anomalies.append(Anomaly("lost update", summary, (), both, key))
-        seen, first = {read.version for read in self.outside}, dict[Version, list[Write]]()
-        for version, write in self.writers.items():
-            if self._committed(write) or version in seen:
-                first.setdefault((version[0], INITIAL), []).append(write)
-        return following | first
+                first = self.transactions[writes[0].transaction]
+                second = self.transactions[writes[1].transaction]
+                summary = f"{first.text} and {second.text} both read {key} as {value!r} and replaced it."
+                self.anomalies.append(Anomaly("lost update", summary, operations=(first, second), key=key))
+        # Every write that took effect follows the initial version of its key.
+        versions_read = {read.version for read in self.external_reads}
+        initial_successors: dict[Version, list[Write]] = {}
+        for (key, value), write in self.writes.items():
+            if self._is_committed(write) or (key, value) in versions_read:
+                initial_successors.setdefault((key, INITIAL), []).append(write)
+        return successors | initial_successors
 
-    def _committed(self, write: Write) -> bool:
-        return self.transactions[write.number].ending is Ending.OK
+    def _is_committed(self, write: Write) -> bool:
+        return self.transactions[write.transaction].ending is Ending.OK
 
     def add_process_order(self) -> None:
         """Order each transaction after its client's previous committed one.
@@ -203,84 +257,106 @@ class Dependencies:
         Nothing is ordered after a transaction with an unknown result, because that one may take effect at any time.
         """
         latest_committed: dict[Hashable, int] = {}
-        for number, operation in enumerate(self.transactions):
+        for index, operation in enumerate(self.transactions):
             if operation.client in latest_committed:
-                why = f"{operation.client} invoked it earlier"
-                self.add(latest_committed[operation.client], number, PROCESS, why)
+                reason = f"{operation.client} invoked it earlier"
+                self.add_edge(latest_committed[operation.client], index, PROCESS, reason)
             if operation.ending is Ending.OK:
-                latest_committed[operation.client] = number
+                latest_committed[operation.client] = index
 
     def add_real_time_order(self) -> None:
-        """Whoever returned before another was called comes first; edges that follow from others are left out."""
-        moments = [(operation.called, 0, number) for number, operation in enumerate(self.transactions)]
-        for number, operation in enumerate(self.transactions):
+        """Order each transaction after those that committed before it was invoked, omitting transitive edges."""
+        # At equal times, invocations sort before responses, so that such transactions count as concurrent.
+        events = [(operation.called, False, index) for index, operation in enumerate(self.transactions)]
+        for index, operation in enumerate(self.transactions):
             if operation.ending is Ending.OK:
-                moments.append((operation.ended, 1, number))
-        recent: set[int] = set()  # returned, and nothing that was called after them has returned
-        before: dict[int, frozenset[int]] = {}
-        for moment, is_return, number in sorted(moments):
-            if is_return:
-                recent -= before[number]
-                recent.add(number)
+                events.append((operation.ended, True, index))
+        # The frontier holds the committed transactions that do not yet precede another committed one.
+        frontier: set[int] = set()
+        predecessors: dict[int, frozenset[int]] = {}
+        for time, is_response, index in sorted(events):
+            if is_response:
+                frontier -= predecessors[index]
+                frontier.add(index)
                 continue
-            before[number] = frozenset(recent)
-            for other in sorted(recent):
-                why = f"it returned ({self.transactions[other].ended}) before the latter was invoked ({moment})"
-                self.add(other, number, REALTIME, why)
+            predecessors[index] = frozenset(frontier)
+            for earlier in sorted(frontier):
+                reason = f"it returned ({self.transactions[earlier].ended}) before the latter was invoked ({time})"
+                self.add_edge(earlier, index, REALTIME, reason)
 
     # -------------------------------------------------------------------------------------------- cycles
 
-    def shortest_cycle(self, closing: str, rest: Iterable[str]) -> list[int] | None:
-        """The shortest cycle with an edge of the kind `closing` whose other edges are of the kinds `rest`.
+    def shortest_cycle(self, required_kind: str, other_kinds: Iterable[str]) -> list[int] | None:
+        """Return the shortest cycle that has one edge of `required_kind` and otherwise only edges of `other_kinds`.
 
-        Returns the nodes, beginning with the closing edge: its start, its end, and so on round.
+        The result lists the nodes in order, starting with the source and the target of the required edge. It is None if
+        there is no such cycle.
         """
-        kinds = {closing, *rest}
-        edges = [{other for other, why in later.items() if not kinds.isdisjoint(why)} for later in self.after]
-        left = _on_cycles(edges)
-        following = {
-            node: [other for other in edges[node] & left if not self.after[node][other].keys().isdisjoint(rest)]
-            for node in left
+        kinds = {required_kind, *other_kinds}
+        targets = [
+            {target for target, reasons in outgoing.items() if not kinds.isdisjoint(reasons)} for outgoing in self.edges
+        ]
+        candidates = _cycle_candidates(targets)
+        # The path that leads back from the required edge's target to its source may use only the other kinds.
+        return_edges = {
+            source: [
+                target
+                for target in targets[source] & candidates
+                if not self.edges[source][target].keys().isdisjoint(other_kinds)
+            ]
+            for source in candidates
         }
-        best: list[int] | None = None
-        for node in sorted(left):
-            for other in edges[node] & left if best is None or len(best) > 2 else ():
-                if closing in self.after[node][other]:
-                    path = _shortest_path(other, node, following, len(left) if best is None else len(best) - 1)
-                    best = best if path is None else [node, *path[:-1]]
-        return best
+        shortest: list[int] | None = None
+        for source in sorted(candidates):
+            if shortest is not None and len(shortest) == 2:
+                break  # No cycle has fewer than two nodes.
+            for target in targets[source] & candidates:
+                if required_kind in self.edges[source][target]:
+                    max_nodes = len(candidates) if shortest is None else len(shortest) - 1
+                    path = _shortest_path(target, source, return_edges, max_nodes)
+                    if path is not None:
+                        shortest = [source, *path[:-1]]
+        return shortest
 
 
-def _on_cycles(edges: Sequence[set[int]]) -> set[int]:
-    """The nodes on cycles and between them: where nothing leads to, or nothing leads on from, goes again and again."""
-    backwards: list[set[int]] = [set() for _ in edges]
-    for node, others in enumerate(edges):
-        for other in others:
-            backwards[other].add(node)
-    left = set(range(len(edges)))
-    for there in (edges, backwards):
-        sorter = TopologicalSorter({node: there[node] & left for node in left})
-        with contextlib.suppress(CycleError):  # it goes on all the same, as far as cycles let it
+def _cycle_candidates(targets: Sequence[set[int]]) -> set[int]:
+    """Return the nodes that lie on a cycle or on a path between two cycles, given the targets of each node's edges.
+
+    This repeatedly removes the nodes without outgoing edges, and then those without incoming edges.
+    """
+    sources: list[set[int]] = [set() for _ in targets]
+    for source, its_targets in enumerate(targets):
+        for target in its_targets:
+            sources[target].add(source)
+    remaining = set(range(len(targets)))
+    for neighbors in (targets, sources):
+        sorter = TopologicalSorter({node: neighbors[node] & remaining for node in remaining})
+        # After a CycleError, the sorter still returns all the nodes that no cycle blocks.
+        with contextlib.suppress(CycleError):
             sorter.prepare()
         while ready := sorter.get_ready():
-            left.difference_update(ready)
+            remaining.difference_update(ready)
             sorter.done(*ready)
-    return left
+    return remaining
 
 
-def _shortest_path(start: int, goal: int, following: dict[int, list[int]], longest: int) -> list[int] | None:
-    """The nodes of a shortest path, both ends included; None if there is none of at most so many nodes."""
-    came_from, depth = {start: start}, {start: 1}
-    waiting = deque([start])
-    while waiting:
-        node = waiting.popleft()
+def _shortest_path(start: int, goal: int, targets: dict[int, list[int]], max_nodes: int) -> list[int] | None:
+    """Return the nodes of a shortest path, including both ends, or None if every path has more than `max_nodes`."""
+    came_from = {start: start}
+    depth = {start: 1}
+    queue = deque([start])
+    while queue:
+        node = queue.popleft()
         if node == goal:
             path = [node]
             while path[-1] != start:
                 path.append(came_from[path[-1]])
             return path[::-1]
-        for other in following[node] if depth[node] < longest else ():
-            if other not in came_from:
-                came_from[other], depth[other] = node, depth[node] + 1
-                waiting.append(other)
+        if depth[node] >= max_nodes:
+            continue
+        for target in targets[node]:
+            if target not in came_from:
+                came_from[target] = node
+                depth[target] = depth[node] + 1
+                queue.append(target)
     return None

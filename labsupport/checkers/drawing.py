@@ -1,4 +1,4 @@
-"""A few operations against time, drawn with text: a row per operation, so that it reads the same everywhere."""
+"""Draw operations on a timeline in plain text, one per row, so that terminals and notebooks can both show it."""
 
 from __future__ import annotations
 
@@ -6,13 +6,14 @@ from collections.abc import Callable, Collection, Iterable
 
 from labsupport.node.history import Operation
 
-NARROWEST = 2  # the columns that a rank of time gets at least, so that touching boxes stay apart
+MIN_GAP_COLUMNS = 2  # This many columns separate consecutive events, so that adjacent boxes do not touch.
 
 
 def draw(operations: Iterable[Operation]) -> str:
-    """The operations as boxes; time is shown as ranks, so that only the order of calls and returns counts.
+    """Return a timeline with one box per operation.
 
-    An operation that was never answered stays open to the right.
+    The time axis is not to scale: it shows only the order of invocations and responses. The box of an operation without
+    a response is open on the right.
 
     >>> from labsupport.node.history import Ending
     >>> print(draw([
@@ -24,36 +25,40 @@ def draw(operations: Iterable[Operation]) -> str:
     b     |read() -> 1|
     b                       |write(2) -> ?...
     """
-    shown = sorted(operations, key=lambda operation: operation.called)
-    place = places(shown, lambda operation: len(operation.text) + 1, NARROWEST + 1)
-    width = max((len(str(op.client)) for op in shown), default=0)
+    ordered = sorted(operations, key=lambda operation: operation.called)
+    columns = places(ordered, room=lambda operation: len(operation.text) + 1, step=MIN_GAP_COLUMNS + 1)
+    label_width = max((len(str(op.client)) for op in ordered), default=0)
     lines = []
-    for op in shown:
-        start = place[op.called, 0]
-        before = f"{op.client!s:<{width}}  {' ' * start}|"
+    for op in ordered:
+        start = columns[op.called, 0]
+        prefix = f"{op.client!s:<{label_width}}  {' ' * start}|"
         if op.returned is None:
-            lines.append(f"{before}{op.text}...")
+            lines.append(f"{prefix}{op.text}...")
         else:
-            lines.append(f"{before}{op.text.center(place[op.returned, 1] - start - 1, '-')}|")
+            inner_width = columns[op.returned, 1] - start - 1
+            lines.append(f"{prefix}{op.text.center(inner_width, '-')}|")
     return "\n".join(lines)
 
 
 def places(
     operations: Collection[Operation], room: Callable[[Operation], int], step: int
 ) -> dict[tuple[float, int], int]:
-    """Where each call, (its time, 0), and each return, (its time, 1), stands, so that every box has room for its text.
+    """Return the horizontal position of each invocation and response, leaving room for the text in every box.
 
-    Calls come before returns at equal times: such operations are concurrent.
+    The key of an invocation is `(time, 0)`, and that of a response is `(time, 1)`. Invocations therefore come first at
+    equal times, so that such operations overlap in the picture: they count as concurrent.
 
     Args:
-        operations: those that are drawn.
-        room: what the box of one needs.
-        step: what is at least between two moments.
+        operations: The operations to draw.
+        room: Returns the minimum width of an operation's box.
+        step: The minimum distance between consecutive events.
     """
-    moments = {(op.called, 0) for op in operations} | {(op.returned, 1) for op in operations if op.returned is not None}
-    found: dict[tuple[float, int], int] = {}
-    at = -step
-    for moment in sorted(moments):
-        needed = [found[op.called, 0] + room(op) for op in operations if (op.returned, 1) == moment]
-        found[moment] = at = max([at + step, *needed])
-    return found
+    invocations = {(op.called, 0) for op in operations}
+    responses = {(op.returned, 1) for op in operations if op.returned is not None}
+    positions: dict[tuple[float, int], int] = {}
+    position = -step
+    for event in sorted(invocations | responses):
+        box_ends = [positions[op.called, 0] + room(op) for op in operations if (op.returned, 1) == event]
+        position = max([position + step, *box_ends])
+        positions[event] = position
+    return positions

@@ -1,4 +1,4 @@
-"""What a checker found out: pass, fail or unknown, and for each anomaly the operations and facts that prove it."""
+"""Define a checker's result: pass, fail or unknown, with the operations and facts that prove each anomaly."""
 
 from __future__ import annotations
 
@@ -10,20 +10,19 @@ from labsupport.checkers.drawing import draw
 from labsupport.node.history import Operation
 from labsupport.node.verdict import Outcome
 
-MOST_DRAWN = 30  # operations; nobody can read more
+MAX_DRAWN_OPERATIONS = 30  # A longer timeline is too hard to read.
 
 
 @dataclasses.dataclass(frozen=True)
 class Anomaly:
-    """One thing that must not happen, with its proof.
+    """One violation of a consistency guarantee, with its proof.
 
     Args:
-        name: what the field calls it: "stale read", "lost", "G1c".
-        summary: one sentence that says what happened.
-        reasons: the facts that clash, one sentence each.
-        operations: the certificate; where the checker can, the smallest part of the history that is still a violation.
-        key: the key, topic or term it concerns.
-        picture: the operations against time, drawn with text; "" where a checker looked at logs.
+        name: The name of this kind of anomaly, such as "stale read", "lost" or "G1c".
+        summary: One sentence that describes what happened.
+        reasons: The facts that contradict each other, one sentence each.
+        operations: The operations that prove the violation. Where possible, this is a minimal part of the history.
+        key: The affected key, if there is one.
     """
 
     name: str
@@ -34,7 +33,8 @@ class Anomaly:
 
     @property
     def picture(self) -> str:
-        shown = self.operations[-MOST_DRAWN:]
+        """A plain-text timeline of the operations. A long one shows only the last operations."""
+        shown = self.operations[-MAX_DRAWN_OPERATIONS:]
         hidden = len(self.operations) - len(shown)
         return f"({hidden:,} earlier operations)\n{draw(shown)}" if hidden else draw(shown)
 
@@ -47,15 +47,15 @@ class Anomaly:
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """The answer of one checker to one history; true when nothing is wrong.
+    """The result of checking one history. It is truthy only if the check passed.
 
     Args:
-        checker: which checker, such as "linearizable".
-        result: pass, fail or unknown.
-        summary: one sentence.
-        anomalies: what is wrong, the one with the smallest certificate first.
-        latencies: for a broadcast, how long after it was known each element was still missing somewhere.
-        witness: for a linearizable history, if asked for: its operations in an order that explains all results.
+        checker: The name of the checker, such as "linearizable".
+        result: Whether the history passed or failed, or the result is unknown.
+        summary: One sentence that explains the result.
+        anomalies: The violations, starting with the one whose proof has the fewest operations.
+        latencies: For each element of a broadcast, how long reads still missed it after it was acknowledged or read.
+        witness: For a linearizable history, its operations in an order that explains all results.
     """
 
     checker: str
@@ -73,26 +73,26 @@ class Finding:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The names of the anomalies, each once, in their order."""
+        """The distinct names of the anomalies, in order of first occurrence."""
         return tuple(dict.fromkeys(anomaly.name for anomaly in self.anomalies))
 
 
 def conclude(checker: str, anomalies: Iterable[Anomaly], *, good: str, unknown: str = "", **more: Any) -> Finding:
-    """The finding that follows from the anomalies: a violation if there are any, else unknown if there is a reason.
+    """Return a finding that fails if there are anomalies, is unknown if `unknown` is given, and passes otherwise.
 
     Args:
-        checker: which checker.
-        anomalies: what is wrong; they are put in order of size.
-        good: the sentence for a history in which nothing is wrong.
-        unknown: why nothing can be said of some of the history, or "".
-        more: what else a `Finding` has.
+        checker: The name of the checker.
+        anomalies: The violations, in any order.
+        good: The summary to use if the history passes.
+        unknown: The reason why the history is inconclusive, or "" if it is conclusive.
+        more: Further fields of the `Finding`.
     """
     ordered = tuple(sorted(anomalies, key=lambda anomaly: len(anomaly.operations)))
     if ordered:
-        rest = f" ({len(ordered) - 1} more violation{'s' * (len(ordered) > 2)} found.)" if len(ordered) > 1 else ""
-        result, summary = Outcome.FAIL, f"{ordered[0].name}: {ordered[0].summary}{rest}"
-    elif unknown:
-        result, summary = Outcome.UNKNOWN, unknown
-    else:
-        result, summary = Outcome.PASS, good
-    return Finding(checker, result, summary, ordered, **more)
+        summary = f"{ordered[0].name}: {ordered[0].summary}"
+        if others := len(ordered) - 1:
+            summary += f" ({others} more {'violation' if others == 1 else 'violations'} found.)"
+        return Finding(checker, Outcome.FAIL, summary, ordered, **more)
+    if unknown:
+        return Finding(checker, Outcome.UNKNOWN, unknown, **more)
+    return Finding(checker, Outcome.PASS, good, **more)

@@ -1,4 +1,4 @@
-"""Unique ids: no id is handed out twice."""
+"""Check that an ID generator never issues the same ID twice."""
 
 from __future__ import annotations
 
@@ -10,12 +10,10 @@ from labsupport.node.history import Ending, History, Operation
 
 
 def unique_ids(history: History) -> Finding:
-    """Whether the results of all "generate" operations differ.
+    """Check that all successful "generate" operations returned different IDs, like Maelstrom's unique-ids workload.
 
     Args:
-        history: operations whose result is an id, any JSON value. One without an answer has handed out nothing.
-
-    Source: Maelstrom's unique-ids workload.
+        history: Operations whose result is an ID, which may be any JSON value. Unsuccessful operations are ignored.
 
     >>> unique_ids(History([
     ...     Operation("a", "generate", result=7, called=0, returned=1),
@@ -24,13 +22,15 @@ def unique_ids(history: History) -> Finding:
     ('duplicate id',)
     """
     by_id: dict[Hashable, list[Operation]] = {}
-    answered = [op for op in history if op.kind == "generate" and op.ending is Ending.OK]
-    for operation in answered:
+    successful = [op for op in history if op.kind == "generate" and op.ending is Ending.OK]
+    for operation in successful:
         by_id.setdefault(canonical(operation.result), []).append(operation)
     anomalies = []
-    for first, second, *more in (same for same in by_id.values() if len(same) > 1):
-        who, times = f"{first.client} and {second.client}", len(more) + 2
-        summary = f"the ID {first.result!r} was issued {times} times, to {who}."
+    for operations in by_id.values():
+        if len(operations) == 1:
+            continue
+        first, second = operations[:2]
+        summary = f"the ID {first.result!r} was issued {len(operations)} times, to {first.client} and {second.client}."
         anomalies.append(Anomaly("duplicate id", summary, (), (first, second)))
-    unknown = "" if answered else "No ID was issued, so the result is unknown."
+    unknown = "" if successful else "No ID was issued, so the result is unknown."
     return conclude("unique ids", anomalies, good=f"all {len(by_id):,} IDs are unique.", unknown=unknown)

@@ -1,13 +1,16 @@
-"""Partitioned logs, as Kafka's: what is polled is what was sent, where it was sent, in order, with nothing skipped.
+"""Check partitioned logs like Kafka's: polls must return the sent messages at their offsets, in order, without skips.
 
-Nothing has to be searched here: a log tells its order itself. Each answer to a send or a poll claims "this value lies
-at this offset of this key", and all claims together have to make one log, with one value at an offset and one offset
-for a value. Offsets may have gaps, so a gap alone proves nothing: a poll has skipped an offset only if some answer
-names it, and a write is lost only if it was acknowledged, nobody has polled it, and somebody has polled beyond it or
-was told that there is no more. A send without an answer may be there or not; one that was refused must not be.
+No search is needed, because the offsets give the order. Each response to a send or a poll is an **observation** that a
+value is stored at an offset of a key. Together, the observations must describe one log per key, with one value per
+offset and one offset per value.
 
-Source: Maelstrom's kafka workload and the names that Jepsen's checker for Kafka gives (lost write, inconsistent
-offsets, nonmonotonic poll, poll skip).
+- Offsets may have gaps, so a poll has skipped an offset only if that offset was observed.
+- An acknowledged message that was never polled is an anomaly only if a poll got past its offset or reached the end of
+  the log.
+- A send without a response may or may not be in the log. A send that failed must not be.
+
+This is modeled on Maelstrom's kafka workload. The anomalies have the names that Jepsen's Kafka checker uses (lost
+write, inconsistent offsets, nonmonotonic poll, poll skip).
 """
 
 from __future__ import annotations
@@ -20,18 +23,19 @@ from labsupport.checkers.finding import Anomaly, Finding, conclude
 from labsupport.checkers.values import canonical
 from labsupport.node.history import Ending, History, Operation
 
-Told = tuple[Operation, str, int, Any]  # who told of a message, its key, its offset and its value
+Observation = tuple[Operation, str, int, Any]  # The fields are the send or poll, the key, the offset and the value.
 
 
 def partitioned_log(history: History, final_from: float | None = None) -> Finding:
-    """Whether sends and polls of partitioned logs fit together.
+    """Check that the sends and polls of a history are consistent with one append-only log per key.
 
     Args:
-        history: "send" with a key and a value unique for it, whose result is the offset; "poll", whose result maps keys
-            to lists of [offset, value]; "assign", with which a client starts reading again somewhere. A client's polls
-            go on where its last one ended; of the offsets between, those that somebody has seen must not be left out.
-        final_from: when clients began to poll everything from its beginning. What was acknowledged and never polled is
-            unseen if a node answered by then that there is no more; if none did, nobody knows.
+        history: Operations of three kinds. A "send" has a key and a value that is unique for that key, and its result
+            is the offset. The result of a "poll" maps keys to lists of [offset, value]. A client's poll must continue
+            where its previous one ended, unless an "assign" has reset the client's positions.
+        final_from: The time at which the clients began to poll all logs from the beginning, or None if they did not. An
+            acknowledged message that was never polled is *unseen* if a final poll reached the end of its log. If none
+            did, the result is unknown.
 
     >>> finding = partitioned_log(History([
     ...     Operation("p", "send", key="k", value=10, result=0, called=0, returned=1),
@@ -45,26 +49,31 @@ def partitioned_log(history: History, final_from: float | None = None) -> Findin
     for operation in history:
         if operation.kind == "send":
             sends.setdefault((str(operation.key), canonical(operation.value)), operation)
-    told = [(op, *one) for op in history if op.ending is Ending.OK for one in _told(op)]
-    polls = [one for one in told if one[0].kind == "poll"]
-    at = {(key, offset): (value, op) for op, key, offset, value in reversed(told)}  # as it was told first
-    polled = {(key, canonical(value)) for _, key, _, value in polls}
-    waiting = [send for message, send in sends.items() if send.ending is Ending.OK and message not in polled]
-    ends = {} if final_from is None else _ends(history, final_from)
-    anomalies = [*_offsets(told, at), *_strange(sends, polls), *_never_polled(waiting, polls, ends)]
-    anomalies += _client_order(history, at)
-    unknown = "" if polls else "No poll completed, so the result is unknown."
-    if waiting and final_from is not None:
+    observations = [(op, *message) for op in history if op.ending is Ending.OK for message in _messages(op)]
+    polled = [observation for observation in observations if observation[0].kind == "poll"]
+    # Iterating in reverse makes the first observation of each offset overwrite the later ones.
+    log = {(key, offset): (value, op) for op, key, offset, value in reversed(observations)}
+    polled_messages = {(key, canonical(value)) for _, key, _, value in polled}
+    unpolled = [send for message, send in sends.items() if send.ending is Ending.OK and message not in polled_messages]
+    polls_at_end = {} if final_from is None else _polls_at_end(history, final_from)
+    anomalies = [
+        *_offset_conflicts(observations, log),
+        *_unexpected_messages(sends, polled),
+        *_lost_messages(unpolled, polled, polls_at_end),
+        *_client_order_violations(history, log),
+    ]
+    unknown = "" if polled else "No poll completed, so the result is unknown."
+    if unpolled and final_from is not None:
         unknown = (
-            f"{len(waiting):,} acknowledged messages were never polled, and no final poll reached the end of "
+            f"{len(unpolled):,} acknowledged messages were never polled, and no final poll reached the end of "
             "their logs. The nodes are too slow for this load, so try a lower rate."
         )
-    good = f"{len(polled):,} messages were polled as they were sent."
+    good = f"{len(polled_messages):,} messages were polled as they were sent."
     return conclude("partitioned log", anomalies, good=good, unknown=unknown)
 
 
-def _told(operation: Operation) -> Iterator[tuple[str, int, Any]]:
-    """The offsets that an answer tells: key, offset, value."""
+def _messages(operation: Operation) -> Iterator[tuple[str, int, Any]]:
+    """Yield the key, offset and value of each message that a successful send stored or a successful poll returned."""
     if operation.kind == "send" and type(operation.result) is int:
         yield str(operation.key), operation.result, operation.value
     elif operation.kind == "poll":
@@ -73,97 +82,117 @@ def _told(operation: Operation) -> Iterator[tuple[str, int, Any]]:
                 yield str(key), offset, value
 
 
-def _offsets(told: Sequence[Told], at: Mapping[tuple[str, int], tuple[Any, Operation]]) -> Iterable[Anomaly]:
-    """Two values at one offset, or one value at two; each once."""
-    place_of = {(key, canonical(value)): (offset, op) for op, key, offset, value in reversed(told)}
-    found: dict[tuple, Anomaly] = {}
-    for operation, key, offset, value in told:
-        other, teller = at[key, offset]
-        if canonical(other) != canonical(value):
-            who, whom = teller.client, operation.client
+def _offset_conflicts(
+    observations: Sequence[Observation], log: Mapping[tuple[str, int], tuple[Any, Operation]]
+) -> Iterable[Anomaly]:
+    """Return one anomaly for each offset that held two values, and one for each value that appeared at two offsets.
+
+    `log` maps a key and an offset to the value that was first observed there, and the operation that observed it.
+    """
+    first_offsets = {(key, canonical(value)): (offset, op) for op, key, offset, value in reversed(observations)}
+    anomalies: dict[tuple, Anomaly] = {}
+    for operation, key, offset, value in observations:
+        first_value, earlier = log[key, offset]
+        if canonical(first_value) != canonical(value):
             summary = (
-                f"offset {offset} of {key} held two different messages: {who} saw {other!r} there, and {whom} "
-                f"saw {value!r}."
+                f"offset {offset} of {key} held two different messages: {earlier.client} saw {first_value!r} there, "
+                f"and {operation.client} saw {value!r}."
             )
-            anomaly = Anomaly("inconsistent offsets", summary, (), (teller, operation), key)
-            found.setdefault((anomaly.name, key, offset), anomaly)
-        known, teller = place_of[key, canonical(value)]
-        if known != offset:
-            summary = f"{value!r} appears twice in {key}, at offsets {known} and {offset}."
-            anomaly = Anomaly("duplicate", summary, (), (teller, operation), key)
-            found.setdefault((anomaly.name, key, canonical(value)), anomaly)
-    return found.values()
+            anomaly = Anomaly("inconsistent offsets", summary, operations=(earlier, operation), key=key)
+            anomalies.setdefault((anomaly.name, key, offset), anomaly)
+        first_offset, earlier = first_offsets[key, canonical(value)]
+        if first_offset != offset:
+            summary = f"{value!r} appears twice in {key}, at offsets {first_offset} and {offset}."
+            anomaly = Anomaly("duplicate", summary, operations=(earlier, operation), key=key)
+            anomalies.setdefault((anomaly.name, key, canonical(value)), anomaly)
+    return anomalies.values()
 
 
-def _strange(sends: Mapping[tuple[str, Hashable], Operation], polls: Sequence[Told]) -> Iterator[Anomaly]:
-    for poll, key, _, value in polls:
-        send, summary = sends.get((key, canonical(value))), f"{poll.client} polled {value!r} from {key}, "
+def _unexpected_messages(
+    sends: Mapping[tuple[str, Hashable], Operation], polled: Sequence[Observation]
+) -> Iterator[Anomaly]:
+    """Yield an anomaly for each polled message that was never sent, whose send failed, or that was sent only later."""
+    for poll, key, _, value in polled:
+        send = sends.get((key, canonical(value)))
+        prefix = f"{poll.client} polled {value!r} from {key}"
         if send is None:
-            yield Anomaly("never sent", f"{summary}which no client sent.", (), (poll,), key)
+            yield Anomaly("never sent", f"{prefix}, which no client sent.", operations=(poll,), key=key)
         elif send.ending is Ending.FAILED:
-            yield Anomaly(
-                "aborted read",
-                f"{summary}although the request that sent it had definitely failed.",
-                (),
-                (send, poll),
-                key,
-            )
+            summary = f"{prefix}, although the request that sent it had definitely failed."
+            yield Anomaly("aborted read", summary, operations=(send, poll), key=key)
         elif poll.precedes(send):
-            yield Anomaly("read before sent", f"{summary}before it was sent.", (), (poll, send), key)
+            yield Anomaly("read before sent", f"{prefix}, before it was sent.", operations=(poll, send), key=key)
 
 
-def _ends(history: History, final_from: float) -> dict[str, Operation]:
-    """For each key the last final poll whose answer had nothing more of it."""
-    assigned: dict[object, list[str]] = {}
-    ends: dict[str, Operation] = {}
+def _polls_at_end(history: History, final_from: float) -> dict[str, Operation]:
+    """Map each key to the last final poll that reached the end of its log, by requesting it and getting no messages."""
+    assigned_keys: dict[object, list[str]] = {}
+    polls: dict[str, Operation] = {}
     for operation in history:
         if operation.kind == "assign" and operation.ending is Ending.OK:
-            assigned[operation.client] = [str(key) for key in operation.value]
+            assigned_keys[operation.client] = [str(key) for key in operation.value]
         elif operation.kind == "poll" and operation.ending is Ending.OK and operation.called >= final_from:
-            more = {str(key) for key, pairs in operation.result.items() if pairs}
-            ends.update((key, operation) for key in assigned.get(operation.client, ()) if key not in more)
-    return ends
+            keys_with_messages = {str(key) for key, pairs in operation.result.items() if pairs}
+            for key in assigned_keys.get(operation.client, ()):
+                if key not in keys_with_messages:
+                    polls[key] = operation
+    return polls
 
 
-def _never_polled(
-    waiting: Sequence[Operation], polls: Sequence[Told], ends: Mapping[str, Operation]
+def _lost_messages(
+    unpolled: Sequence[Operation], polled: Sequence[Observation], polls_at_end: Mapping[str, Operation]
 ) -> Iterator[Anomaly]:
-    """What was acknowledged and never polled by anybody: lost if it lies below what was polled, else unseen."""
-    highest = {key: (offset, value, poll) for poll, key, offset, value in sorted(polls, key=lambda one: one[2])}
-    for send in waiting:
-        key, offset = str(send.key), send.result
-        top, value, poll = highest.get(key, (-1, None, None))
-        summary = f"{send.value!r} was acknowledged at offset {offset} of {key} and never polled"
+    """Yield an anomaly for each acknowledged send in `unpolled` that a poll should have returned.
+
+    It is a *lost write* if a poll got as far as its offset, and *unseen* if a later poll reached the end of the log.
+    """
+    by_offset = sorted(polled, key=lambda observation: observation[2])
+    highest_polled = {key: (offset, value, poll) for poll, key, offset, value in by_offset}
+    for send in unpolled:
+        key = str(send.key)
+        offset = send.result
         if type(offset) is not int:
             continue
-        if poll is not None and offset <= top:
-            summary += f", although a poll returned {value!r} at offset {top}."
-            yield Anomaly("lost write", summary, (), (send, poll), key)
-        elif key in ends and send.precedes(ends[key]):
-            summary += f", and the final poll by {ends[key].client} reached the end of the log."
-            yield Anomaly("unseen", summary, (), (send, ends[key]), key)
+        highest_offset, value, poll = highest_polled.get(key, (-1, None, None))
+        summary = f"{send.value!r} was acknowledged at offset {offset} of {key} and never polled"
+        if poll is not None and offset <= highest_offset:
+            summary += f", although a poll returned {value!r} at offset {highest_offset}."
+            yield Anomaly("lost write", summary, operations=(send, poll), key=key)
+        elif key in polls_at_end and send.precedes(polls_at_end[key]):
+            summary += f", and the final poll by {polls_at_end[key].client} reached the end of the log."
+            yield Anomaly("unseen", summary, operations=(send, polls_at_end[key]), key=key)
 
 
-def _client_order(history: History, at: Iterable[tuple[str, int]]) -> Iterator[Anomaly]:
-    """Each client's polls go up without a gap, and its sends go up."""
-    following = {one: other[1] for one, other in pairwise(sorted(at)) if one[0] == other[0]}
-    last: dict[tuple[Any, str, str], tuple[int, Operation]] = {}
+def _client_order_violations(history: History, observed_offsets: Iterable[tuple[str, int]]) -> Iterator[Anomaly]:
+    """Yield an anomaly wherever the offsets of a client's sends or polls do not increase, or its polls skip one."""
+    next_offsets = {
+        (key, offset): next_offset
+        for (key, offset), (next_key, next_offset) in pairwise(sorted(observed_offsets))
+        if key == next_key
+    }
+    # A stream is one client's sends or polls of one key. This maps it to its latest offset and operation.
+    latest: dict[tuple[Any, str, str], tuple[int, Operation]] = {}
     for operation in history:
-        client, kind = operation.client, operation.kind
+        client = operation.client
+        kind = operation.kind
         if kind == "assign":
-            last = {stream: where for stream, where in last.items() if stream[:2] != (client, "poll")}
-        for key, offset, _ in _told(operation) if operation.ending is Ending.OK else ():
-            before, earlier = last.get((client, kind, key), (-1, operation))
+            # After an assignment, the client may resume polling at any offset.
+            latest = {stream: position for stream, position in latest.items() if stream[:2] != (client, "poll")}
+        if operation.ending is not Ending.OK:
+            continue
+        for key, offset, _ in _messages(operation):
+            previous, earlier = latest.get((client, kind, key), (-1, operation))
             involved = (operation,) if earlier is operation else (earlier, operation)
-            left_out = following.get((key, before), offset)
-            if offset <= before:
+            expected = next_offsets.get((key, previous), offset)
+            if offset <= previous:
                 summary = (
-                    f"a {kind} gave {client} offset {offset} of {key} after offset {before}, but offsets must increase."
+                    f"a {kind} gave {client} offset {offset} of {key} after offset {previous}, but offsets must "
+                    "increase."
                 )
-                yield Anomaly(f"nonmonotonic {kind}", summary, (), involved, key)
-            elif kind == "poll" and left_out < offset:
+                yield Anomaly(f"nonmonotonic {kind}", summary, operations=involved, key=key)
+            elif kind == "poll" and expected < offset:
                 summary = (
-                    f"the polls of {client} jumped from offset {before} of {key} to {offset} and skipped {left_out}."
+                    f"the polls of {client} jumped from offset {previous} of {key} to {offset} and skipped {expected}."
                 )
-                yield Anomaly("poll skip", summary, (), involved, key)
-            last[client, kind, key] = offset, operation
+                yield Anomaly("poll skip", summary, operations=involved, key=key)
+            latest[client, kind, key] = offset, operation

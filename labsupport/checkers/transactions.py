@@ -1,12 +1,9 @@
-"""Isolation of transactions: aborted and intermediate reads, and cycles of dependencies, found as Elle finds them.
+"""Check the isolation of transactions as Elle does, by finding invalid reads and cycles of dependencies.
 
-Transactions are serializable if they could have run one after the other. What they read and wrote says who has to come
-before whom (`dependencies`, which names the sources), and such an order exists unless these arrows make a cycle. Weaker
-models allow some cycles, by the kinds of their arrows: `FORBIDDEN` has them under Adya's names.
-
-A history consists of "txn" operations whose value is a list of steps [what, key, value] and whose result is the same
-list with what was read filled in: ["r", key, value], and ["append", key, value] or ["w", key, value], with values that
-are unique for their key.
+Transactions are serializable if they could have run one at a time. Their reads and writes determine which must precede
+which (see `dependencies`, which also cites the sources). A serial order exists unless these dependencies form a cycle.
+Weaker consistency models allow some cycles, depending on the kinds of their edges. `FORBIDDEN` lists the anomalies that
+each model forbids, under Adya's names.
 """
 
 from __future__ import annotations
@@ -18,13 +15,19 @@ from labsupport.checkers.finding import Anomaly, Finding, conclude
 from labsupport.errors import LearnerError
 from labsupport.node.history import Ending, History, Operation
 
-# What each consistency model forbids. Cycles are named by their edges: G0 writes only; G1c also reads of what was
-# written; G-single one missed write; G2 several. A suffix names the process or real-time order in the cycle.
+# A cycle is named after its edges. G0 has only write-write edges, and G1c also has write-read edges. G-single has one
+# read-write edge, and G2 has several. The suffix "-process" or "-realtime" means that the cycle also has such an edge.
 _READ_UNCOMMITTED = frozenset({"G0", "duplicate elements", "incompatible order", "never written"})
 _READ_COMMITTED = _READ_UNCOMMITTED | {"G1a", "G1b", "G1c"}
 _SNAPSHOT = _READ_COMMITTED | {"G-single", "internal", "lost update"}
 _SERIALIZABLE = _SNAPSHOT | {"G2"}
-_CYCLES = ("G0", "G1c", "G-single", "G2")
+# For each kind of cycle, this gives the kind of edge that it must contain, and the kinds that its other edges may have.
+_CYCLES = {
+    "G0": (WW, (WW,)),
+    "G1c": (WR, (WW, WR)),
+    "G-single": (RW, (WW, WR)),
+    "G2": (RW, (WW, WR, RW)),
+}
 FORBIDDEN = {
     "read-uncommitted": _READ_UNCOMMITTED,
     "read-committed": _READ_COMMITTED,
@@ -69,66 +72,74 @@ def transactions(history: History, workload: str = "list-append", model: str = "
     >>> bool(transactions(history=History(finding.anomalies[0].operations), model="snapshot-isolation"))
     True
     """
-    for given, known in ((workload, ["list-append", "rw-register"]), (model, list(FORBIDDEN))):
-        if given not in known:
+    for choice, supported in ((workload, ["list-append", "rw-register"]), (model, list(FORBIDDEN))):
+        if choice not in supported:
             raise LearnerError(
-                f"The transaction checker does not support {given!r}.", do=f"choose from {', '.join(known)}"
+                f"The transaction checker does not support {choice!r}.", do=f"choose from {', '.join(supported)}"
             )
-    chosen = [op for op in history if op.kind == "txn"]
-    graph, forbidden = Dependencies(chosen, lists=workload == "list-append"), FORBIDDEN[model]
-    found = [anomaly for anomaly in graph.anomalies if anomaly.name in forbidden]
-    found += _cycles(graph, forbidden)
+    operations = [op for op in history if op.kind == "txn"]
+    graph = Dependencies(operations, lists=workload == "list-append")
+    forbidden = FORBIDDEN[model]
+    anomalies = [anomaly for anomaly in graph.anomalies if anomaly.name in forbidden]
+    anomalies += _find_cycles(graph, forbidden)
+    # Process and real-time edges are added last, so that a cycle that does not need them is reported without a suffix.
     if "G0-process" in forbidden:
         graph.add_process_order()
-        found += _cycles(graph, forbidden, PROCESS)
-    if "G0-realtime" in forbidden:  # the order of time is brought in after all others
+        anomalies += _find_cycles(graph, forbidden, order=PROCESS)
+    if "G0-realtime" in forbidden:
         graph.add_real_time_order()
-        found += _cycles(graph, forbidden, REALTIME)
-    committed = sum(op.ending is Ending.OK for op in chosen)
+        anomalies += _find_cycles(graph, forbidden, order=REALTIME)
+    committed = sum(op.ending is Ending.OK for op in operations)
     unknown = "" if committed else "No transaction committed, so the result is unknown."
     good = f"{committed:,} transactions show no anomaly that {model} forbids."
-    return conclude("transactions", found, good=good, unknown=unknown)
+    return conclude("transactions", anomalies, good=good, unknown=unknown)
 
 
-def _cycles(graph: Dependencies, forbidden: frozenset[str], *order: str) -> list[Anomaly]:
-    """The shortest forbidden cycle of each kind; with an `order`, those that only it closes."""
-    found, suffix = [], f"-{order[0]}" if order else ""
-    for name, closing, others in (
-        ("G0", WW, (WW,)),
-        ("G1c", WR, (WW, WR)),
-        ("G-single", RW, (WW, WR)),
-        ("G2", RW, (WW, WR, RW)),
-    ):
-        rest = (*others, *order)
-        # Weak models allow many cycles, and each kind takes a search of its own.
-        cycle = graph.shortest_cycle(closing, rest) if name + suffix in forbidden else None
+def _find_cycles(graph: Dependencies, forbidden: frozenset[str], order: str | None = None) -> list[Anomaly]:
+    """Return an anomaly for the shortest cycle of each forbidden kind.
+
+    If `order` is PROCESS or REALTIME, the search also follows edges of that kind, and reports only cycles that use one.
+    """
+    anomalies = []
+    suffix = f"-{order}" if order else ""
+    for name, (required_kind, data_kinds) in _CYCLES.items():
+        # Each kind of cycle costs a search of its own, so the kinds that the model allows are skipped.
+        if name + suffix not in forbidden:
+            continue
+        other_kinds = (*data_kinds, order) if order else data_kinds
+        cycle = graph.shortest_cycle(required_kind, other_kinds)
         if cycle is None:
             continue
         edges: list[tuple[str, str]] = []
-        for number, following in zip(cycle, [*cycle[1:], cycle[0]], strict=True):
-            reasons = graph.after[number][following]
-            edges.append(next((kind, reasons[kind]) for kind in (rest if edges else (closing,)) if kind in reasons))
+        for source, target in zip(cycle, [*cycle[1:], cycle[0]], strict=True):
+            reasons = graph.edges[source][target]
+            allowed_kinds = other_kinds if edges else (required_kind,)
+            edges.append(next((kind, reasons[kind]) for kind in allowed_kinds if kind in reasons))
         kinds = [kind for kind, _ in edges]
-        named_before = name == "G2" and kinds.count(RW) < 2
-        if not named_before and (not order or order[0] in kinds):
-            found.append(_in_words(name + suffix, edges, [graph.transactions[number] for number in cycle]))
-    return found
+        if name == "G2" and kinds.count(RW) < 2:
+            continue  # This is a G-single cycle, which has its own search.
+        if order is None or order in kinds:
+            involved = [graph.transactions[index] for index in cycle]
+            anomalies.append(_cycle_anomaly(name + suffix, edges, involved))
+    return anomalies
 
 
-def _in_words(name: str, edges: list[tuple[str, str]], involved: Sequence[Operation]) -> Anomaly:
+def _cycle_anomaly(name: str, edges: list[tuple[str, str]], involved: Sequence[Operation]) -> Anomaly:
+    """Describe a cycle of the transactions `involved`. `edges` has the kind and reason of the edge that leaves each."""
     texts = [operation.text for operation in involved]
     reasons = tuple(
-        f"{text} comes before {following}: {why} ({kind})."
-        for text, following, (kind, why) in zip(texts, texts[1:] + texts[:1], edges, strict=True)
+        f"{text} comes before {next_text}: {reason} ({kind})."
+        for text, next_text, (kind, reason) in zip(texts, texts[1:] + texts[:1], edges, strict=True)
     )
-    what = {
+    explanation = {
         "G0": "their writes are interleaved",
         "G1c": "they read one another's writes in a cycle",
         "G-single": "one transaction saw an effect of another and missed another effect",
         "G2": "each transaction missed a write of the next",
     }[name.removesuffix("-realtime").removesuffix("-process")]
-    against = ", when real-time order is taken into account" if name.endswith("-realtime") else ""
-    if name.endswith("-process"):
-        against = ", when the order of each client's transactions is taken into account"
-    summary = f"{len(involved)} transactions cannot be serialized: {what}{against}."
+    if name.endswith("-realtime"):
+        explanation += ", when real-time order is taken into account"
+    elif name.endswith("-process"):
+        explanation += ", when the order of each client's transactions is taken into account"
+    summary = f"{len(involved)} transactions cannot be serialized: {explanation}."
     return Anomaly(name, summary, reasons, tuple(involved))
