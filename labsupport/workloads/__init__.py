@@ -1,13 +1,14 @@
-"""Maelstrom's workloads: what clients ask of a cluster, what an answer means, and what has to hold in the end.
+"""Maelstrom's workloads. Each defines the requests that clients send and the property that their history must satisfy.
 
-A workload has no thread, clock or socket. It draws the next `Step` of a client, turns a step into requests and reads
-the answers, and judges the history; `clients` carries the requests, in a `World` as to processes.
+A workload has no threads, clocks or sockets. It generates a client's next `Step`, turns that step into requests,
+interprets the replies, and checks the history. The module `clients` sends the requests, either in a simulated `World`
+or to real processes.
 
     from labsupport.workloads import WORKLOADS, Setting
     broadcast = WORKLOADS["broadcast"](Setting(nodes=("n1", "n2", "n3")))
 
-Source: the workloads of Maelstrom, https://github.com/jepsen-io/maelstrom, doc/workloads.md, and those of Jepsen from
-which they are made; the differences are said where they are.
+Source: Maelstrom's workloads (https://github.com/jepsen-io/maelstrom, doc/workloads.md) and the Jepsen workloads on
+which they are based. docs/maelstrom.md lists the main differences.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ from labsupport.workloads.transactions import TxnListAppendWorkload, TxnRwRegist
 from labsupport.workloads.workload import Attempt, Seat, Setting, Step, Workload
 
 WORKLOADS: dict[str, type[Workload]] = {
-    kind.name: kind
-    for kind in (
+    workload.name: workload
+    for workload in (
         basic.EchoWorkload,
         basic.UniqueIdsWorkload,
         basic.BroadcastWorkload,

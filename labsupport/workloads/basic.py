@@ -1,8 +1,9 @@
-"""Workloads on one plain object: echo, unique-ids, broadcast, g-set, g-counter, pn-counter and lin-kv."""
+"""Define the simple workloads: echo, unique-ids, broadcast, g-set, g-counter, pn-counter and lin-kv."""
 
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Iterator
 from typing import Any, ClassVar
 
@@ -16,11 +17,11 @@ from labsupport.workloads.replies import ANYTHING, INTEGER, LIST
 from labsupport.workloads.topologies import TOPOLOGIES
 from labsupport.workloads.workload import Ask, Keys, Seat, Setting, Step, Workload
 
-WRITES_PER_KEY = 50  # then a new key takes its place
+WRITES_PER_KEY = 50  # The lin-kv workload replaces a key by a new one after this many writes.
 
 
 class EchoWorkload(Workload):
-    """Every answer equals its request; one without an answer is an error too."""
+    """Clients send strings, and each must be echoed back. A missing reply is an anomaly too."""
 
     name = "echo"
     idempotent = frozenset()
@@ -36,18 +37,18 @@ class EchoWorkload(Workload):
         anomalies = []
         for op in history:
             if op.ending is not Ending.OK:
-                anomalies.append(Anomaly("no echo", f"{op.client} sent {op.value!r} and got no echo.", (), (op,)))
+                summary = f"{op.client} sent {op.value!r} and got no echo."
+                anomalies.append(Anomaly("no echo", summary, operations=(op,)))
             elif canonical(op.result) != canonical(op.value):
                 summary = f"{op.client} sent {op.value!r} and got {op.result!r}."
-                anomalies.append(Anomaly("wrong echo", summary, (), (op,)))
+                anomalies.append(Anomaly("wrong echo", summary, operations=(op,)))
         unknown = "" if len(history) else "No request was sent, so the result is unknown."
-        return conclude(
-            "echo", anomalies, good=f"all {len(history):,} echo responses matched their requests.", unknown=unknown
-        )
+        good = f"all {len(history):,} echo responses matched their requests."
+        return conclude("echo", anomalies, good=good, unknown=unknown)
 
 
 class UniqueIdsWorkload(Workload):
-    """Clients ask for ids, any JSON."""
+    """Clients request IDs, which may be any JSON values and must all differ."""
 
     name = "unique-ids"
     idempotent = frozenset()
@@ -64,30 +65,38 @@ class UniqueIdsWorkload(Workload):
 
 
 class GSetWorkload(Workload):
-    """Half of the steps add the next whole number to a set, the others read it; at the end every client reads once."""
+    """A grow-only set. Half of the steps add a new integer and half read the set. Every client ends with a read.
+
+    Attributes:
+        add_type: The message type that adds an element.
+        element_field: The field of that message that holds the element.
+        result_field: The field of a read's reply that holds the result.
+    """
 
     name = "g-set"
-    maps_errors = False  # as in Maelstrom
+    maps_errors = False  # Maelstrom also treats every error in this workload as indefinite.
     ends_with_reads = True
     replies: ClassVar = {"add": {}, "read": {"value": LIST}}
-    adds, element, elements = "add", "element", "value"  # a type of message and two fields
+    add_type = "add"
+    element_field = "element"
+    result_field = "value"
 
     def __init__(self, setting: Setting) -> None:
         super().__init__(setting)
         self._numbers = itertools.count()
 
     def step(self, seat: Seat) -> Step:
-        return Step("read") if self.random.random() < 0.5 else Step(self.adds, value=self.draw())
+        return Step("read") if self.random.random() < 0.5 else Step(self.add_type, value=self._next_value())
 
-    def draw(self) -> int:
-        """What is added next."""
+    def _next_value(self) -> int:
+        """Return the next value to add."""
         return next(self._numbers)
 
     async def talk(self, step: Step, seat: Seat, ask: Ask) -> Any:
         if step.kind == "read":
-            told = (await ask({"type": "read"}))[self.elements]
-            return [] if told is None else told
-        await ask({"type": step.kind, self.element: step.value})
+            result = (await ask({"type": "read"}))[self.result_field]
+            return [] if result is None else result
+        await ask({"type": step.kind, self.element_field: step.value})
 
     def final_steps(self, seat: Seat) -> Iterator[Step]:
         yield Step("read")
@@ -97,12 +106,14 @@ class GSetWorkload(Workload):
 
 
 class BroadcastWorkload(GSetWorkload):
-    """The same for values that are told to all; the nodes hear first who is whose neighbour."""
+    """Clients broadcast values, which every node must eventually return. The nodes first receive a topology."""
 
     name = "broadcast"
     maps_errors = True
     replies: ClassVar = {"topology": {}, "broadcast": {}, "read": {"messages": LIST}}
-    adds, element, elements = "broadcast", "message", "messages"
+    add_type = "broadcast"
+    element_field = "message"
+    result_field = "messages"
 
     def greeting(self, node: str) -> Step | None:
         return Step("topology", value=TOPOLOGIES[self.setting.topology](self.setting.nodes))
@@ -114,36 +125,38 @@ class BroadcastWorkload(GSetWorkload):
 
 
 class PnCounterWorkload(GSetWorkload):
-    """The same for a counter, which gets numbers from -5 to 4; only the final reads are judged."""
+    """Clients add numbers from -5 to 4 to a counter and read it. Only the final reads are checked."""
 
     name = "pn-counter"
     replies: ClassVar = {"add": {}, "read": {"value": INTEGER}}
-    element, lowest = "delta", -5
+    element_field = "delta"
+    min_delta = -5
 
-    def draw(self) -> int:
-        return self.random.randrange(self.lowest, 5)
+    def _next_value(self) -> int:
+        return self.random.randrange(self.min_delta, 5)
 
     def check(self, history: History, final_from: float | None = None) -> Finding:
         return convergence.counter_total(history, final_from)
 
 
 class GCounterWorkload(PnCounterWorkload):
-    """As pn-counter, with numbers from 0 to 4."""
+    """Like pn-counter, but the counter only grows: clients add numbers from 0 to 4."""
 
     name = "g-counter"
-    lowest = 0
+    min_delta = 0
 
 
 class LinKvWorkload(Workload):
-    """Half of the steps read, half write the next number or put it in the place of the one before (cas)."""
+    """A linearizable key-value store. Half of the steps read, and half store a new value by write or cas."""
 
     name = "lin-kv"
     replies: ClassVar = {"read": {"value": ANYTHING}, "write": {}, "cas": {}}
 
     def __init__(self, setting: Setting) -> None:
         super().__init__(setting)
-        self._keys = Keys(self.random, -(-setting.concurrency // (2 * len(setting.nodes))), WRITES_PER_KEY)
-        self.timeout_s = max(10 * setting.latency_ms / 1000, 1.0)  # ten times the mean delay
+        key_count = math.ceil(setting.concurrency / (2 * len(setting.nodes)))
+        self._keys = Keys(self.random, key_count, WRITES_PER_KEY)
+        self.timeout_s = max(10 * setting.latency_ms / 1000, 1.0)  # Clients wait for ten times the mean delay.
 
     def step(self, seat: Seat) -> Step:
         if self.random.random() < 0.5:

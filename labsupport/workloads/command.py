@@ -1,4 +1,4 @@
-"""The command ``python3 -m labsupport maelstrom run``: Maelstrom's options, our cluster, results and exit status."""
+"""Implement ``python3 -m labsupport maelstrom run``: parse the options, run a workload and print the results."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pathlib
 import random
 import re
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from labsupport.checkers.transactions import FORBIDDEN
 from labsupport.cluster.run import load
@@ -23,13 +23,13 @@ from labsupport.workloads.topologies import TOPOLOGIES
 
 
 def parser() -> argparse.ArgumentParser:
-    """What understands the words before ``--``."""
-    made = argparse.ArgumentParser(
+    """Return the parser for the arguments that precede ``--``."""
+    result = argparse.ArgumentParser(
         prog="python3 -m labsupport maelstrom",
         description="Run programs that speak the Maelstrom protocol, or Node classes, against Maelstrom's workloads.",
         epilog="Arguments after -- are passed to the program. Exit status: 0 valid, 1 invalid, 2 unknown.",
     )
-    add = made.add_argument
+    add = result.add_argument
     add("command", choices=("run", "test"), help="run one workload (Maelstrom calls it test)")
     add("-w", "--workload", default="lin-kv", choices=WORKLOADS, metavar="NAME", help=", ".join(WORKLOADS))
     add(
@@ -44,7 +44,13 @@ def parser() -> argparse.ArgumentParser:
         metavar="N",
         help="number of nodes, named n0, n1, ... (default: use --nodes)",
     )
-    add("--nodes", type=_words, default="n1,n2,n3,n4,n5", metavar="NAMES", help="the names of the nodes: n1,n2")
+    add(
+        "--nodes",
+        type=_comma_separated,
+        default="n1,n2,n3,n4,n5",
+        metavar="NAMES",
+        help="the names of the nodes: n1,n2",
+    )
     add(
         "--concurrency",
         type=_concurrency,
@@ -80,7 +86,7 @@ def parser() -> argparse.ArgumentParser:
         default="grid",
         help="topology sent to the nodes in the broadcast workload (default: grid)",
     )
-    add("--nemesis", type=_faults, default=(), metavar="FAULTS", help=f"one or more of {','.join(NEMESES)}")
+    add("--nemesis", type=_subset_of(NEMESES), default=(), metavar="FAULTS", help=f"one or more of {','.join(NEMESES)}")
     add(
         "--nemesis-interval",
         type=_number(float, 0.01),
@@ -100,7 +106,7 @@ def parser() -> argparse.ArgumentParser:
     add("--availability", type=_availability, metavar="A", help="fraction of operations that must succeed, or total")
     add(
         "--consistency-models",
-        type=_models,
+        type=_subset_of(FORBIDDEN),
         default=("strict-serializable",),
         metavar="MODELS",
         help=f"for transactions, one or more of {', '.join(FORBIDDEN)} (default: strict-serializable)",
@@ -134,121 +140,129 @@ def parser() -> argparse.ArgumentParser:
         help="save the results, the history and the nodes' logs in this directory",
     )
     add("--json", action="store_true", help="print one JSON document instead of text")
-    return made
+    return result
 
 
-def _number(kind: Callable, least: float, most: float = float("inf")) -> Callable[[str], float]:
-    def read(word: str) -> float:
-        value = kind(word)
-        if not least <= value <= most:
-            raise argparse.ArgumentTypeError(f"{word} is not between {least:g} and {most:g}")
+def _number(convert: Callable, minimum: float, maximum: float = float("inf")) -> Callable[[str], float]:
+    """Return an argparse type for a number in the given range."""
+
+    def parse(text: str) -> float:
+        value = convert(text)
+        if not minimum <= value <= maximum:
+            raise argparse.ArgumentTypeError(f"{text} is not between {minimum:g} and {maximum:g}")
         return value
 
-    read.__name__ = "number"
-    return read
+    parse.__name__ = "number"  # argparse shows this name in "invalid number value".
+    return parse
 
 
-def _words(text: str) -> tuple[str, ...]:
-    return tuple(word.strip() for word in text.split(",") if word.strip())
+def _comma_separated(text: str) -> tuple[str, ...]:
+    return tuple(item.strip() for item in text.split(",") if item.strip())
 
 
-def _one_of(table) -> Callable[[str], tuple[str, ...]]:
-    def read(text: str) -> tuple[str, ...]:
-        for word in _words(text):
-            if word not in table:
-                raise argparse.ArgumentTypeError(f"{word!r} is not one of {', '.join(table)}")
-        return _words(text)
+def _subset_of(choices: Collection[str]) -> Callable[[str], tuple[str, ...]]:
+    """Return an argparse type for a comma-separated list of items from `choices`."""
 
-    return read
+    def parse(text: str) -> tuple[str, ...]:
+        items = _comma_separated(text)
+        for item in items:
+            if item not in choices:
+                raise argparse.ArgumentTypeError(f"{item!r} is not one of {', '.join(choices)}")
+        return items
 
-
-_faults, _models = _one_of(NEMESES), _one_of(FORBIDDEN)
-
-
-def _concurrency(word: str) -> Callable[[int], int]:
-    """A function of the number of nodes: "10" is always ten, "2n" is twice the number."""
-    found = re.fullmatch(r"([1-9]\d*)(n?)", word)
-    if not found:
-        raise argparse.ArgumentTypeError(f"{word!r} is neither a number such as 10 nor a number per node such as 2n")
-    count = int(found[1])
-    return lambda nodes: count * nodes if found[2] else count
+    return parse
 
 
-def _availability(word: str) -> float:
-    return 1.0 if word == "total" else _number(float, 0, 1)(word)
+def _concurrency(text: str) -> Callable[[int], int]:
+    """Return a function from the number of nodes to the number of clients: "10" means ten, and "2n" two per node."""
+    match = re.fullmatch(r"([1-9]\d*)(n?)", text)
+    if not match:
+        raise argparse.ArgumentTypeError(f"{text!r} is neither a number such as 10 nor a number per node such as 2n")
+    count = int(match[1])
+    is_per_node = bool(match[2])
+    return lambda node_count: count * node_count if is_per_node else count
+
+
+def _availability(text: str) -> float:
+    return 1.0 if text == "total" else _number(float, 0, 1)(text)
 
 
 def main(argv: Sequence[str]) -> int:
-    """Run what follows ``maelstrom`` on the command line; the exit status: 0 valid, 1 invalid, 2 unknown or not done.
+    """Run the command with the arguments that follow ``maelstrom``, and return its exit status.
+
+    The status is 0 for a valid run, 1 for an invalid one, and 2 if the result is unknown or the run was impossible.
 
     Raises:
-        LabError: it cannot be done, and no JSON was asked for.
+        LabError: The run is impossible. With ``--json``, the error is printed as JSON instead.
     """
-    words = list(argv)
-    cut = words.index("--") if "--" in words else len(words)
-    given = parser().parse_args(words[:cut])
-    link = Link(given.latency, given.latency_dist, least_ms=0.0, loss=given.p_loss, duplicate=given.p_duplicate)
+    separator = argv.index("--") if "--" in argv else len(argv)
+    options = parser().parse_args(argv[:separator])
+    link = Link(options.latency, options.latency_dist, least_ms=0.0, loss=options.p_loss, duplicate=options.p_duplicate)
     try:
-        conducted = conduct(
-            program(given.bin, words[cut + 1 :]),
-            given.workload,
-            setting(given),
-            rate=given.rate,
-            time_limit_s=given.time_limit,
+        record = conduct(
+            program(options.bin, argv[separator + 1 :]),
+            options.workload,
+            setting(options),
+            rate=options.rate,
+            time_limit_s=options.time_limit,
             link=link,
-            nemesis=given.nemesis,
-            nemesis_interval_s=given.nemesis_interval,
-            availability=given.availability,
-            recovery_s=given.recovery,
-            tell=lambda words: print(words, file=sys.stderr, flush=True),
+            nemesis=options.nemesis,
+            nemesis_interval_s=options.nemesis_interval,
+            availability=options.availability,
+            recovery_s=options.recovery,
+            tell=lambda message: print(message, file=sys.stderr, flush=True),
         )
-        if given.store:
-            conducted.keep(given.store)
+        if options.store:
+            record.keep(options.store)
     except LabError as error:
-        if not given.json:
+        if not options.json:
             raise
         print(json.dumps({"valid": UNKNOWN, "error": {"what": error.what, "cause": error.cause, "do": error.do}}))
         return EXIT[UNKNOWN]
-    if given.log_stderr:
-        for name, log in conducted.logs.items():
+    if options.log_stderr:
+        for name, log in record.logs.items():
             print(*(f"{name}: {line}" for line in log.splitlines()), sep="\n", file=sys.stderr)
-    text = json.dumps(conducted.results, indent=2) if given.json else as_text(conducted.results)
-    print(text.encode("utf-8", "backslashreplace").decode())  # a node may have answered what UTF-8 cannot say
-    return EXIT[conducted.results["valid"]]
+    text = json.dumps(record.results, indent=2) if options.json else as_text(record.results)
+    # A node's JSON can contain lone surrogates, which UTF-8 cannot encode.
+    print(text.encode("utf-8", "backslashreplace").decode())
+    return EXIT[record.results["valid"]]
 
 
-def setting(given: argparse.Namespace) -> Setting:
-    """What the options say about the workload."""
-    nodes = tuple(f"n{number}" for number in range(given.node_count)) if given.node_count else given.nodes
-    per_node = 2 if given.workload == "lin-kv" else 1
-    same = ("topology", "key_count", "max_txn_length", "max_writes_per_key", "consistency_models")
+def setting(options: argparse.Namespace) -> Setting:
+    """Return the workload's `Setting` for the parsed options."""
+    nodes = tuple(f"n{number}" for number in range(options.node_count)) if options.node_count else options.nodes
+    clients_per_node = 2 if options.workload == "lin-kv" else 1
     return Setting(
         nodes=nodes,
-        concurrency=given.concurrency(len(nodes)) if given.concurrency else per_node * len(nodes),
-        seed=random.randrange(1_000_000) if given.seed is None else given.seed,
-        latency_ms=given.latency,
-        **{name: getattr(given, name) for name in same},
+        concurrency=options.concurrency(len(nodes)) if options.concurrency else clients_per_node * len(nodes),
+        seed=random.randrange(1_000_000) if options.seed is None else options.seed,
+        latency_ms=options.latency,
+        topology=options.topology,
+        key_count=options.key_count,
+        max_txn_length=options.max_txn_length,
+        max_writes_per_key=options.max_writes_per_key,
+        consistency_models=options.consistency_models,
     )
 
 
 def program(named: str, arguments: Sequence[str] = ()) -> type[Node] | list[str]:
-    """The class or the command line to give to a cluster.
+    """Return the `Node` class or the command line that a `Cluster` should run for the value of ``--bin``.
 
     Args:
-        named: the path of a program; or a Node class as ``module:Class`` or ``file.py:Class``.
-        arguments: for a program.
+        named: The path of a program, or a `Node` class as ``module:Class`` or ``file.py:Class``.
+        arguments: The command-line arguments of the program.
 
     Raises:
-        LearnerError: there is no such class.
+        LearnerError: `named` does not identify a `Node` class, or it does and there are arguments.
     """
     path = pathlib.Path(named)
     if path.suffix == ".py" and path.is_file() and not os.access(path, os.X_OK):
         return [sys.executable, named, *arguments]
     if ":" not in named or path.exists():
         return [named, *arguments]
-    kind = load(named)
-    if not (isinstance(kind, type) and issubclass(kind, Node)):
+    node_class = load(named)
+    if not (isinstance(node_class, type) and issubclass(node_class, Node)):
         raise LearnerError(f"{named} is not a Node class.", do="name a subclass of labsupport.Node")
     if arguments:
         raise LearnerError(f"{named} is a class and takes no arguments.", do=f"remove {' '.join(arguments)}")
-    return kind
+    return node_class

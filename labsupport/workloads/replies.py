@@ -1,6 +1,6 @@
-"""What an answer may look like: exactly the fields that the protocol names, no other, each of its kind.
+"""Validate replies. A reply must have exactly the fields that the protocol specifies, each with the right type.
 
-Maelstrom does so too: a field with a slip of the pen in its name must not pass for a missing one.
+As in Maelstrom, an unknown field is an error, so that a misspelled name does not go unnoticed.
 """
 
 from __future__ import annotations
@@ -12,12 +12,17 @@ from typing import Any
 
 from labsupport.node.text import cut
 
-MOST_SHOWN = 400  # characters of a body in a sentence
+MAX_BODY_CHARACTERS = 400  # An error message truncates a longer body.
 
 
 @dataclasses.dataclass(frozen=True)
 class FieldType:
-    """What a field may hold: as an example of JSON, and as a test."""
+    """The type of a field in a reply.
+
+    Args:
+        example: A valid value in JSON, for error messages.
+        holds: Returns whether a value has this type.
+    """
 
     example: str
     holds: Callable[[Any], bool]
@@ -27,24 +32,28 @@ Fields = Mapping[str, FieldType]
 
 
 def is_integer(value: Any) -> bool:
-    """Whether it is an integer of JSON; in Python, true is one too."""
+    """Return whether `value` is a JSON integer. This excludes booleans, which Python counts as integers."""
     return isinstance(value, int) and not isinstance(value, bool)
 
 
 def is_list(value: Any) -> bool:
-    """Whether it is a list, or null, which some languages write for an empty one; Maelstrom accepts it too."""
+    """Return whether `value` is a list or null. Some languages encode an empty list as null, as Maelstrom allows."""
     return value is None or isinstance(value, list)
 
 
-def _is_integers(value: Any) -> bool:
+def _is_offsets(value: Any) -> bool:
     return isinstance(value, dict) and all(map(is_integer, value.values()))
 
 
 def _is_messages(value: Any) -> bool:
+    """Return whether `value` maps keys to lists of [offset, message]."""
     return isinstance(value, dict) and all(
-        is_list(pairs) and all(isinstance(one, list) and len(one) == 2 and is_integer(one[0]) for one in pairs or ())
-        for pairs in value.values()
+        is_list(pairs) and all(map(_is_offset_and_message, pairs or ())) for pairs in value.values()
     )
+
+
+def _is_offset_and_message(pair: Any) -> bool:
+    return isinstance(pair, list) and len(pair) == 2 and is_integer(pair[0])
 
 
 def _is_steps(value: Any) -> bool:
@@ -54,25 +63,26 @@ def _is_steps(value: Any) -> bool:
 ANYTHING = FieldType("...", lambda value: True)
 INTEGER = FieldType("7", is_integer)
 LIST = FieldType("[1, 2]", is_list)
-OFFSETS = FieldType('{"k": 7}', _is_integers)
+OFFSETS = FieldType('{"k": 7}', _is_offsets)
 MESSAGES = FieldType('{"k": [[7, "a"]]}', _is_messages)
 STEPS = FieldType('[["r", 1, [2]]]', _is_steps)
 
 
 class MalformedReply(Exception):
-    """An answer does not have the form of the protocol."""
+    """A reply does not match the protocol."""
 
 
 def check_reply(request: dict[str, Any], reply: dict[str, Any], replies: Mapping[str, Fields], node: str) -> None:
-    """Compare an answer with what the protocol wants.
+    """Check that a reply has the type and the fields that the protocol specifies.
 
     Args:
-        request, reply: the two bodies.
-        replies: the fields of each answer, by the type of the request.
-        node: who answered.
+        request: The body of the request.
+        reply: The body of the reply.
+        replies: Maps each type of request to the fields of its reply.
+        node: The name of the node that replied.
 
     Raises:
-        MalformedReply: it has another form; says how, and which form was wanted.
+        MalformedReply: The reply has another form. The message lists the differences and shows the expected form.
 
     >>> check_reply({"type": "add"}, {"type": "add_ok", "value": 1}, {"add": {}}, "n1")
     Traceback (most recent call last):
@@ -80,27 +90,27 @@ def check_reply(request: dict[str, Any], reply: dict[str, Any], replies: Mapping
 the field "value" is unknown. Expected: {"type": "add_ok"}.
     """
     fields = replies[request["type"]]
-    wanted_type = f"{request['type']}_ok"
-    wrong = []
-    if reply.get("type") != wanted_type:
-        wrong.append(f"its type is {_shown(reply.get('type'))}")
-    wrong += [f'it lacks the field "{name}"' for name in fields if name not in reply]
-    known = {"type", "msg_id", "in_reply_to", *fields}
-    wrong += [f'the field "{name}" is unknown' for name in reply if name not in known]
-    for name, kind in fields.items():
-        if name in reply and not kind.holds(reply[name]):
-            wrong.append(f"{name} is {_shown(reply[name])}")
+    expected_type = f"{request['type']}_ok"
+    problems = []
+    if reply.get("type") != expected_type:
+        problems.append(f"its type is {_to_json(reply.get('type'))}")
+    problems += [f'it lacks the field "{name}"' for name in fields if name not in reply]
+    allowed = {"type", "msg_id", "in_reply_to", *fields}
+    problems += [f'the field "{name}" is unknown' for name in reply if name not in allowed]
+    for name, field_type in fields.items():
+        if name in reply and not field_type.holds(reply[name]):
+            problems.append(f"{name} is {_to_json(reply[name])}")
     if reply.get("msg_id") is not None and not is_integer(reply["msg_id"]):
-        wrong.append(f"msg_id is {_shown(reply['msg_id'])}")
-    if wrong:
-        example = ", ".join(
-            [f'"type": "{wanted_type}"', *(f'"{name}": {kind.example}' for name, kind in fields.items())]
-        )
-        told = {name: value for name, value in reply.items() if name != "in_reply_to"}
+        problems.append(f"msg_id is {_to_json(reply['msg_id'])}")
+    if problems:
+        examples = [f'"{name}": {field_type.example}' for name, field_type in fields.items()]
+        expected = ", ".join([f'"type": "{expected_type}"', *examples])
+        received = {name: value for name, value in reply.items() if name != "in_reply_to"}
         raise MalformedReply(
-            f"{node} responded to {_shown(request)} with {_shown(told)}: {'; '.join(wrong)}. Expected: {{{example}}}."
+            f"{node} responded to {_to_json(request)} with {_to_json(received)}: {'; '.join(problems)}. "
+            f"Expected: {{{expected}}}."
         )
 
 
-def _shown(value: Any) -> str:
-    return cut(json.dumps(value, ensure_ascii=False), MOST_SHOWN)
+def _to_json(value: Any) -> str:
+    return cut(json.dumps(value, ensure_ascii=False), MAX_BODY_CHARACTERS)

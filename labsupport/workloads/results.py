@@ -1,7 +1,7 @@
-"""What a run has shown: the verdict with its reasons, and the numbers, as one JSON object and as text.
+"""Report the verdict and the statistics of a run, as one JSON object or as text.
 
-A verdict is true, false or "unknown"; the whole is false if any part is, else unknown if any part is. The numbers are
-counted as Maelstrom counts them: messages per operation are those sent over all operations that were begun.
+Each check has the verdict true, false or "unknown". The run's verdict is false if any check's is, and otherwise unknown
+if any check's is. As in Maelstrom, messages per operation are the messages sent divided by the operations invoked.
 """
 
 from __future__ import annotations
@@ -24,26 +24,26 @@ from labsupport.workloads.workload import MALFORMED, Workload
 
 UNKNOWN = "unknown"
 QUANTILES = (0.5, 0.95, 0.99, 1)
-MOST_SENTENCES = 10  # of problems and malformed replies
-LONGEST = 160  # characters of a line with an operation: a read may show thousands of elements
+MAX_LISTED = 10  # The report lists at most this many errors, problems and malformed replies each.
+MAX_LINE_LENGTH = 160  # Lines that show an operation are truncated, because a read can return thousands of elements.
 EXIT = {True: 0, False: 1, UNKNOWN: 2}
 
 
 @dataclasses.dataclass
 class Record:
-    """All that is known of a run.
+    """The data collected during one run.
 
     Args:
-        workload: the one that was run.
-        availability: the share of operations that has to succeed, 0 to 1; None: any.
-        history: what the clients asked and were told, times in ms.
-        final_from: when the final steps began, in ms; None if there were none.
-        counts: messages by group ("all", "clients", "servers"): each a mapping of "sent" and "received".
-        errors: for each step that ended with one: its kind, the kind of error, what was said about it.
-        broken: what ended the run early or makes it worthless: a node that died by itself, one that never started.
-        problems: what nodes did that is not forbidden but strange, such as stray lines.
-        faults: what went wrong, as it was planned.
-        logs: what each node wrote to standard error.
+        workload: The workload that was run.
+        availability: The fraction of operations that must succeed, or None for no requirement.
+        history: The clients' operations, with times in milliseconds.
+        final_from: The time in milliseconds at which the final steps began, or None if there were none.
+        counts: The numbers of "sent" and "received" messages for each of the groups "all", "clients" and "servers".
+        errors: The kind of step, the category of error and the details, for each step that ended with an error.
+        broken: Node failures that make the run invalid, such as an unexpected exit or a failure to start.
+        problems: Suspicious node behavior that does not make the run invalid, such as stray lines of output.
+        faults: The schedule of injected faults.
+        logs: The standard error output of each node.
     """
 
     workload: Workload
@@ -59,26 +59,26 @@ class Record:
 
     @functools.cached_property
     def results(self) -> dict[str, Any]:
-        """Everything about the run as a JSON object."""
-        share = sum(one.ending is Ending.OK for one in self.history) / len(self.history) if self.history else None
-        enough = UNKNOWN if share is None else self.availability is None or share >= self.availability
-        malformed = [why for _, error, why in self.errors if error == MALFORMED]
+        """The verdict, the result of each check and the statistics, as a JSON object."""
+        count = len(self.history)
+        ok_fraction = sum(operation.ending is Ending.OK for operation in self.history) / count if count else None
+        available = UNKNOWN if ok_fraction is None else (self.availability is None or ok_fraction >= self.availability)
+        malformed = [details for _, error, details in self.errors if error == MALFORMED]
         checks = {
-            "workload": _found(self.workload.check(self.history, self.final_from)),
+            "workload": _describe_finding(self.workload.check(self.history, self.final_from)),
             "stats": _stats(self.history),
-            "availability": {"valid": enough, "ok_fraction": share, "wanted": self.availability},
-            "replies": {"valid": not malformed, "malformed": _first(malformed)},
-            "nodes": {"valid": not self.broken, "broken": self.broken, "problems": _first(self.problems)},
+            "availability": {"valid": available, "ok_fraction": ok_fraction, "wanted": self.availability},
+            "replies": {"valid": not malformed, "malformed": _abridge(malformed)},
+            "nodes": {"valid": not self.broken, "broken": self.broken, "problems": _abridge(self.problems)},
         }
-        count, valid = len(self.history), [part["valid"] for part in checks.values()]
         return {
-            "valid": False if False in valid else UNKNOWN if UNKNOWN in valid else True,
+            "valid": _overall_verdict([check["valid"] for check in checks.values()]),
             "name": self.workload.name,
             "setting": dataclasses.asdict(self.workload.setting),
             **checks,
             "net": {group: _message_counts(counts, count) for group, counts in self.counts.items()},
             "latency_ms": _latencies(checks["stats"]),
-            "errors": _errors(self.errors),
+            "errors": _error_counts(self.errors),
             "nemesis": list(map(str, self.faults)),
         }
 
@@ -86,7 +86,7 @@ class Record:
         """Write results.json, history.jsonl and node-logs/NAME.log.
 
         Raises:
-            SetupError: the disk is full, or the directory cannot be written.
+            SetupError: The disk is full, or the directory cannot be written.
         """
         with disk_errors_explained("saving the results", directory):
             (directory / "node-logs").mkdir(parents=True, exist_ok=True)
@@ -95,6 +95,12 @@ class Record:
             (directory / "history.jsonl").write_text("".join(lines), "utf-8")
             for name, log in self.logs.items():
                 (directory / "node-logs" / f"{name}.log").write_text(log, "utf-8")
+
+
+def _overall_verdict(verdicts: Sequence[bool | str]) -> bool | str:
+    if False in verdicts:
+        return False
+    return UNKNOWN if UNKNOWN in verdicts else True
 
 
 def _message_counts(counts: Mapping[str, int], operations: int) -> dict[str, Any]:
@@ -116,94 +122,105 @@ def _latencies(stats: Mapping[str, Any]) -> dict[str, Any]:
     return {"all": stats["latency_ms"], "by_kind": by_kind}
 
 
-def _describe(anomaly: Anomaly) -> dict[str, Any]:
+def _describe_anomaly(anomaly: Anomaly) -> dict[str, Any]:
     """Return an anomaly as a JSON object."""
     return {
         "name": anomaly.name,
         "summary": anomaly.summary,
-        "proof": [cut(line, LONGEST) for line in str(anomaly).splitlines()],
+        "proof": [cut(line, MAX_LINE_LENGTH) for line in str(anomaly).splitlines()],
         "reasons": list(anomaly.reasons),
         "key": anomaly.key,
-        "operations": [cut(repr(operation), LONGEST) for operation in anomaly.operations],
+        "operations": [cut(repr(operation), MAX_LINE_LENGTH) for operation in anomaly.operations],
     }
 
 
-def _found(finding: Finding) -> dict[str, Any]:
-    first = [next(one for one in finding.anomalies if one.name == name) for name in finding.names]
-    found: dict[str, Any] = {
+def _describe_finding(finding: Finding) -> dict[str, Any]:
+    """Return a finding as a JSON object that counts all anomalies, but describes only the first of each name."""
+    examples = [next(anomaly for anomaly in finding.anomalies if anomaly.name == name) for name in finding.names]
+    description: dict[str, Any] = {
         "valid": {Outcome.PASS: True, Outcome.FAIL: False}.get(finding.result, UNKNOWN),
         "summary": finding.summary,
         "counts": dict(Counter(anomaly.name for anomaly in finding.anomalies)),
-        "anomalies": [_describe(one) for one in first],  # The other anomalies of each name are only counted.
+        "anomalies": [_describe_anomaly(anomaly) for anomaly in examples],
     }
     if finding.latencies:
-        found["stable_latency_ms"] = quantiles(finding.latencies)
-    return found
+        description["stable_latency_ms"] = quantiles(finding.latencies)
+    return description
 
 
-def _errors(errors: Sequence[tuple[str, str, str]]) -> list[dict[str, Any]]:
-    """How often each error ended a step of each kind, the most frequent first, with an example of what was said."""
+def _error_counts(errors: Sequence[tuple[str, str, str]]) -> list[dict[str, Any]]:
+    """Return a count and an example for each combination of step kind and error, most frequent first."""
     counts = Counter((kind, error) for kind, error, _ in errors)
-    examples = {(kind, error): why for kind, error, why in reversed(errors)}
+    examples = {(kind, error): details for kind, error, details in reversed(errors)}
     return [
         {"kind": kind, "error": error, "count": count, "example": examples[kind, error]}
         for (kind, error), count in counts.most_common()
     ]
 
 
-def _first(sentences: Sequence[str]) -> list[str]:
-    hidden = len(sentences) - MOST_SENTENCES
-    return [*sentences[:MOST_SENTENCES], *([f"({hidden} more)"] if hidden > 0 else [])]
+def _abridge(messages: Sequence[str]) -> list[str]:
+    """Return the first few messages, followed by a line that counts the omitted ones."""
+    listed = list(messages[:MAX_LISTED])
+    if omitted := len(messages) - len(listed):
+        listed.append(f"({omitted} more)")
+    return listed
 
 
 def _stats(history: History) -> dict[str, Any]:
-    """Counts and times, of all and by kind; with no success at all of a kind, nothing was shown about it."""
+    """Return the counts and latencies of the operations, in total and by kind.
+
+    The verdict is unknown if some kind of operation never succeeded, because the run then has not tested that kind.
+    """
     by_kind: dict[str, list[Operation]] = {}
     for operation in history:
         by_kind.setdefault(operation.kind, []).append(operation)
-    rows = {kind: _counted(operations) for kind, operations in sorted(by_kind.items())}
-    enough = rows and all(row["ok"] for row in rows.values())
-    return {"valid": True if enough else UNKNOWN, **_counted(history), "by_kind": rows}
+    rows = {kind: _operation_stats(operations) for kind, operations in sorted(by_kind.items())}
+    all_kinds_succeeded = rows and all(row["ok"] for row in rows.values())
+    return {"valid": True if all_kinds_succeeded else UNKNOWN, **_operation_stats(history), "by_kind": rows}
 
 
-def _counted(operations: Sequence[Operation]) -> dict[str, Any]:
+def _operation_stats(operations: Sequence[Operation]) -> dict[str, Any]:
     endings = Counter(operation.ending for operation in operations)
-    taken = [operation.ended - operation.called for operation in operations if operation.ending is Ending.OK]
+    latencies = [operation.ended - operation.called for operation in operations if operation.ending is Ending.OK]
     counts = {"ok": endings[Ending.OK], "fail": endings[Ending.FAILED], "info": endings[Ending.UNKNOWN]}
-    return {"count": len(operations), **counts, "latency_ms": quantiles(taken)}
+    return {"count": len(operations), **counts, "latency_ms": quantiles(latencies)}
 
 
 def quantiles(values: Sequence[float]) -> dict[str, float]:
-    """The quantiles .5 .95 .99 and 1.
+    """Return the median, the 95th and 99th percentiles and the maximum, or an empty dict if there are no values.
 
     >>> quantiles([3, 1, 2])
     {'0.5': 2, '0.95': 3, '0.99': 3, '1': 3}
     """
+    if not values:
+        return {}
     ordered = sorted(values)
     last = len(ordered) - 1
-    return {f"{part:g}": round(ordered[min(int(len(ordered) * part), last)], 3) for part in QUANTILES if ordered}
+    return {f"{quantile:g}": round(ordered[min(int(len(ordered) * quantile), last)], 3) for quantile in QUANTILES}
 
 
 # ------------------------------------------------------------------------------------------------ text
 
 
-def as_text(found: Mapping[str, Any]) -> str:
-    """The results for the eye."""
-    setting = found["setting"]
+def as_text(results: Mapping[str, Any]) -> str:
+    """Format `Record.results` as a report for the terminal."""
+    setting = results["setting"]
     size = f"nodes: {len(setting['nodes'])}, clients: {setting['concurrency']}"
-    lines = [f"{found['name']}, {size}, seed: {setting['seed']}", "", *_numbers(found)]
-    lines += ["", "faults", *found["nemesis"]] if found["nemesis"] else []
-    lines += _reasons(found)
+    lines = [f"{results['name']}, {size}, seed: {setting['seed']}", "", *_statistics_lines(results)]
+    if results["nemesis"]:
+        lines += ["", "faults", *results["nemesis"]]
+    lines += _verdict_lines(results)
     closing = {
         True: "Valid: all checks passed.",
         False: "INVALID.",
         UNKNOWN: "Unknown: too few operations succeeded to check the history.",
-    }[found["valid"]]
+    }[results["valid"]]
     return "\n".join([*lines, "", closing])
 
 
-def _numbers(found: Mapping[str, Any]) -> list[str]:
-    stats = found["stats"]
+def _statistics_lines(results: Mapping[str, Any]) -> list[str]:
+    """Return the report's tables of operations, latencies and messages."""
+    stats = results["stats"]
     lines = [
         f"{'operations':<12} {'begun':>7} {'ok':>7} {'fail':>6} {'info':>6}"
         f"   ms: {'.5':>7} {'.95':>7} {'.99':>7} {'1':>7}"
@@ -213,37 +230,41 @@ def _numbers(found: Mapping[str, Any]) -> list[str]:
         lines.append(f"{kind:<12} {row['count']:>7,} {row['ok']:>7,} {row['fail']:>6,} {row['info']:>6,}     {times}")
     lines.append("")
     lines.append(f"{'messages':<12} {'sent':>8} {'received':>9} {'per operation':>14}")
-    for group, row in found["net"].items():
+    for group, row in results["net"].items():
         per_operation = "" if row["per_operation"] is None else f"{row['per_operation']:.2f}"
         lines.append(f"{group:<12} {row['sent']:>8,} {row['received']:>9,} {per_operation:>14}")
-    stable = found["workload"].get("stable_latency_ms")
+    stable = results["workload"].get("stable_latency_ms")
     if stable:
-        parts = ", ".join(f"{part}: {value:,.0f}" for part, value in stable.items())
+        parts = ", ".join(f"{quantile}: {value:,.0f}" for quantile, value in stable.items())
         lines += ["", f"stable latency in ms, by quantile: {parts}"]
     return lines
 
 
-def _reasons(found: Mapping[str, Any]) -> list[str]:
+def _verdict_lines(results: Mapping[str, Any]) -> list[str]:
+    """Return the report's lines on errors, availability, anomalies and node failures."""
     lines = [""]
-    for row in found["errors"][:MOST_SENTENCES]:
+    for row in results["errors"][:MAX_LISTED]:
         example = f", for example: {row['example']}" if row["example"] else ""
         lines.append(f"{row['count']:>6,} × {row['kind']}: {row['error']}{example}")
-    share = found["availability"]["ok_fraction"]
-    wanted = found["availability"]["wanted"]
-    asked = "" if wanted is None else f", required {wanted:.2%}"
-    if share is not None:
-        lines.append(f"availability: {share:.2%} of all operations succeeded{asked} {_mark(found['availability'])}")
-    lines.append(f"{found['name']}: {found['workload']['summary']} {_mark(found['workload'])}")
-    for anomaly in found["workload"]["anomalies"]:
+    availability = results["availability"]
+    if availability["ok_fraction"] is not None:
+        required = "" if availability["wanted"] is None else f", required {availability['wanted']:.2%}"
+        lines.append(
+            f"availability: {availability['ok_fraction']:.2%} of all operations succeeded{required} "
+            f"{_verdict_label(availability)}"
+        )
+    lines.append(f"{results['name']}: {results['workload']['summary']} {_verdict_label(results['workload'])}")
+    for anomaly in results["workload"]["anomalies"]:
         lines += ["", *anomaly["proof"]]
-    for title, sentences in (
-        ("malformed replies [INVALID]", found["replies"]["malformed"][:3]),
-        ("nodes [INVALID]", found["nodes"]["broken"]),
-        ("other problems reported for the nodes", found["nodes"]["problems"]),
+    for title, messages in (
+        ("malformed replies [INVALID]", results["replies"]["malformed"][:3]),
+        ("nodes [INVALID]", results["nodes"]["broken"]),
+        ("other problems reported for the nodes", results["nodes"]["problems"]),
     ):
-        lines += ["", title, *sentences] if sentences else []
+        if messages:
+            lines += ["", title, *messages]
     return lines
 
 
-def _mark(part: Mapping[str, Any]) -> str:
-    return {True: "[valid]", False: "[INVALID]", UNKNOWN: "[unknown]"}[part["valid"]]
+def _verdict_label(check: Mapping[str, Any]) -> str:
+    return {True: "[valid]", False: "[INVALID]", UNKNOWN: "[unknown]"}[check["valid"]]

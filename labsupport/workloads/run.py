@@ -1,4 +1,4 @@
-"""From a program and the name of a workload to results: clients and faults in real time."""
+"""Run a workload against real processes, with clients and fault injection in real time."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from labsupport.workloads import Setting
 from labsupport.workloads.clients import AllClients
 from labsupport.workloads.results import Record
 
-RECOVERY_S = 10.0  # as in Maelstrom: gossip that comes every few seconds has to have come round
-GREETING_S = 5.0  # a slow program may have to load much before it answers for the first time
-LOOK_S = 0.1  # how often somebody looks whether all nodes are alive
+RECOVERY_S = 10.0  # As in Maelstrom, nodes that gossip only every few seconds get enough time to converge.
+GREETING_TIMEOUT_S = 5.0  # A program may take a long time to load before its first reply.
+POLL_INTERVAL_S = 0.1  # This much time passes between two checks for crashed nodes.
 NEMESES = ("partition", "kill", "pause")
 
 
@@ -35,48 +35,52 @@ def conduct(
     nemesis_interval_s: float = 10.0,
     availability: float | None = None,
     recovery_s: float = RECOVERY_S,
-    tell: Callable[[str], None] = lambda words: None,
+    tell: Callable[[str], None] = lambda message: None,
 ) -> Record:
-    """Run a workload against real processes.
+    """Run a workload against real processes, and return the record of the run.
+
+    A node that crashes or does not start is reported in the record instead of raising an error.
 
     Args:
-        program: a `Node` class, or a program that speaks Maelstrom's protocol, see `labsupport.cluster`.
-        name: of the workload.
-        setting: the nodes, the number of clients, the seed and more.
-        rate: operations per second of all clients together; 0 for none.
-        time_limit_s: how long the clients work.
-        link: the delays and losses between nodes.
-        nemesis: what goes wrong, of `NEMESES`.
-        nemesis_interval_s: how long a fault stays on, and off, on average.
-        availability: the share of operations that have to succeed; None: any.
-        recovery_s: how long the cluster is left alone before the final reads.
-        tell: called with a few words whenever a new part begins.
+        program: A `Node` class, or a program that speaks Maelstrom's protocol. See `labsupport.cluster`.
+        name: The name of the workload.
+        setting: The nodes, the number of clients, the seed and the workload's other parameters.
+        rate: The number of operations per second, for all clients together. With 0, there are only the final reads.
+        time_limit_s: How long the clients generate operations.
+        link: The delay, loss and duplication of messages between nodes.
+        nemesis: The kinds of fault to inject, from `NEMESES`.
+        nemesis_interval_s: The mean duration of a fault, which is also the mean pause between two faults of one kind.
+        availability: The fraction of operations that must succeed, or None for no requirement.
+        recovery_s: The time without faults or requests before the final reads.
+        tell: Receives a progress message at the start of the run and before the check.
 
     Raises:
-        LearnerError, SetupError: what was asked for cannot be done. A node that does not start is a result, no error.
+        LearnerError: An argument is invalid, such as an unknown kind of fault.
+        SetupError: The program cannot be executed.
     """
-    asked = AllClients(
+    clients = AllClients(
         name,
         setting,
-        greeting_s=GREETING_S,
+        greeting_s=GREETING_TIMEOUT_S,
         rate=rate,
         steady=True,
         time_limit_s=time_limit_s,
         recovery_s=recovery_s,
     )
-    faults = plan(nemesis, setting.nodes, nemesis_interval_s, time_limit_s, setting.seed)
-    rules = Faults(link=link, plan=faults, until_s=time_limit_s)
-    cluster = Cluster(program, setting.nodes, seed=setting.seed, faults=rules, trace=False)
-    record = Record(asked.workload, availability, errors=asked.errors, broken=asked.unfit, faults=faults)
-    tell(f"{name}: {len(asked.kinds)} clients at {rate:g}/s for {time_limit_s:g} s, then {recovery_s:g} s to recover")
+    schedule = plan(nemesis, setting.nodes, nemesis_interval_s, time_limit_s, setting.seed)
+    faults = Faults(link=link, plan=schedule, until_s=time_limit_s)
+    cluster = Cluster(program, setting.nodes, seed=setting.seed, faults=faults, trace=False)
+    record = Record(clients.workload, availability, errors=clients.errors, broken=clients.unfit, faults=schedule)
+    client_count = len(clients.kinds)
+    tell(f"{name}: {client_count} clients at {rate:g}/s for {time_limit_s:g} s, then {recovery_s:g} s to recover")
     try:
         with cluster:
-            asyncio.run(_serve(cluster, asked))
-            record.final_from = asked.final_s * 1000 if cluster.now_s >= asked.final_s else None
-    except (NodeCrashed, ServiceError) as error:  # a node that does not start is a finding about it
+            asyncio.run(_run_clients(cluster, clients))
+            record.final_from = clients.final_s * 1000 if cluster.now_s >= clients.final_s else None
+    except (NodeCrashed, ServiceError) as error:  # A node that does not start makes the run invalid.
         record.broken.append(str(error))
     record.broken = list(dict.fromkeys([*record.broken, *map(str, cluster.crashed.values())]))
-    record.history = _in_ms(cluster.trace().history(), asked.asks)
+    record.history = _readable_history(cluster.trace().history(), clients.asks)
     record.problems = cluster.problems
     record.counts = {group: cluster.counts[group] for group in ("all", "clients", "servers")}
     record.logs = {node: cluster.logs(node) for node in setting.nodes}
@@ -87,25 +91,30 @@ def conduct(
 def plan(
     nemesis: Iterable[str], nodes: Sequence[str], interval_s: float, until_s: float, seed: int
 ) -> tuple[Planned, ...]:
-    """The faults of a run. Each kind comes and goes in turn; it strikes one node, a minority, or all of them."""
+    """Return a random schedule of faults, sorted by time.
+
+    For each kind in `nemesis`, faults alternate with pauses. A fault affects one node or the largest minority. A kill
+    or a pause may also affect all nodes.
+    """
     planned: list[Planned] = []
     for kind in sorted(set(nemesis)):
         if kind not in NEMESES:
             raise LearnerError(f"There is no fault {kind!r}.", do=f"choose from {', '.join(NEMESES)}")
-        stream = random.Random(f"{seed} {kind}")
-        at_s = stream.uniform(0, 2 * interval_s)
+        rng = random.Random(f"{seed} {kind}")
+        at_s = rng.uniform(0, 2 * interval_s)
         while at_s < until_s:
-            at_s, for_s = round(at_s, 3), round(stream.uniform(0, 2 * interval_s), 3)
+            at_s = round(at_s, 3)
+            for_s = round(rng.uniform(0, 2 * interval_s), 3)
             minority = max((len(nodes) - 1) // 2, 1)
-            count = stream.choice([1, minority] if kind == "partition" else [1, minority, len(nodes)])
-            struck = sorted(stream.sample(nodes, count))
+            count = rng.choice([1, minority] if kind == "partition" else [1, minority, len(nodes)])
+            targets = sorted(rng.sample(nodes, count))
             if kind == "partition":
-                planned.append(Partition([struck], at_s, for_s, one_way=stream.random() < 0.25))
+                planned.append(Partition([targets], at_s, for_s, one_way=rng.random() < 0.25))
             elif kind == "kill":
-                planned += [Crash(name, at_s, for_s) for name in struck]
+                planned += [Crash(name, at_s, for_s) for name in targets]
             else:
-                planned += [Pause(name, at_s, for_s) for name in struck]
-            at_s += for_s + stream.uniform(0, 2 * interval_s)
+                planned += [Pause(name, at_s, for_s) for name in targets]
+            at_s += for_s + rng.uniform(0, 2 * interval_s)
     return tuple(sorted(planned, key=lambda fault: fault.at_s))
 
 
@@ -113,14 +122,17 @@ def plan(
 
 
 class _Context:
-    """What a client has for a context here; all clients take turns in one event loop."""
+    """The `ctx` of a workload client in real time. All clients run as tasks in one asyncio event loop."""
 
     def __init__(self, cluster: Cluster, seed: int) -> None:
-        self._cluster, self._client = cluster, cluster.client()
+        self._cluster = cluster
+        self._client = cluster.client()
         self.me = self._client.name
         self.random = random.Random(f"{seed}/node/{self.me}")
-        self.call, self.returned = self._client.call, self._client.returned
-        self.refused, self.gave_up = self._client.refused, self._client.gave_up
+        self.call = self._client.call
+        self.returned = self._client.returned
+        self.refused = self._client.refused
+        self.gave_up = self._client.gave_up
         self.sleep = asyncio.sleep
 
     def now(self) -> float:
@@ -135,31 +147,33 @@ class _Context:
             raise TimeoutError(f"{dest} exited unexpectedly") from error
 
 
-async def _serve(cluster: Cluster, asked: AllClients) -> None:
-    """Let the clients ask until they are done or a node fails."""
-    contexts: list[Any] = [_Context(cluster, asked.setting.seed) for _ in asked.kinds]
-    lives = [
-        asyncio.create_task(kind().on_start(ctx)) for ctx, kind in zip(contexts, asked.kinds.values(), strict=True)
+async def _run_clients(cluster: Cluster, clients: AllClients) -> None:
+    """Run the clients until they have finished, or until a node crashes or rejects its greeting."""
+    contexts: list[Any] = [_Context(cluster, clients.setting.seed) for _ in clients.kinds]
+    tasks = [
+        asyncio.create_task(client_class().on_start(ctx))
+        for ctx, client_class in zip(contexts, clients.kinds.values(), strict=True)
     ]
-    running = set(lives)
-    while running and not (cluster.crashed or asked.unfit):
-        done, running = await asyncio.wait(lives, timeout=LOOK_S, return_when=asyncio.FIRST_EXCEPTION)
-        for life in done:
-            life.result()  # raises what was a mistake of ours
-    while running:  # again, because before Python 3.12 `wait_for` goes on if it has just got what it waits for
-        for life in running:
-            life.cancel()
-        _, running = await asyncio.wait(running, timeout=LOOK_S)
+    running = set(tasks)
+    while running and not (cluster.crashed or clients.unfit):
+        done, running = await asyncio.wait(tasks, timeout=POLL_INTERVAL_S, return_when=asyncio.FIRST_EXCEPTION)
+        for task in done:
+            task.result()  # An exception in a client is a bug in this package, so it must propagate.
+    # Before Python 3.12, `wait_for` swallows a cancellation if its result has just arrived, so we cancel repeatedly.
+    while running:
+        for task in running:
+            task.cancel()
+        _, running = await asyncio.wait(running, timeout=POLL_INTERVAL_S)
 
 
-def _in_ms(history: History, asks: dict[str, str]) -> History:
-    """The history as people read it: in milliseconds, and with the node that each client asks."""
+def _readable_history(history: History, node_of_client: dict[str, str]) -> History:
+    """Return the history with times in milliseconds, and with each client's node in its name, as in "c1/n1"."""
     return History(
         dataclasses.replace(
-            one,
-            client=f"{one.client}/{asks[one.client]}",
-            called=one.called / 1000,
-            returned=None if one.returned is None else one.returned / 1000,
+            operation,
+            client=f"{operation.client}/{node_of_client[operation.client]}",
+            called=operation.called / 1000,
+            returned=None if operation.returned is None else operation.returned / 1000,
         )
-        for one in history
+        for operation in history
     )

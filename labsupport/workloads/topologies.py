@@ -1,40 +1,41 @@
-"""Who is whose neighbour: the topologies that broadcast's nodes are told. They are advice, no limit of the network."""
+"""Compute the neighbors that the broadcast workload suggests to each node. Nodes can still message any other node."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Sequence
 
-Neighbours = dict[str, list[str]]
+Neighbors = dict[str, list[str]]
 
 
-def grid(nodes: Sequence[str]) -> Neighbours:
-    """A square, filled row by row.
+def grid(nodes: Sequence[str]) -> Neighbors:
+    """Return each node's neighbors in a square grid that is filled row by row.
 
     >>> grid(["a", "b", "c", "d", "e"])["b"]
     ['e', 'a', 'c']
     """
     side = math.ceil(math.sqrt(len(nodes)))
-    found = {}
-    for place, name in enumerate(nodes):
-        row, column = divmod(place, side)
-        around = [(row + 1, column), (row - 1, column), (row, column - 1), (row, column + 1)]
-        inside = [i * side + j for i, j in around if i >= 0 and 0 <= j < side]
-        found[name] = [nodes[other] for other in inside if other < len(nodes)]
-    return found
+    neighbors = {}
+    for index, name in enumerate(nodes):
+        row, column = divmod(index, side)
+        adjacent_cells = [(row + 1, column), (row - 1, column), (row, column - 1), (row, column + 1)]
+        adjacent_indexes = [i * side + j for i, j in adjacent_cells if i >= 0 and 0 <= j < side]
+        neighbors[name] = [nodes[other] for other in adjacent_indexes if other < len(nodes)]
+    return neighbors
 
 
-def tree(nodes: Sequence[str], width: int) -> Neighbours:
-    """A tree whose nodes have so many children, filled level by level.
+def tree(nodes: Sequence[str], width: int) -> Neighbors:
+    """Return each node's neighbors in a tree with `width` children per node that is filled level by level.
 
     >>> tree(["a", "b", "c", "d"], 2)
     {'a': ['b', 'c'], 'b': ['a', 'd'], 'c': ['a'], 'd': ['b']}
     """
-    found: Neighbours = {}
-    for place, name in enumerate(nodes):
-        parent = [nodes[(place - 1) // width]] if place else []
-        found[name] = [*parent, *nodes[place * width + 1 : place * width + width + 1]]
-    return found
+    neighbors: Neighbors = {}
+    for index, name in enumerate(nodes):
+        parent = [nodes[(index - 1) // width]] if index else []
+        first_child = index * width + 1
+        neighbors[name] = [*parent, *nodes[first_child : first_child + width]]
+    return neighbors
 
 
 TOPOLOGIES = {

@@ -1,4 +1,4 @@
-"""txn-list-append and txn-rw-register: transactions on lists that are read whole, and on registers."""
+"""Define the transactional workloads: txn-list-append and txn-rw-register."""
 
 from __future__ import annotations
 
@@ -12,53 +12,73 @@ from labsupport.node.verdict import Outcome
 from labsupport.workloads.replies import ANYTHING, LIST, STEPS, MalformedReply, is_integer
 from labsupport.workloads.workload import Ask, Seat, Step, Workload
 
+WORST_FIRST = (Outcome.FAIL, Outcome.UNKNOWN, Outcome.PASS)
+
 
 class TxnListAppendWorkload(Workload):
-    """Transactions of up to four operations, reads and appends, on a few keys that are much in demand."""
+    """Clients run short transactions that read and append to lists, on a few highly contended keys.
+
+    Attributes:
+        checked_as: The `workload` argument of the transaction checker.
+        write_kind: The name of a write inside a transaction.
+        read_type: The type of the value that a read returns.
+    """
 
     name = "txn-list-append"
     idempotent = frozenset()
     checked_as = "list-append"
-    writes = "append"
-    shown = LIST  # by a read
+    write_kind = "append"
+    read_type = LIST
     replies: ClassVar = {"txn": {"txn": STEPS}}
 
     def step(self, seat: Seat) -> Step:
-        steps = []
+        operations: list[list[Any]] = []
         for _ in range(self.random.randint(1, self.setting.max_txn_length)):
-            reads = self.random.random() < 0.5
-            steps.append(["r", self._keys.any(), None] if reads else [self.writes, *self._keys.write()])
-        return Step("txn", value=steps)
+            if self.random.random() < 0.5:
+                operations.append(["r", self._keys.any(), None])
+            else:
+                operations.append([self.write_kind, *self._keys.write()])
+        return Step("txn", value=operations)
 
     async def talk(self, step: Step, seat: Seat, ask: Ask) -> Any:
-        done = (await ask({"type": "txn", "txn": step.value}))["txn"]
-        for asked, got in zip_longest(step.value, done):
-            same = asked is not None and got is not None and got[:2] == asked[:2]
-            if not same or not (self.shown.holds(got[2]) if got[0] == "r" else got == asked):
-                raise MalformedReply(f"{seat.node} received the transaction {asked}, but responded with {got}.")
-        return done
+        results = (await ask({"type": "txn", "txn": step.value}))["txn"]
+        for requested, result in zip_longest(step.value, results):
+            if requested is None or result is None or not self._is_result_of(requested, result):
+                raise MalformedReply(f"{seat.node} received the transaction {requested}, but responded with {result}.")
+        return results
+
+    def _is_result_of(self, requested: list[Any], result: list[Any]) -> bool:
+        """Return whether `result` repeats the requested [kind, key, value], with the value filled in for a read."""
+        kind, key, value = result
+        if kind == "r":
+            return [kind, key] == requested[:2] and self.read_type.holds(value)
+        return result == requested
 
     def check(self, history: History, final_from: float | None = None) -> Finding:
         findings = [transactions(history, self.checked_as, model) for model in self.setting.consistency_models]
-        return min(findings, key=lambda finding: [Outcome.FAIL, Outcome.UNKNOWN, Outcome.PASS].index(finding.result))
+        return min(findings, key=lambda finding: WORST_FIRST.index(finding.result))
 
 
 class TxnRwRegisterWorkload(TxnListAppendWorkload):
-    """As txn-list-append, with writes that replace; the order of versions shows only where one read comes before a
-    write in the same transaction, so much less can be found."""
+    """Like txn-list-append, but a write replaces the value of a register.
+
+    The checker finds far fewer anomalies here. It learns the order of two versions only if one transaction read the
+    first and wrote the second.
+    """
 
     name = "txn-rw-register"
     checked_as = "rw-register"
-    writes = "w"
-    shown = ANYTHING
+    write_kind = "w"
+    read_type = ANYTHING
 
     async def talk(self, step: Step, seat: Seat, ask: Ask) -> Any:
-        """As for lists; a 0, which nobody writes, is what many languages give for a key that they do not have.
+        """Run a transaction, and treat a read of 0 as a read of null.
 
-        The protocol wants null there, but Maelstrom does not mind.
+        The protocol specifies null for a missing key, but many languages return 0, and Maelstrom accepts that. No
+        client writes 0, so the value is unambiguous.
         """
-        done = await super().talk(step, seat, ask)
+        results = await super().talk(step, seat, ask)
         return [
-            [what, key, None if what == "r" and value == 0 and is_integer(value) else value]
-            for what, key, value in done
+            [kind, key, None if kind == "r" and value == 0 and is_integer(value) else value]
+            for kind, key, value in results
         ]

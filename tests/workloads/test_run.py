@@ -53,7 +53,7 @@ def served(name, answer, cluster=None, **options):
     setting = Setting(nodes=("n1", "n2"), concurrency=4, seed=1, key_count=1, max_writes_per_key=100)
     options = {"rate": 200, "steady": True, "time_limit_s": 0.3, "recovery_s": 0, **options}
     asked, cluster = AllClients(name, setting, **options), cluster or Standin(answer)
-    asyncio.run(run._serve(cluster, asked))
+    asyncio.run(run._run_clients(cluster, asked))
     return asked, Trace((), cluster.records).history()
 
 
