@@ -1,4 +1,4 @@
-"""The nodes of these tests: our own, as a learner writes them."""
+"""Define the messages and node classes for the cluster tests, using the same API as a learner's code."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class WriteOk:
 
 
 class Everything(Node):
-    """Does a little of everything that a node may do."""
+    """Use every feature of the node API: messages, RPCs, timers, sleeps, coroutines, notes and the disk."""
 
     def on_start(self, ctx):
         self.got, self.number = [], 0
@@ -96,7 +96,7 @@ class Everything(Node):
         ctx.reply(message, EchoOk(message.echo))
 
     async def on_ask(self, message, sender, ctx):
-        """Pass a question on, and answer with what comes back."""
+        """Reply with twice the number, or forward the request to `message.to` and relay its response."""
         if not message.to:
             ctx.reply(message, Answer(message.number * 2))
             return
@@ -147,7 +147,7 @@ class Everything(Node):
 
 
 class AsksTheStore(Node):
-    """A register that is kept by the service lin-kv."""
+    """Implement a register by forwarding reads and writes to the lin-kv service."""
 
     async def on_read(self, message, sender, ctx):
         try:
@@ -160,7 +160,7 @@ class AsksTheStore(Node):
 
 
 class PingPong(Node):
-    """Five messages to and fro, the same in every world."""
+    """Exchange five messages between n1 and n2, in the same order in the simulator and on real processes."""
 
     def on_start(self, ctx):
         if ctx.me == "n1":

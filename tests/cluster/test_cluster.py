@@ -1,4 +1,4 @@
-"""A node class as real processes: it does what it does in the simulation, and faults do what they say."""
+"""Test a `Cluster` of real processes: the node lifecycle, fault injection, and traces that match the simulator's."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from labsupport.sim.world import World
 from tests.cluster.nodes import AsksTheStore, Begin, Everything, FailsAtStart, PingPong
 from tests.waiting import until
 
-LIMIT_S = 60.0  # a condition that is not met by then never will be
+LIMIT_S = 60.0  # This timeout is generous enough for a busy machine.
 
 
 @pytest.fixture(scope="module")
 def three():
-    """Three nodes that nothing happens to; for tests that leave them as they were."""
+    """Yield a shared cluster of three nodes, for tests that inject no faults and change no state."""
     with Cluster(Everything, nodes=3, seed=5) as cluster:
         yield cluster
     assert cluster.crashed == {} and cluster.problems == []
@@ -33,31 +33,31 @@ def ticks(cluster, client, where="n2"):
     return client.rpc(where, {"type": "count"}, LIMIT_S)["got"]
 
 
-# ------------------------------------------------------------------------------------------------ a node's life
+# ------------------------------------------------------------------------------------- requests and crashes
 
 
-def test_a_client_gets_an_answer(three):
+def test_a_client_receives_a_response(three):
     answer = three.client().rpc("n1", {"type": "echo", "echo": "héllo"}, LIMIT_S)
     assert (answer["type"], answer["echo"]) == ("echo_ok", "héllo")
 
 
-def test_what_a_handler_prints_goes_to_the_log_and_not_to_the_network(three):
+def test_printed_output_goes_to_the_nodes_log(three):
     three.client().rpc("n3", {"type": "echo", "echo": "x"}, LIMIT_S)
     until(lambda: "this goes to the log" in three.logs("n3"), "the log")
 
 
-def test_a_handler_awaits_another_node(three):
+def test_a_handler_can_await_an_rpc_to_another_node(three):
     assert three.client().rpc("n1", {"type": "ask", "number": 4, "to": "n3"}, LIMIT_S)["number"] == 8
 
 
-@pytest.mark.parametrize("what, told", [("sleep", "slept"), ("spawn", "spawned"), ("timer", "fast")])
-def test_sleeps_coroutines_and_timers_work_in_real_time(three, what, told):
+@pytest.mark.parametrize("what, expected", [("sleep", "slept"), ("spawn", "spawned"), ("timer", "fast")])
+def test_sleeps_coroutines_and_timers_work_in_real_time(three, what, expected):
     answer = three.client().rpc("n2", Begin(what, 0.05), LIMIT_S)
-    assert answer["what"] == told
+    assert answer["what"] == expected
     assert what != "sleep" or answer["seconds"] >= 0.045
 
 
-def test_many_threads_may_ask_through_one_client(three):
+def test_many_threads_can_share_one_client(three):
     client, found = three.client(), {}
 
     def ask(number):
@@ -71,24 +71,24 @@ def test_many_threads_may_ask_through_one_client(three):
     assert found == {number: 2 * number for number in range(20)}
 
 
-def test_an_unknown_message_type_is_refused_with_words_for_its_author(three):
+def test_an_unknown_message_type_is_rejected_with_a_suggestion(three):
     with pytest.raises(RequestFailed, match="typo for 'echo'") as refused:
         three.client().rpc("n1", {"type": "ecko"}, LIMIT_S)
     assert refused.value.code == 10 and refused.value.definite
 
 
-def test_a_request_without_a_field_is_malformed(three):
+def test_a_request_with_a_missing_field_is_rejected_as_malformed(three):
     with pytest.raises(RequestFailed, match="without the field 'echo'") as refused:
         three.client().rpc("n1", {"type": "echo"}, LIMIT_S)
     assert refused.value.code == 12
 
 
-def test_nobody_asks_a_node_that_does_not_exist(three):
+def test_a_request_to_an_unknown_node_is_rejected(three):
     with pytest.raises(LearnerError, match="no node 'n9'"):
         three.client().rpc("n9", {"type": "echo", "echo": "x"})
 
 
-def test_what_was_saved_outlives_a_kill_and_nothing_else_does():
+def test_only_saved_state_survives_a_kill():
     with Cluster(Everything, nodes=2) as cluster:
         client = cluster.client()
         client.rpc("n1", Begin("ticks"), LIMIT_S)
@@ -105,7 +105,7 @@ def test_what_was_saved_outlives_a_kill_and_nothing_else_does():
         assert cluster.problems == []
 
 
-def test_a_frozen_node_answers_when_it_goes_on():
+def test_a_paused_node_responds_after_a_resume_or_a_restart():
     with Cluster(Everything, nodes=1) as cluster:
         client = cluster.client()
         cluster.pause("n1")
@@ -120,7 +120,7 @@ def test_a_frozen_node_answers_when_it_goes_on():
         assert client.rpc("n1", {"type": "echo", "echo": "z"}, LIMIT_S)["echo"] == "z"
 
 
-def test_a_node_that_fails_is_reported_with_its_last_lines_and_asking_it_says_so_at_once():
+def test_requests_to_a_crashed_node_raise_node_crashed_with_its_last_output():
     with Cluster(Everything, nodes=2) as cluster:
         client = cluster.client()
         with pytest.raises(NodeCrashed, match="n1 exited unexpectedly with exit status 1") as crashed:
@@ -137,7 +137,7 @@ def test_a_node_that_fails_is_reported_with_its_last_lines_and_asking_it_says_so
         assert cluster.crashed == {} and client.rpc("n1", {"type": "echo", "echo": "x"}, LIMIT_S)
 
 
-def test_whoever_asks_a_node_that_fails_is_told_each_time_though_he_had_given_up_once():
+def test_every_crash_is_reported_to_a_client_whose_earlier_request_timed_out():
     with Cluster(Everything, nodes=1) as cluster:
         client = cluster.client()
         cluster.kill("n1")
@@ -149,20 +149,20 @@ def test_whoever_asks_a_node_that_fails_is_told_each_time_though_he_had_given_up
                 client.rpc("n1", {"type": "fail"}, LIMIT_S)
 
 
-def test_a_node_that_fails_at_its_start_ends_the_cluster():
+def test_an_exception_in_on_start_makes_the_cluster_fail_to_start():
     with pytest.raises(NodeCrashed, match="before it responded to init") as crashed:
         Cluster(FailsAtStart, nodes=2).start()
     assert "KeyError: 'no such thing'" in str(crashed.value)
 
 
-def test_a_message_to_nobody_is_the_learners_mistake():
+def test_a_node_that_sends_to_an_unknown_node_crashes_with_an_explanation():
     with Cluster(Everything, nodes=2) as cluster:
         with pytest.raises(NodeCrashed) as crashed:
             cluster.client().rpc("n1", Begin("nowhere"), LIMIT_S)
         assert "n1 sent a message to 'n99', but there is no node with that name" in str(crashed.value)
 
 
-def test_a_foreign_await_is_refused_with_the_same_words_as_in_the_simulation():
+def test_awaiting_asyncio_sleep_gets_the_same_advice_as_in_the_simulator():
     import asyncio
 
     @message
@@ -178,7 +178,7 @@ def test_a_foreign_await_is_refused_with_the_same_words_as_in_the_simulation():
     assert "`await ctx.sleep(seconds)` instead of asyncio.sleep" in str(crashed.value)
 
 
-def test_a_class_that_holds_something_of_this_process_cannot_leave_it():
+def test_a_class_that_uses_an_unpicklable_object_is_rejected():
     lock = threading.Lock()
 
     class Locked(Node):
@@ -192,7 +192,7 @@ def test_a_class_that_holds_something_of_this_process_cannot_leave_it():
 # ------------------------------------------------------------------------------------------------ faults
 
 
-def test_a_partition_cuts_and_heals():
+def test_a_partition_drops_messages_between_groups_until_it_heals():
     with Cluster(Everything, nodes=3) as cluster:
         client = cluster.client()
         cluster.partition([["n1"], ["n2", "n3"]])
@@ -204,7 +204,7 @@ def test_a_partition_cuts_and_heals():
         assert {event.label for event in cluster.trace().of_kind("lose")} == {"partition"}
 
 
-def sent_and_got(faults):
+def send_ticks(faults):
     with Cluster(Everything, nodes=2, seed=3, faults=faults) as cluster:
         client = cluster.client()
         client.rpc("n1", Begin("ticks"), LIMIT_S)
@@ -218,19 +218,19 @@ def sent_and_got(faults):
         return ticks(cluster, client), cluster
 
 
-def test_without_faults_everything_arrives_in_order_and_once():
-    numbers, cluster = sent_and_got(Faults(link=Link(delay_ms=2, distribution="constant")))
+def test_without_faults_every_message_arrives_once_and_in_order():
+    numbers, cluster = send_ticks(Faults(link=Link(delay_ms=2, distribution="constant")))
     assert numbers == list(range(100))
     assert cluster.counts["servers"] == {"sent": 100, "received": 100}
 
 
-def test_loss_loses_about_its_share():
-    numbers, cluster = sent_and_got(Faults(loss=0.3, link=Link(delay_ms=0)))
+def test_messages_are_lost_at_about_the_configured_rate():
+    numbers, cluster = send_ticks(Faults(loss=0.3, link=Link(delay_ms=0)))
     assert 50 < len(numbers) < 90 and numbers == sorted(numbers)
     assert cluster.counts["servers"]["received"] == len(numbers)
 
 
-def test_delays_reorder_and_duplicates_arrive_twice():
+def test_delays_reorder_messages_and_duplicates_are_delivered():
     faults = Faults(duplicate=0.3, link=Link(delay_ms=5, distribution="exponential"))
     with Cluster(Everything, nodes=2, seed=3, faults=faults) as cluster:
         client = cluster.client()
@@ -241,13 +241,13 @@ def test_delays_reorder_and_duplicates_arrive_twice():
         assert cluster.counts["servers"]["sent"] == 100 < cluster.counts["servers"]["received"]
 
 
-def test_delays_do_not_concern_clients():
+def test_link_delay_and_loss_do_not_affect_clients():
     with Cluster(Everything, nodes=2, faults=Faults(link=Link(delay_ms=100_000), loss=0.5)) as cluster:
         client = cluster.client()
         assert [client.rpc("n1", {"type": "echo", "echo": str(n)}, LIMIT_S)["echo"] for n in range(20)]
 
 
-def test_planned_faults_come_at_their_time():
+def test_planned_faults_occur_and_none_is_early():
     plan = [
         Crash("n1", at_s=0.1, restart_after_s=0.2),
         Pause("n2", at_s=0.2, for_s=0.2),
@@ -264,7 +264,7 @@ def test_planned_faults_come_at_their_time():
     assert [at[kind] >= when for kind, when in (("crash", 0.1), ("restart", 0.3), ("resume", 0.4), ("heal", 0.5))]
 
 
-def test_a_fault_may_be_aimed_at_the_leader():
+def test_a_planned_fault_can_target_the_leader():
     class Leads(Node):
         def on_start(self, ctx):
             if ctx.me == "n2":
@@ -275,45 +275,46 @@ def test_a_fault_may_be_aimed_at_the_leader():
         assert [event.node for event in cluster.trace().of_kind("crash")] == ["n2"]
 
 
-def test_faults_come_at_random_until_it_is_calm():
+def test_random_faults_stop_at_until_s_and_the_cluster_recovers():
     faults = Faults(crashes_per_s=20, pauses_per_s=20, partitions_per_s=20, until_s=1.0)
     with Cluster(Everything, nodes=3, seed=1, faults=faults) as cluster:
-        until(lambda: cluster._router.call(lambda: cluster._router.nemesis.stopped), "the calm")
+        until(lambda: cluster._router.call(lambda: cluster._router.nemesis.stopped), "the random faults to stop")
         until(lambda: all(cluster.state(name) == "running" for name in cluster.names), "all nodes to run")
         client = cluster.client()
         assert client.rpc("n1", {"type": "ask", "number": 1, "to": "n2"}, LIMIT_S)["number"] == 2
         kinds = {event.kind for event in cluster.trace()}
-    assert {"crash", "restart", "pause", "partition", "heal"} <= kinds  # who stands still may crash before it goes on
+    # A resume is not required, because a paused node may crash before it resumes.
+    assert {"crash", "restart", "pause", "partition", "heal"} <= kinds
     assert cluster.problems == []
 
 
 @pytest.mark.parametrize(
     "faults", [Faults(skew=0.1), Faults(crash_at_save=0.1), Faults(plan=[Skew("n1", rate=2.0)])], ids=str
 )
-def test_what_only_a_simulation_can_do_is_refused(faults):
+def test_faults_that_only_the_simulator_supports_are_rejected(faults):
     with pytest.raises(LearnerError, match="its nodes are real"):
         Cluster(Everything, faults=faults)
 
 
-def test_a_plan_that_names_nobody_is_refused():
+def test_a_fault_plan_that_names_an_unknown_node_is_rejected():
     with pytest.raises(LearnerError, match="mentions n7"):
         Cluster(Everything, nodes=1, faults=Faults(plan=[Crash("n7", at_s=1)])).start()
 
 
-# ------------------------------------------------------------------------------------------------ what is recorded
+# --------------------------------------------------------------------------------------------- traces and histories
 
 
-def told(trace):
+def comparable_events(trace):
     return [(event.kind, event.node, event.peer, event.label, event.body) for event in trace if event.kind != "start"]
 
 
-def test_the_trace_is_that_of_the_simulation():
+def test_the_trace_matches_the_simulators_trace():
     world = World(PingPong, nodes=2, faults=Faults(link=Link(delay_ms=1)))
     world.run()
     with Cluster(PingPong, nodes=2) as cluster:
         until(lambda: len(cluster.trace().of_kind("save")) == 5, "the last message")
         trace = cluster.trace()
-    assert told(trace) == told(world.trace)
+    assert comparable_events(trace) == comparable_events(world.trace)
     drawing = spacetime.drawn(trace)
     assert "n1 tick(number=0) to n2" in drawing.replace("sends ", "") and len(drawing.splitlines()) == len(
         spacetime.drawn(world.trace).splitlines()
@@ -321,7 +322,7 @@ def test_the_trace_is_that_of_the_simulation():
     assert len(trace.digest()) == 64
 
 
-def test_the_oldest_messages_are_forgotten_and_what_clients_said_is_not(monkeypatch):
+def test_a_full_trace_discards_old_messages_but_keeps_the_client_history(monkeypatch):
     monkeypatch.setattr("labsupport.cluster.router.MOST_RECORDS", 200)
     with Cluster(Everything, nodes=1) as cluster:
         client = cluster.client()
@@ -333,7 +334,7 @@ def test_the_oldest_messages_are_forgotten_and_what_clients_said_is_not(monkeypa
         assert len(cluster.trace().of_kind("send")) < 200
 
 
-def test_without_a_trace_messages_are_counted_only():
+def test_without_a_trace_messages_are_only_counted():
     with Cluster(Everything, nodes=1, trace=False) as cluster:
         cluster.client().rpc("n1", {"type": "echo", "echo": "x"}, LIMIT_S)
         assert cluster.counts["clients"] == {"sent": 2, "received": 2}
@@ -369,7 +370,7 @@ def test_a_history_of_real_clients_is_checked_like_a_simulated_one():
     assert linearizable(history)
 
 
-def test_twenty_five_nodes_start_and_talk():
+def test_twenty_five_nodes_start_and_exchange_messages():
     with Cluster(Everything, nodes=25) as cluster:
         client = cluster.client()
         for name in cluster.names:
@@ -379,11 +380,11 @@ def test_twenty_five_nodes_start_and_talk():
 
 
 @pytest.mark.parametrize("nodes", [0, 51, ["n1", "n1"], ["c1"], ["a b"]], ids=str)
-def test_a_cluster_needs_a_number_or_names(nodes):
+def test_an_invalid_node_count_or_node_name_is_rejected(nodes):
     with pytest.raises(LearnerError, match=r"cannot have the nodes|reserved for clients"):
         Cluster(Everything, nodes=nodes)
 
 
-def test_a_cluster_that_does_not_run_says_so():
+def test_killing_a_node_before_the_cluster_starts_is_an_error():
     with pytest.raises(LearnerError, match="is not running"):
         Cluster(Everything).kill("n1")

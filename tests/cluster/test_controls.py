@@ -1,4 +1,4 @@
-"""A running cluster can lose a disk, be cut in one direction, be calmed, and be controlled from a panel."""
+"""Test the controls of a running cluster: disk loss, one-way partitions, `calm` and the `Panel`."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_a_planned_crash_can_erase_the_disk():
         assert [note["life"] for note in cluster.trace().notes("alive")] == [1, 1]
 
 
-def test_a_set_of_pairs_cuts_one_direction_until_the_cluster_is_calmed(cluster):
+def test_a_one_way_partition_lasts_until_calm_is_called(cluster):
     cluster.partition(what={("n2", "n1")})
     assert cluster.cuts == {("n2", "n1")}
     cluster.client().ask("n1", {"type": "ask", "number": 4, "to": "n2"})

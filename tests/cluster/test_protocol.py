@@ -1,4 +1,4 @@
-"""Programs that keep to the Maelstrom protocol, more or less: all are carried, and what is odd is counted and told."""
+"""Test that a cluster runs any program that speaks the Maelstrom protocol, and reports protocol violations."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from tests.waiting import until
 PROGRAMS = pathlib.Path(__file__).resolve().parent / "programs"
 
 
-def echo(manner="", **options):
-    return Cluster([sys.executable, str(PROGRAMS / "echo.py"), manner], **options)
+def echo(behavior="", **options):
+    return Cluster([sys.executable, str(PROGRAMS / "echo.py"), behavior], **options)
 
 
 def ask(cluster, text="hello", node="n1"):
@@ -34,7 +34,7 @@ def test_any_program_that_speaks_the_protocol_is_a_node():
     assert [event.label for event in cluster.trace().of_kind("deliver") if event.peer == "n2"] == ["tick", "echo_ok"]
 
 
-def test_stray_lines_are_told_and_the_node_goes_on():
+def test_invalid_output_lines_are_reported_and_the_node_keeps_running():
     with echo("stray", nodes=2) as cluster:
         assert ask(cluster) == "hello"
     texts = [text for text in cluster.problems if text.startswith("n1 printed a line on standard output")]
@@ -53,7 +53,7 @@ def test_a_body_without_a_valid_kind_is_not_a_local_event(body):
     assert LocalEvent.from_body(body) is None
 
 
-def test_a_request_may_be_passed_on_under_the_clients_name():
+def test_a_request_can_be_forwarded_with_the_client_as_its_source():
     with echo("proxy", nodes=3) as cluster:
         assert ask(cluster) == "hello"
         sent = [event for event in cluster.trace().of_kind("send") if event.label == "echo"]
@@ -61,14 +61,14 @@ def test_a_request_may_be_passed_on_under_the_clients_name():
     assert cluster.problems == []
 
 
-def test_a_message_without_a_sender_goes_out_as_its_senders_own():
+def test_a_message_without_src_is_delivered_and_reported():
     with echo("nameless", nodes=1) as cluster:
         assert ask(cluster) == "hello"
     [problem] = cluster.problems
     assert problem.startswith('n1 sent a message without "src"')
 
 
-def test_what_a_program_says_before_init_is_carried_when_its_receiver_is_ready():
+def test_a_message_sent_before_init_is_delivered_when_its_receiver_is_ready():
     with echo("talks early", nodes=2) as cluster:
         assert ask(cluster) == "hello"
         until(lambda: cluster.counts["servers"]["received"] == 4, "all ticks")
@@ -76,26 +76,26 @@ def test_what_a_program_says_before_init_is_carried_when_its_receiver_is_ready()
     assert found == [f'{name} sent a message without "src' for name in ("n1", "n2")]
 
 
-def test_a_program_may_ask_a_service_before_it_answers_init():
+def test_a_program_can_call_a_service_before_it_responds_to_init():
     with echo("asks first", nodes=2) as cluster:
         assert ask(cluster) == "hello"
     assert cluster.problems == []
 
 
-def test_a_message_to_nobody_is_told():
+def test_a_message_to_an_unknown_destination_is_reported():
     with echo("lost", nodes=1) as cluster:
         assert ask(cluster) == "hello"
     [problem] = cluster.problems
     assert "to 'nobody', but no node or client has that name" in problem
 
 
-def test_answers_that_fit_no_request_are_dropped():
+def test_responses_that_match_no_pending_request_are_dropped():
     with echo("twice", nodes=1) as cluster:
         client = cluster.client()
         assert [client.rpc("n1", {"type": "echo", "echo": text}, LIMIT_S)["echo"] for text in "xyz"] == list("xyz")
 
 
-def test_a_program_that_ends_is_reported_with_its_last_lines():
+def test_a_program_that_exits_is_reported_with_its_last_output():
     with echo("dies", nodes=2) as cluster:
         with pytest.raises(NodeCrashed, match="n2 exited unexpectedly with exit status 1") as crashed:
             ask(cluster, "nonsense", "n2")
@@ -104,13 +104,13 @@ def test_a_program_that_ends_is_reported_with_its_last_lines():
         assert [text for text in cluster.problems if "n2 exited unexpectedly" in text]
 
 
-def test_a_program_that_ends_before_init_is_reported_at_once():
+def test_a_program_that_exits_before_init_is_reported_with_its_exit_status():
     with pytest.raises(NodeCrashed, match="exit status 3, before it responded to init") as crashed:
         echo("dies early").start()
     assert "I have no licence" in str(crashed.value)
 
 
-def test_a_program_that_never_answers_init_is_given_up(monkeypatch):
+def test_startup_times_out_if_a_program_never_responds_to_init(monkeypatch):
     monkeypatch.setattr("labsupport.cluster.cluster.START_S", 0.5)
     cluster = echo("deaf", nodes=2)
     with pytest.raises(ServiceError, match="n1, n2 did not respond to init within"):
@@ -118,7 +118,7 @@ def test_a_program_that_never_answers_init_is_given_up(monkeypatch):
     assert cluster.state("n1") == "down"
 
 
-def test_a_program_that_cannot_be_started_is_a_matter_of_the_machine(tmp_path):
+def test_a_missing_or_unexecutable_program_is_a_setup_error(tmp_path):
     with pytest.raises(SetupError, match="no such file"):
         Cluster(str(tmp_path / "nowhere"))
     script = tmp_path / "node"
@@ -132,7 +132,7 @@ def test_a_program_that_cannot_be_started_is_a_matter_of_the_machine(tmp_path):
         Cluster(7)
 
 
-def test_a_program_may_be_named_as_it_lies_here(tmp_path, monkeypatch):
+def test_a_program_is_found_in_the_working_directory_or_on_the_path(tmp_path, monkeypatch):
     (tmp_path / "node").write_text("#!/bin/sh\n")
     (tmp_path / "node").chmod(0o700)
     monkeypatch.chdir(tmp_path)
@@ -140,7 +140,7 @@ def test_a_program_may_be_named_as_it_lies_here(tmp_path, monkeypatch):
     assert Cluster("sh").program.command[0].endswith("/bin/sh")
 
 
-def test_a_flood_on_standard_error_keeps_its_end(tmp_path):
+def test_a_long_log_is_truncated_to_its_most_recent_output(tmp_path):
     script = tmp_path / "loud.py"
     script.write_text(
         "import sys\n"
@@ -152,7 +152,7 @@ def test_a_flood_on_standard_error_keeps_its_end(tmp_path):
         assert len(cluster.logs("n1")) <= 400_000 and ask(cluster) == "hello"
 
 
-def test_a_node_that_does_not_read_holds_up_nobody_else():
+def test_a_node_that_stops_reading_does_not_block_the_others():
     with echo(nodes=2) as cluster:
         cluster.pause("n2")
         client = cluster.client()
@@ -163,11 +163,11 @@ def test_a_node_that_does_not_read_holds_up_nobody_else():
         assert all(each.result(LIMIT_S) for each in late)
 
 
-def test_a_stopped_cluster_says_so_to_whoever_still_asks():
+def test_a_request_to_a_stopped_cluster_raises_a_service_error():
     with echo(nodes=1) as cluster:
         client = cluster.client()
     with pytest.raises(ServiceError, match="stopped"):
         client.rpc("n1", {"type": "echo", "echo": "x"})
     began = time.monotonic()
     assert cluster.logs("n1") == "" and time.monotonic() - began < LIMIT_S
-    cluster.stop()  # a second time does no harm
+    cluster.stop()  # Stopping is idempotent.

@@ -1,4 +1,4 @@
-"""A node class as a Maelstrom node: one process with three streams, as Maelstrom starts it; and what it saves."""
+"""Test `labsupport.cluster.run`, which runs a node class as a Maelstrom process, and the file that stores its disk."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ NODES = str(ROOT / "tests" / "cluster" / "nodes.py")
 
 
 def run(*argv, bodies=(), source="c1", cwd=None):
-    """What a node answers to some bodies: the bodies it sends by receiver, its standard error, its exit status."""
+    """Feed `bodies` to a node process. Return its (destination, body) pairs, its standard error and its exit status."""
     lines = "".join(json.dumps({"src": source, "dest": "n1", "body": body, "id": 3}) + "\n" for body in bodies)
     done = subprocess.run(
         [sys.executable, "-m", "labsupport.cluster.run", *argv],
@@ -39,7 +39,7 @@ def run(*argv, bodies=(), source="c1", cwd=None):
 
 
 @pytest.mark.parametrize("named", [f"{NODES}:Everything", "tests.cluster.nodes:Everything"], ids=["file", "module"])
-def test_a_class_is_a_maelstrom_node_wherever_it_is_started(named, tmp_path):
+def test_a_class_given_by_file_or_module_runs_from_any_directory(named, tmp_path):
     sent, log, status = run(named, bodies=[INIT, {"type": "echo", "echo": "hi", "msg_id": 9}], cwd=tmp_path)
     assert sent == [
         ("c1", {"type": "init_ok", "in_reply_to": 1}),
@@ -50,7 +50,7 @@ def test_a_class_is_a_maelstrom_node_wherever_it_is_started(named, tmp_path):
 
 
 @pytest.mark.parametrize("name", ["01.3.py", "code.py"])
-def test_a_file_may_be_called_as_an_exercise_or_as_a_module_of_python(name, tmp_path, monkeypatch):
+def test_a_file_can_be_named_after_an_exercise_or_a_standard_library_module(name, tmp_path, monkeypatch):
     file = shutil.copy(NODES, tmp_path / name)
     sent, _, status = run(f"{file}:Everything", bodies=[INIT])
     assert (len(sent), status) == (1, 0)
@@ -59,7 +59,7 @@ def test_a_file_may_be_called_as_an_exercise_or_as_a_module_of_python(name, tmp_
         assert cluster.client().rpc("n1", {"type": "echo", "echo": "hi"}, 60)["echo"] == "hi"
 
 
-def test_null_fields_are_absent_fields_and_late_answers_are_dropped():
+def test_null_fields_count_as_absent_and_late_responses_are_dropped():
     sent, _, status = run(
         f"{NODES}:Everything",
         bodies=[
@@ -71,7 +71,7 @@ def test_null_fields_are_absent_fields_and_late_answers_are_dropped():
     assert sent[1:] == [("c1", {"type": "echo_ok", "echo": "a"})] and status == 0
 
 
-def test_odd_bodies_are_refused_and_the_node_goes_on():
+def test_malformed_bodies_are_rejected_and_the_node_keeps_running():
     sent, _, status = run(
         f"{NODES}:Everything",
         bodies=[
@@ -90,12 +90,12 @@ def test_odd_bodies_are_refused_and_the_node_goes_on():
     assert status == 0
 
 
-def test_what_comes_before_init_waits_for_it():
+def test_a_message_that_arrives_before_init_is_handled_after_init():
     sent, _, _ = run(f"{NODES}:Everything", bodies=[{"type": "echo", "echo": "early", "msg_id": 5}, INIT])
     assert [body["type"] for _, body in sent] == ["init_ok", "echo_ok"]
 
 
-def test_a_peer_that_sends_what_nobody_handles_has_found_a_mistake():
+def test_a_peers_message_without_a_handler_ends_the_process_with_an_error():
     _, log, status = run(f"{NODES}:Everything", bodies=[INIT, {"type": "echo_ok", "echo": "x"}], source="n2")
     assert status == 1 and "n1 received EchoOk(echo='x') from n2, but Everything has no handler for it" in log
 
@@ -108,7 +108,7 @@ def test_an_exception_ends_the_process_with_a_report():
     assert log.rstrip().endswith("n1 raised ZeroDivisionError('on purpose'), which ended its process.")
 
 
-def test_a_disk_is_kept_where_it_is_named(tmp_path):
+def test_saved_state_persists_in_the_disk_directory(tmp_path):
     for life in (1, 2):
         sent, _, _ = run(f"{NODES}:Everything", "--disk", str(tmp_path), bodies=[INIT, {"type": "count", "msg_id": 2}])
         assert sent[1][1]["lives"] == life
@@ -118,12 +118,12 @@ def test_a_disk_is_kept_where_it_is_named(tmp_path):
 @pytest.mark.parametrize(
     "named", ["nowhere:Nothing", "labsupport.node.contract:Nothing", "/no/such/file.py:Nothing", "Nothing"]
 )
-def test_a_class_that_is_not_there(named):
+def test_a_missing_class_is_reported_without_a_traceback(named):
     _, log, status = run(named)
     assert status == 1 and log.startswith("The node class") and "Traceback" not in log
 
 
-def test_a_save_that_was_cut_short_has_saved_nothing(tmp_path):
+def test_an_interrupted_save_leaves_the_previous_state_intact(tmp_path):
     path = tmp_path / "n1.json"
     Disk(path).update({"term": 1, "log": [1, 2]})
     (tmp_path / "n1.new").write_text('{"term": 2, "lo')
@@ -161,7 +161,7 @@ with Cluster(Divider, nodes=2) as cluster:
 """
 
 
-def test_a_class_of_a_notebook_is_shipped_with_its_messages_and_its_lines():
+def test_a_notebook_class_is_sent_with_its_message_classes_and_source_lines():
     done = subprocess.run(
         [sys.executable, "-c", NOTEBOOK],
         capture_output=True,

@@ -1,4 +1,4 @@
-"""The services that nodes may use: what each promises, and that it promises no more."""
+"""Test that each Maelstrom service provides its consistency model, and that the weaker ones show their anomalies."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from labsupport.cluster.services import MaelstromService
 
 
 def asking(name, seed=0):
+    """Create a service, and return a function that sends it a client's request and returns the response."""
     service, numbers = MaelstromService(name, seed), iter(range(1, 1_000_000))
 
     def ask(client, kind, **fields):
@@ -45,12 +46,12 @@ def test_errors_have_maelstroms_codes(name):
     assert ask("n1", "read")["code"] == 12
 
 
-def test_cas_may_create_what_is_not_there_except_in_lww_kv():
+def test_cas_can_create_a_missing_key_except_in_lww_kv():
     for name, kind in (("lin-kv", "cas_ok"), ("seq-kv", "cas_ok"), ("lww-kv", "error")):
         assert asking(name)("n1", "cas", key="x", create_if_not_exists=True, **{"from": 0, "to": 2})["type"] == kind
 
 
-def test_seq_kv_shows_others_the_past_but_never_backwards():
+def test_seq_kv_reads_can_be_stale_but_are_monotonic():
     ask, seen = asking("seq-kv"), []
     for value in range(2000):
         ask("n1", "write", key="x", value=value)
@@ -62,7 +63,7 @@ def test_seq_kv_shows_others_the_past_but_never_backwards():
     assert [value for value, _ in seen] == sorted(value for value, _ in seen)
 
 
-def test_seq_kv_makes_changes_to_the_newest_value_only():
+def test_seq_kv_compares_a_cas_with_the_newest_value():
     ask = asking("seq-kv")
     for value in range(200):
         ask("n1", "write", key="x", value=value)
@@ -70,7 +71,7 @@ def test_seq_kv_makes_changes_to_the_newest_value_only():
         assert stale["type"] == "error"
 
 
-def test_lww_kv_forgets_for_a_while_and_agrees_in_the_end():
+def test_lww_kv_returns_stale_reads_but_converges():
     ask, stale = asking("lww-kv"), 0
     for value in range(300):
         ask("n1", "write", key="x", value=value)
@@ -87,7 +88,7 @@ def test_lin_tso_counts_from_zero():
 
 
 @pytest.mark.parametrize("name", SERVICES)
-def test_an_answer_names_its_request_and_has_no_number_of_its_own(name):
+def test_a_response_has_in_reply_to_but_no_msg_id(name):
     service = MaelstromService(name, 0)
     answer = service.handle("n1", {"type": "read", "key": "x", "msg_id": 7, "in_reply_to": None})
     assert answer["in_reply_to"] == 7 and "msg_id" not in answer

@@ -1,4 +1,4 @@
-"""Each life of a node has globals, class attributes and caches of its own, whatever they are made of."""
+"""Test that `Image` gives each start of a node its own globals, class attributes and caches."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def in_a_global():
     return TOTAL
 
 
-def in_a_list(known=[]):  # noqa: B006 - the mistake in question
+def in_a_list(known=[]):  # noqa: B006 - The mutable default is the state under test.
     known.append(0)
     LIST.append(0)
     return max(len(LIST), len(known))
@@ -81,13 +81,13 @@ WAYS = {
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_no_life_sees_what_another_has_counted(way):
+def test_mutable_state_is_not_shared_between_loads_of_an_image(way):
     image = Image(Counts)
     first, second = image.load()(), image.load()()
     assert [first.by(way), first.by(way), second.by(way), image.load()().by(way)] == [1, 2, 1, 1]
 
 
-def test_messages_are_the_same_for_all():
+def test_message_classes_are_shared_between_loads():
     class Sends(Node):
         def one(self):
             return Note(1)
@@ -113,7 +113,7 @@ class Entry:
         return isinstance(other, Entry) and self.term > other.term
 
 
-def test_what_two_nodes_have_can_be_compared():
+def test_enums_and_dataclasses_from_different_loads_compare_equal():
     class Leads(Node):
         def all(self):
             return [Role.LEADER, Entry(1)]
@@ -136,8 +136,8 @@ class Leads(Node):
 """
 
 
-def test_so_can_what_a_notebook_defines(monkeypatch):
-    """Its annotations are not put off by a line at the top, as those of this file are."""
+def test_a_dataclass_defined_in_a_notebook_compares_equal_after_a_load(monkeypatch):
+    """Cover evaluated annotations: unlike this file, a cell has no ``from __future__ import annotations``."""
     cell = types.ModuleType("cell")
     monkeypatch.setitem(sys.modules, "cell", cell)
     exec(compile(CELL, "<cell>", "exec", dont_inherit=True), vars(cell))
@@ -161,7 +161,7 @@ class Door(enum.Enum):
 SEEN = []
 
 
-def test_what_methods_of_a_dataclass_or_an_enum_keep_is_not_shared():
+def test_globals_used_by_dataclass_and_enum_methods_are_not_shared():
     class Enters(Node):
         def enter(self):
             return str(Ticket()) + Door.LEFT.pass_through()
@@ -170,7 +170,7 @@ def test_what_methods_of_a_dataclass_or_an_enum_keep_is_not_shared():
     assert [image.load()().enter() for _ in range(2)] == ["12", "12"] and not SEEN
 
 
-def test_what_no_two_processes_can_have_is_refused():
+def test_a_class_that_uses_an_unpicklable_global_is_rejected():
     class Draws(Node):
         def next(self):
             return next(NUMBERS)

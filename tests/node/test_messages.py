@@ -1,4 +1,4 @@
-"""Messages: what travels, what does not, and that the fast copy is the copy that JSON text would give."""
+"""Test message definition, validation and serialization, and that the fast copy equals a JSON round trip."""
 
 from __future__ import annotations
 
@@ -36,9 +36,9 @@ json_like = st.recursive(
 )
 
 
-@settings(deadline=None)  # the machine may be busy
+@settings(deadline=None)  # Hypothesis's deadline would fail on a busy machine.
 @given(json_like)
-def test_the_copy_is_the_one_that_json_text_gives(value):
+def test_the_fast_copy_equals_a_json_round_trip(value):
     through_text = json.loads(json.dumps(value))
     copy = json_values.plain(value)
     assert repr(copy) == repr(through_text)
@@ -47,14 +47,14 @@ def test_the_copy_is_the_one_that_json_text_gives(value):
 
 @settings(deadline=None)
 @given(json_like)
-def test_a_message_survives_its_own_wire_form(value):
+def test_a_message_is_unchanged_by_encoding_and_decoding(value):
     sent = Sample(3, value)
     received = from_body(json.loads(codec.text(body(sent))), "n2")
     assert body(received) == body(sent)
     assert type(sent)._unpack(sent._pack(), "n2", None) == received
 
 
-def test_what_the_receiver_changes_stays_with_the_receiver():
+def test_mutating_a_received_message_affects_neither_the_sender_nor_other_deliveries():
     inner = [{"term": 1}]
     sent = Sample(1, inner)
     packed = sent._pack()
@@ -62,7 +62,7 @@ def test_what_the_receiver_changes_stays_with_the_receiver():
     assert inner == [{"term": 1}] == Sample._unpack(packed, "n1", None).anything
 
 
-def test_a_word_of_python_loses_its_underscore_on_the_wire():
+def test_a_field_named_after_a_keyword_loses_its_trailing_underscore_on_the_wire():
     assert body(Cas("x", 1, 2), 7, 3) == {
         "type": "cas", "msg_id": 7, "in_reply_to": 3, "key": "x", "from": 1, "to": 2,
     }  # fmt: skip
@@ -77,7 +77,7 @@ def test_the_wire_type_is_the_name_in_snake_case(name, wire):
 
 
 @pytest.mark.parametrize(
-    "value, said",
+    "value, expected",
     [
         ({1, 2}, "sorted"),
         (b"x", "decode"),
@@ -88,8 +88,8 @@ def test_the_wire_type_is_the_name_in_snake_case(name, wire):
         ([[{"a": {3}}]], "sorted"),
     ],
 )
-def test_what_json_cannot_say_is_refused_with_the_way_out(value, said):
-    with pytest.raises(LearnerError, match=said):
+def test_a_value_that_json_cannot_represent_is_rejected_with_advice(value, expected):
+    with pytest.raises(LearnerError, match=expected):
         body(Sample(1, value))
 
 
@@ -100,19 +100,19 @@ def test_a_value_that_contains_itself_is_refused():
         body(Sample(1, endless))
 
 
-def test_a_declared_type_is_held():
+def test_a_fields_declared_type_is_enforced():
     with pytest.raises(LearnerError, match=r"Sample.number is declared as int and holds 'three'"):
         body(Sample("three"))
 
 
-def test_a_missing_field_and_an_unknown_type_are_told():
+def test_a_missing_field_and_an_unknown_message_type_are_reported():
     with pytest.raises(LearnerError, match="without the field 'number'"):
         from_body({"type": "sample"})
     with pytest.raises(LearnerError, match="no @message class has that name"):
         from_body({"type": "never_heard_of"})
 
 
-def test_the_names_of_the_protocol_are_reserved():
+def test_a_field_name_reserved_by_the_protocol_is_rejected():
     with pytest.raises(LearnerError, match="msg_id"):
 
         @message
@@ -120,7 +120,7 @@ def test_the_names_of_the_protocol_are_reserved():
             msg_id: int
 
 
-def test_a_message_that_no_handler_could_be_for_is_refused():
+def test_a_message_name_that_collides_with_on_start_is_rejected():
     with pytest.raises(LearnerError, match="cannot be called Start"):
 
         @message
@@ -128,19 +128,19 @@ def test_a_message_that_no_handler_could_be_for_is_refused():
             pass
 
 
-def test_a_slip_in_a_field_name_is_an_error():
+def test_assigning_to_a_misspelled_field_raises():
     with pytest.raises(AttributeError):
         Sample(1).nubmer = 3
 
 
-def test_a_class_can_come_from_code_that_has_no_module():
+def test_a_message_class_can_be_defined_in_a_module_missing_from_sys_modules():
     space = {"__name__": "nowhere_to_be_found"}
     program = "from __future__ import annotations\nfrom labsupport.node.messages import message\n"
     exec(program + "@message\nclass Homeless:\n    number: int\n", space)
     assert body(space["Homeless"](1)) == {"type": "homeless", "number": 1}
 
 
-def test_a_list_as_a_default_is_refused_with_a_way_out():
+def test_a_mutable_default_is_rejected_with_advice():
     with pytest.raises(LearnerError, match="remove the default"):
 
         @message

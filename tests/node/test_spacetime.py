@@ -1,4 +1,4 @@
-"""The space-time diagram in text: a lane for each node, wide enough for its name."""
+"""Test the text form of the space-time diagram, which has one lane per node."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The free memory is the smallest of the machine's and of what each enclosing cgroup has left."""
+"""Test that the free memory is the minimum of what the machine and each enclosing cgroup have available."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ CASES = {
 
 
 @pytest.mark.parametrize(("memberships", "groups", "expected"), CASES.values(), ids=CASES)
-def test_the_tightest_limit_counts(memberships, groups, expected, tmp_path, monkeypatch):
+def test_the_tightest_limit_determines_the_free_memory(memberships, groups, expected, tmp_path, monkeypatch):
     monkeypatch.setattr(psutil, "virtual_memory", lambda: SimpleNamespace(available=8000 * MB))
     monkeypatch.setattr(free_memory, "MEMBERSHIPS", tmp_path / "cgroup")
     monkeypatch.setattr(free_memory, "CGROUP_ROOT", tmp_path)

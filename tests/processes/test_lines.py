@@ -1,4 +1,4 @@
-"""Lines arrive whole, however the pipe has cut them."""
+"""Test that `Lines` reassembles complete lines from a pipe, however the writes were split."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ def pipe():
     reads, writes = os.pipe()
     yield reads, writes
     for fd in (reads, writes):
-        with contextlib.suppress(OSError):  # a test has closed it
+        with contextlib.suppress(OSError):  # The test may have closed it already.
             os.close(fd)
 
 
-def test_a_line_that_comes_in_pieces_is_one_line(pipe):
+def test_a_line_split_across_writes_is_reassembled(pipe):
     reads, writes = pipe
     lines = Lines(reads)
     os.write(writes, b"one\ntw")
@@ -33,18 +33,18 @@ def test_a_line_that_comes_in_pieces_is_one_line(pipe):
     assert lines.read() is None
 
 
-def test_a_pipe_that_does_not_block_may_have_nothing_to_say(pipe):
+def test_reading_an_empty_nonblocking_pipe_returns_no_lines(pipe):
     os.set_blocking(pipe[0], False)
     assert Lines(pipe[0]).read() == []
 
 
-def test_a_line_without_an_end_does_not_grow_for_ever(pipe):
+def test_an_unterminated_line_is_returned_when_it_exceeds_the_limit(pipe):
     reads, writes = pipe
     os.write(writes, b"x" * 100)
     assert Lines(reads, longest=99).read() == [b"x" * 100]
 
 
-def test_threads_that_tell_at_once_do_not_mix_their_lines(pipe):
+def test_lines_written_by_concurrent_threads_are_not_interleaved(pipe):
     reads, writes = pipe
     teller = Tell(os.dup(writes))
     threads = [threading.Thread(target=teller, args=("long",), kwargs={"n": n, "text": "x" * 500}) for n in range(50)]

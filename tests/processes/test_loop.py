@@ -1,4 +1,4 @@
-"""A thread with an event loop carries out each order that it has taken, also while it ends."""
+"""Test that a `LoopThread` executes every call that it accepts, even during shutdown."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ def thread():
     made.close()
 
 
-def test_an_order_is_carried_out_in_the_thread_and_answered(thread):
+def test_a_call_runs_in_the_thread_and_returns_its_result_or_exception(thread):
     assert thread.call(threading.current_thread).name == "test"
     with pytest.raises(ZeroDivisionError):
         thread.call(lambda: 1 / 0)
 
 
-def test_whoever_gives_orders_while_it_ends_is_answered_or_refused():
+def test_a_call_during_shutdown_completes_or_is_rejected():
     for _ in range(50):
         thread = LoopThread("test")
         thread.start()
@@ -46,30 +46,31 @@ def test_whoever_gives_orders_while_it_ends_is_answered_or_refused():
         assert all(answer.done() for answer in answers) and thread.closed
 
 
-def test_in_the_end_every_task_is_over_and_then_it_lets_go():
-    told = []
+def test_close_finishes_every_task_before_it_releases_resources():
+    events = []
 
-    class Tells(LoopThread):
+    class RecordsRelease(LoopThread):
         def let_go(self) -> None:
-            told.append("let go")
+            events.append("let go")
 
     async def work() -> None:
         try:
             await asyncio.Event().wait()
         finally:
-            told.append("over")
+            events.append("over")
 
-    thread, tasks = Tells("test"), []
+    thread, tasks = RecordsRelease("test"), []
     thread.start()
     thread.call(lambda: tasks.append(thread.loop.create_task(work())))
     thread.close()
     thread.close()
-    assert told == ["over", "let go"]
+    assert events == ["over", "let go"]
 
 
-def test_a_task_that_goes_on_when_it_is_cancelled_is_told_again():
+def test_a_task_that_ignores_cancellation_is_canceled_again():
     async def work() -> None:
-        with contextlib.suppress(asyncio.CancelledError):  # as `wait_for` does it before Python 3.12, now and then
+        # Before Python 3.12, `wait_for` sometimes swallows a cancellation like this.
+        with contextlib.suppress(asyncio.CancelledError):
             await asyncio.Event().wait()
         await asyncio.Event().wait()
 
@@ -80,12 +81,12 @@ def test_a_task_that_goes_on_when_it_is_cancelled_is_told_again():
     assert tasks[0].cancelled()
 
 
-def test_two_may_end_it_at_a_time():
-    told, began, ending = [], threading.Event(), threading.Event()
+def test_two_threads_can_call_close_concurrently():
+    events, began, ending = [], threading.Event(), threading.Event()
 
-    class Tells(LoopThread):
+    class RecordsRelease(LoopThread):
         def let_go(self) -> None:
-            told.append("let go")
+            events.append("let go")
 
     async def work() -> None:
         began.set()
@@ -93,9 +94,11 @@ def test_two_may_end_it_at_a_time():
             await asyncio.Event().wait()
         finally:
             ending.set()
-            await asyncio.sleep(0.1)  # the other one comes meanwhile; if he is late, this test has not seen anything
+            # The second `close` should arrive during this sleep. If it is late, the test passes without exercising the
+            # race.
+            await asyncio.sleep(0.1)
 
-    thread, tasks = Tells("test"), []
+    thread, tasks = RecordsRelease("test"), []
     thread.start()
     thread.call(lambda: tasks.append(thread.loop.create_task(work())))
     assert began.wait(60)
@@ -104,10 +107,10 @@ def test_two_may_end_it_at_a_time():
         assert ending.wait(60)
         thread.close()
         first.result(60)
-    assert told == ["let go"] and thread.closed
+    assert events == ["let go"] and thread.closed
 
 
-def test_a_forked_child_has_no_such_thread_and_leaves_its_parents_alone(thread):
+def test_a_forked_child_can_neither_use_nor_stop_the_parents_thread(thread):
     child = os.fork()
     if child == 0:
         try:
@@ -121,7 +124,7 @@ def test_a_forked_child_has_no_such_thread_and_leaves_its_parents_alone(thread):
     assert thread.call(lambda: "here") == "here"
 
 
-def test_one_that_never_began_ends_as_well():
+def test_a_thread_that_was_never_started_can_be_closed():
     thread = LoopThread("test")
     thread.close()
     assert thread.closed

@@ -1,4 +1,4 @@
-"""Nothing that a Python process started survives it, however it ends."""
+"""Test that no process or directory outlives its owner (the Python process that created it), however the owner ends."""
 
 from __future__ import annotations
 
@@ -36,33 +36,35 @@ def servers(root):
 @pytest.mark.parametrize(
     "group",
     [pytest.param(False, marks=pytest.mark.long), True],
-    ids=["the owner", "its whole group, as a restarted kernel"],
+    ids=["owner only", "whole process group, as in a kernel restart"],
 )
-def test_four_clusters_die_with(group, tmp_path):
+def test_four_clusters_are_cleaned_up_when_the_owner_is_killed(group, tmp_path):
     with Owner(tmp_path, f"{CLUSTERS}; {STARTED}") as owner:
         assert len(owner.hear()) == 12
-        assert len(processes_of(tmp_path)) >= 12 + 3 + 1 + 2  # nodes, sentinels, port mapper, owner and reaper
+        # These are the nodes, the sentinels, the port mapper, and the owner with its reaper.
+        assert len(processes_of(tmp_path)) >= 12 + 3 + 1 + 2
         owner.kill(group=group)
         wait_until_nothing_is_left(tmp_path)
 
 
 @pytest.mark.long
-def test_the_systems_written_in_java_die_with_the_owner(tmp_path):
+def test_java_services_are_cleaned_up_when_the_owner_is_killed(tmp_path):
     with Owner(tmp_path, f"{JAVA}; {STARTED}") as owner:
         assert len(owner.hear()) == 8
         owner.kill()
         wait_until_nothing_is_left(tmp_path)
 
 
-def test_workers_with_their_pools_and_a_cluster_behind_a_relay_die_with_the_owner(tmp_path):
+def test_worker_pools_and_a_relayed_cluster_are_cleaned_up_when_the_owner_is_killed(tmp_path):
     with Owner(tmp_path, f"{WORKERS}; {STARTED}") as owner:
         assert len(owner.hear()) == 6
-        assert len(processes_of(tmp_path)) >= 6 + 2 + 2 + 2  # nodes, pools, broker and store, owner and reaper
+        # These are the nodes, the pools, the broker and the result store, and the owner with its reaper.
+        assert len(processes_of(tmp_path)) >= 6 + 2 + 2 + 2
         owner.kill()
         wait_until_nothing_is_left(tmp_path)
 
 
-def test_an_owner_that_is_killed_while_an_archive_is_made_leaves_nothing_in_the_cache(tmp_path):
+def test_killing_the_owner_while_it_builds_a_java_archive_leaves_nothing_in_the_cache(tmp_path):
     cache = tmp_path / "cache" / "labsupport"
     cache.mkdir(parents=True)
     jars.class_path(ZooKeeper.pin, *ZooKeeper.maven)
@@ -77,7 +79,7 @@ def test_an_owner_that_is_killed_while_an_archive_is_made_leaves_nothing_in_the_
 
 
 @pytest.mark.parametrize("after_ms", [0, 3, 20, 80, 320, 1280])
-def test_a_kill_in_the_middle_of_the_start_leaves_nothing(after_ms, tmp_path):
+def test_killing_the_owner_during_startup_leaves_nothing(after_ms, tmp_path):
     with Owner(tmp_path, f"{SINGLES if after_ms % 20 else CLUSTERS}; tell('now'); {STARTED}") as owner:
         owner.hear()
         timer = threading.Timer(after_ms / 1000, owner.kill)
@@ -91,14 +93,14 @@ def test_a_kill_in_the_middle_of_the_start_leaves_nothing(after_ms, tmp_path):
     ["sys.exit()", "1 / 0", "os._exit(3)", "os.execv('/bin/sh', ['sh', '-c', ':'])", "services[0].stop()"],
     ids=["exit", "an exception", "os._exit", "exec", "stop"],
 )
-def test_an_owner_that_ends_by_itself_leaves_nothing(ending, tmp_path):
+def test_an_owner_that_exits_on_its_own_leaves_nothing(ending, tmp_path):
     with Owner(tmp_path, f"{REDIS}; tell('up'); sys.stderr = open(os.devnull, 'w'); {ending}") as owner:
         owner.hear()
         owner.process.wait(10)
         wait_until_nothing_is_left(tmp_path)
 
 
-def test_the_reaper_is_deaf_to_what_ends_others(tmp_path):
+def test_the_reaper_ignores_termination_signals(tmp_path):
     with Owner(tmp_path, f"{REDIS}; tell(orphans._reaper.process.pid); time.sleep(600)") as owner:
         reaper_pid = owner.hear()
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT):
@@ -107,7 +109,7 @@ def test_the_reaper_is_deaf_to_what_ends_others(tmp_path):
         wait_until_nothing_is_left(tmp_path)
 
 
-def test_a_reaper_that_died_is_replaced_and_told_everything(tmp_path):
+def test_a_killed_reaper_is_replaced_by_one_that_also_cleans_up_earlier_services(tmp_path):
     code = f"""{REDIS}
 orphans._reaper.process.kill()
 orphans._reaper.process.wait()
@@ -121,22 +123,22 @@ time.sleep(600)
         wait_until_nothing_is_left(tmp_path)
 
 
-def test_the_next_start_finishes_what_a_killed_reaper_could_not(tmp_path):
+def test_the_next_owner_cleans_up_after_an_owner_whose_reaper_was_killed(tmp_path):
     with Owner(tmp_path, f"{REDIS}; tell(orphans._reaper.process.pid); time.sleep(600)") as owner:
         os.kill(owner.hear(), signal.SIGKILL)
         owner.kill()
-        assert servers(tmp_path)  # so the test is not blind
+        assert servers(tmp_path)  # Confirm that there is something left to clean up.
         with Owner(tmp_path, "orphans.private_directory('next'); tell('here'); time.sleep(600)") as following:
             following.hear()
             until(lambda: not any(f"-{owner.process.pid}-" in path.name for path in tmp_path.glob("lab-*")))
-            until(lambda: not servers(tmp_path))  # killed before, and perhaps not dead yet
+            until(lambda: not servers(tmp_path))  # The servers have been sent SIGKILL, but may not have exited yet.
             assert len(list(tmp_path.glob("lab-*"))) == 1, "the directory of the living owner stays"
             following.kill()
             wait_until_nothing_is_left(tmp_path)
 
 
-@pytest.mark.parametrize("fork", ["os.fork()", "ctypes.CDLL(None).fork()"], ids=["os.fork", "behind Python's back"])
-def test_a_forked_child_that_lives_on_does_not_keep_the_services_alive(fork, tmp_path):
+@pytest.mark.parametrize("fork", ["os.fork()", "ctypes.CDLL(None).fork()"], ids=["os.fork", "fork in libc"])
+def test_a_surviving_forked_child_does_not_keep_the_services_alive(fork, tmp_path):
     code = f"""import ctypes
 {REDIS}
 if {fork} == 0:
@@ -185,7 +187,7 @@ time.sleep(600)
         wait_until_nothing_is_left(tmp_path)
 
 
-def test_what_a_child_of_ours_started_as_a_daemon_is_found_by_its_mark(tmp_path):
+def test_daemonized_descendants_are_found_by_their_environment_marker(tmp_path):
     code = """import subprocess
 p = subprocess.Popen(["sh", "-c", "setsid sh -c 'sleep 600 & sleep 601' & exit"], env=orphans.env(dict(os.environ)),
                      cwd="/", start_new_session=True)
@@ -199,7 +201,7 @@ tell('started'); time.sleep(600)
         wait_until_nothing_is_left(tmp_path)
 
 
-def test_what_a_learners_program_started_is_found_by_both_reapers(tmp_path):
+def test_services_started_by_a_child_program_are_cleaned_up_when_the_outer_owner_is_killed(tmp_path):
     inner = "from labsupport import Redis; import time; s = Redis().start(); print(s.port, flush=True); time.sleep(600)"
     code = f"""import subprocess
 p = subprocess.Popen([sys.executable, "-c", {inner!r}], env=orphans.env(dict(os.environ)), stdout=subprocess.PIPE,
@@ -213,7 +215,7 @@ tell(p.stdout.readline().decode()); time.sleep(600)
         wait_until_nothing_is_left(tmp_path)
 
 
-def test_an_interrupt_of_the_notebook_misses_the_broker(tmp_path):
+def test_interrupting_the_notebook_does_not_stop_its_services(tmp_path):
     code = f"""import signal
 {REDIS}
 interrupted = threading.Event()
@@ -231,7 +233,7 @@ tell(services[0].nodes[0].state)
         assert owner.hear() == "running"
 
 
-def test_a_directory_that_goes_while_others_are_looked_for_hides_none_of_them(tmp_path, monkeypatch):
+def test_a_directory_that_vanishes_during_a_scan_does_not_hide_the_others(tmp_path, monkeypatch):
     for name in ("1-2-a", "3-4-b", "5-6-c"):
         (tmp_path / f"lab-{orphans.machine()}-{name}").mkdir()
     first, *others = entries = list(os.scandir(tmp_path))
@@ -241,37 +243,38 @@ def test_a_directory_that_goes_while_others_are_looked_for_hides_none_of_them(tm
     assert [path for path, _ in found] == [entry.path for entry in others]
 
 
-def test_a_directory_that_is_too_deep_for_python_is_removed(monkeypatch):
-    def says(*_, **__):  # as it does of a thousand directories in each other, which take a busy disk some seconds
+def test_a_directory_too_deep_for_rmtree_is_still_removed(monkeypatch):
+    # `rmtree` raises this for a thousand nested directories, which would take seconds to create on a busy disk.
+    def raise_recursion_error(*_, **__):
         raise RecursionError
 
     directory = orphans.private_directory("test")
-    monkeypatch.setattr(reaper.shutil, "rmtree", says)
+    monkeypatch.setattr(reaper.shutil, "rmtree", raise_recursion_error)
     orphans.discard(directory)
     assert not directory.exists()
 
 
-def test_a_private_directory_lets_nobody_else_in():
+def test_a_private_directory_is_accessible_only_to_its_user():
     directory = orphans.private_directory("test")
     assert directory.stat().st_mode & 0o777 == 0o700
     orphans.discard(directory)
     assert not directory.exists()
 
 
-def test_a_released_group_is_left_alone(tmp_path):
+def test_a_released_process_group_is_not_killed(tmp_path):
     code = """import subprocess
 p = subprocess.Popen(["sleep", "600"], env={"PATH": os.environ["PATH"]}, cwd="/", start_new_session=True)
 orphans.adopt(p.pid); orphans.release(p.pid)
 tell(p.pid); time.sleep(600)
 """
     with Owner(tmp_path, code) as owner:
-        stranger = owner.hear()
+        released_pid = owner.hear()
         owner.kill()
         wait_until_nothing_is_left(tmp_path)
-        os.kill(stranger, signal.SIGKILL)  # raises if it is gone
+        os.kill(released_pid, signal.SIGKILL)  # This raises if the reaper has killed the process.
 
 
-def test_stop_leaves_nothing_at_once():
+def test_stop_removes_the_process_and_the_directory_before_it_returns():
     service = Redis().start()
     pid, directory = service.nodes[0].pid, service._directory
     service.stop()

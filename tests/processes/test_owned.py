@@ -1,4 +1,4 @@
-"""A process of ours is a group: signals reach all of it, and its number is never used for a stranger."""
+"""Test that an `OwnedProcess` signals its whole process group, and never another process that reuses its PID."""
 
 from __future__ import annotations
 
@@ -18,30 +18,30 @@ FAMILY = ["/bin/sh", "-c", "sleep 600 & echo $!; wait"]
 
 @pytest.fixture
 def family():
-    """A process, and the number of one that it has started."""
+    """Yield a process and the PID of its child."""
     process = OwnedProcess(FAMILY, stdout=subprocess.PIPE)
     yield process, int(process.stdout.readline())
     process.end()
     process.stdout.close()
 
 
-def test_its_end_is_the_end_of_what_it_has_started(family):
+def test_end_also_kills_the_child_processes(family):
     process, child = family
     process.end()
     assert process.returncode == -signal.SIGKILL
     until(lambda: not psutil.pid_exists(child))
 
 
-def test_what_it_leaves_behind_can_still_be_ended(family):
+def test_children_can_be_killed_after_the_group_leader_has_exited(family):
     process, child = family
     os.kill(process.pid, signal.SIGKILL)
     process.wait()
-    assert psutil.pid_exists(child)  # so the test is not blind
+    assert psutil.pid_exists(child)  # Confirm that the child has outlived its parent.
     process.kill()
     until(lambda: not psutil.pid_exists(child))
 
 
-def test_a_pause_stops_all_of_it_and_resume_lets_it_go_on(family):
+def test_pause_and_resume_apply_to_the_child_processes(family):
     process, child = family
     process.pause()
     until(lambda: psutil.Process(child).status() == psutil.STATUS_STOPPED)
@@ -49,7 +49,7 @@ def test_a_pause_stops_all_of_it_and_resume_lets_it_go_on(family):
     until(lambda: psutil.Process(child).status() == psutil.STATUS_SLEEPING)
 
 
-def test_a_stranger_who_has_its_number_by_now_gets_no_signal(monkeypatch):
+def test_a_process_that_reuses_the_pid_is_not_signaled(monkeypatch):
     process = OwnedProcess(["/bin/sh", "-c", ":"])
     process.wait()
     sent = []

@@ -1,4 +1,4 @@
-"""What was defined in a notebook, or in a module that has changed since, arrives in another Python as it is here."""
+"""Test that code defined in a notebook is pickled by value, so that another Python process can run it."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ except ZeroDivisionError:
 """
 
 
-def elsewhere(data: bytes) -> str:
-    """What another Python prints that calls the packed function with 20."""
+def run_in_subprocess(data: bytes) -> str:
+    """Call the packed function with 20 in a new Python process, and return that process's output."""
     return subprocess.run([sys.executable, "-c", READS], input=data, capture_output=True, check=True).stdout.decode()
 
 
 @pytest.fixture
 def module(monkeypatch):
-    """A module that no file has, as a cell of a notebook."""
+    """Return a function that builds a module without a file from source code, as a notebook cell does."""
 
     def make(source: str) -> types.ModuleType:
         made = types.ModuleType("only_here")
@@ -43,28 +43,28 @@ def module(monkeypatch):
     return make
 
 
-def test_a_function_takes_its_module_along(module):
+def test_a_function_is_packed_with_the_globals_of_its_module(module):
     made = module("step = 22\ndef work(number):\n    return number + step\n")
-    assert elsewhere(packing.pack("work", made.work, [made.work])) == "42\n"
+    assert run_in_subprocess(packing.pack("work", made.work, [made.work])) == "42\n"
 
 
 def test_a_traceback_shows_the_lines_of_a_cell(module):
     made = module("def work(number):\n    return number / 0  # a slip\n")
-    assert "return number / 0  # a slip" in elsewhere(packing.pack("work", made.work, [made.work]))
+    assert "return number / 0  # a slip" in run_in_subprocess(packing.pack("work", made.work, [made.work]))
 
 
-def test_what_lives_in_this_process_cannot_leave_it(module):
+def test_a_function_that_uses_an_unpicklable_object_is_rejected(module):
     made = module("import threading\nlock = threading.Lock()\ndef work(number):\n    return lock\n")
     with pytest.raises(LearnerError, match="work cannot be sent to another process") as caught:
         packing.pack("work", made.work, [made.work])
     assert caught.value.do == packing.INSIDE
 
 
-def test_a_class_goes_by_name_although_its_library_gives_a_wrong_one(module):
+def test_a_library_class_with_an_incorrect_module_attribute_is_packed_by_reference(module):
     made = module("from confluent_kafka import Producer\ndef work(number):\n    return Producer.__module__\n")
     assert made.Producer.__module__ not in sys.modules
-    assert elsewhere(packing.pack("work", made.work, [made.work])) == "cimpl\n"
+    assert run_in_subprocess(packing.pack("work", made.work, [made.work])) == "cimpl\n"
 
 
-def test_libraries_and_this_package_go_by_name():
+def test_libraries_and_labsupport_are_packed_by_reference():
     assert packing.modules_of([subprocess.Popen, pytest.fixture, packing.pack, LearnerError]) == []

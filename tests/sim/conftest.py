@@ -1,4 +1,4 @@
-"""The Rafts of the tests: one right, thirteen wrong."""
+"""Provide the Raft implementations that the simulator's tests use: one correct, and thirteen with a known bug."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ RAFTS = pathlib.Path(__file__).resolve().parent / "rafts"
 
 
 def load(name):
-    """The module tests/sim/rafts/<name>.py; wrong/<name>.py builds on right.py."""
+    """Import tests/sim/rafts/<name>.py. The modules in wrong/ import right.py, so the folder is put on `sys.path`."""
     if str(RAFTS) not in sys.path:
         sys.path.insert(0, str(RAFTS))
     if "/" not in name:
@@ -26,13 +26,13 @@ def load(name):
 
 @pytest.fixture
 def raft():
-    """Load one of the Rafts by name."""
+    """Return a function that imports a Raft module by name."""
     return load
 
 
 @pytest.fixture
 def scenario():
-    """Everything that `explore` needs to know about a Raft but its class."""
+    """Return the keyword arguments that `explore` needs in addition to a Raft class."""
     right, properties = load("right"), load("properties")
     return {
         "clients": {"c1": right.Client, "c2": right.Client},

@@ -1,4 +1,4 @@
-"""A cluster that is led by hand: what can happen is offered, everything can be taken back, and runs are repeated."""
+"""Test `ByHand`, which lets the user choose each step of a simulation, undo steps and replay recorded runs."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def words(hand: ByHand) -> list[str]:
     return [choice.words for choice in hand.choices]
 
 
-def test_what_can_happen_is_offered_and_nothing_else_happens():
+def test_every_possible_step_is_offered_and_only_the_chosen_step_runs():
     hand = ByHand(PAIR)
     assert words(hand) == [
         "deliver rap(number=1) from knocker to door",
@@ -85,7 +85,7 @@ def test_what_can_happen_is_offered_and_nothing_else_happens():
     assert [event.kind for event in hand.trace] == ["start", "send", "start", "deliver", "send", "deliver"]
 
 
-def test_a_lost_message_never_arrives_and_a_repeated_one_arrives_twice():
+def test_a_dropped_message_is_never_delivered_and_a_duplicate_is_delivered_twice():
     hand = ByHand(PAIR).take("lose rap")
     assert not [each for each in words(hand) if "deliver" in each]
     assert str(hand.trace[-1]).endswith("door never receives rap(number=1) from knocker (dropped)")
@@ -95,7 +95,7 @@ def test_a_lost_message_never_arrives_and_a_repeated_one_arrives_twice():
     assert hand["knocker"].heard == 2
 
 
-def test_a_step_back_makes_the_nodes_what_they_were_and_forward_what_they_became():
+def test_moving_backward_and_forward_restores_the_choices_and_the_trace():
     hand = ByHand(PAIR)
     seen = [(words(hand), hand.trace.digest())]
     for choice in ("timer", "deliver", "crash door", "restart door", "deliver", "deliver who", "lose"):
@@ -108,14 +108,14 @@ def test_a_step_back_makes_the_nodes_what_they_were_and_forward_what_they_became
     assert hand.forward().place == 6
 
 
-def test_another_choice_in_the_past_forgets_what_came_after_and_the_same_one_does_not():
+def test_after_an_undo_only_a_different_choice_discards_the_later_steps():
     hand = ByHand(PAIR).take("deliver").take("deliver who").back(2)
     assert (hand.take("deliver").place, hand.last) == (1, 2)
     hand.back()
     assert (hand.take("lose").place, hand.last) == (1, 1)
 
 
-def test_requests_can_be_given_up_and_sleeps_end():
+def test_request_timeouts_and_wake_ups_can_be_chosen_as_steps():
     hand = ByHand({"n1": Door}, clients={"c1": Asker})
     hand.take("c1 times out waiting for n1 to respond to rap")
     assert hand["c1"].got == "a timeout"
@@ -124,7 +124,7 @@ def test_requests_can_be_given_up_and_sleeps_end():
     assert hand.go(0)["c1"].got == "nothing"
 
 
-def test_after_a_violation_there_is_only_the_way_back():
+def test_no_step_is_offered_after_a_violation_until_it_is_undone():
     hand = ByHand({"knocker": Counter, "door": Door}, properties=[HeardOnce]).take("timer")
     for _ in range(4):
         hand.take("deliver")
@@ -134,7 +134,7 @@ def test_after_a_violation_there_is_only_the_way_back():
     assert hand.back().world.violation is None and "deliver who_is_there" in repr(hand)
 
 
-def test_what_goes_wrong_in_a_handler_is_shown_and_can_be_taken_back():
+def test_an_exception_in_a_handler_is_reported_and_can_be_undone():
     class Clumsy(Door):
         def on_rap(self, message, sender, ctx):
             raise ValueError("the door is stuck")
@@ -144,7 +144,7 @@ def test_what_goes_wrong_in_a_handler_is_shown_and_can_be_taken_back():
     assert hand.back().world.violation is None
 
 
-def test_the_run_of_a_world_can_be_gone_back_through():
+def test_the_trace_of_a_world_can_be_replayed_and_rewound():
     world = World(PAIR, seed=5, faults=Faults(loss=0.3))
     world.run(until_s=5)
     hand = ByHand(PAIR, seed=5, after=world.trace)
@@ -154,7 +154,7 @@ def test_the_run_of_a_world_can_be_gone_back_through():
         ByHand({"a": Door}, after=world.trace)
 
 
-def test_what_a_search_has_found_can_be_gone_back_through_and_left(raft, scenario):
+def test_a_counterexample_can_be_rewound_and_continued_with_another_step(raft, scenario):
     wrong = raft("wrong/ack_of_the_wrong_peer")
     kind = next(each for each in vars(wrong).values() if isinstance(each, type) and each.__module__ == wrong.__name__)
     found = explore(kind, **scenario).finding
@@ -168,7 +168,7 @@ def test_what_a_search_has_found_can_be_gone_back_through_and_left(raft, scenari
     assert hand.go(0).forward(99).place == hand.last
 
 
-def test_what_cannot_happen_is_refused_with_what_can():
+def test_an_impossible_step_is_rejected():
     with pytest.raises(LearnerError, match="'deliver nothing' cannot happen now"):
         ByHand(PAIR).take("deliver nothing")
     with pytest.raises(LearnerError, match="0 cannot happen now"):
@@ -179,7 +179,7 @@ def test_what_cannot_happen_is_refused_with_what_can():
         hand.take(before).take(before)
 
 
-def test_all_of_a_raft_can_be_led_by_hand(raft):
+def test_a_raft_election_can_be_run_step_by_step(raft):
     right = raft("right")
     hand = ByHand(right.Raft, nodes=3)
     hand.take("timer 'election' of n1")
@@ -189,7 +189,7 @@ def test_all_of_a_raft_can_be_led_by_hand(raft):
     assert hand.forward(99)["n1"].role == "leader"
 
 
-def test_all_that_is_under_way_to_a_node_arrives_or_is_lost_at_once():
+def test_one_choice_delivers_or_drops_all_messages_in_flight_to_a_node():
     class Eager(Knocker):
         def on_start(self, ctx):
             super().on_start(ctx)
@@ -199,7 +199,7 @@ def test_all_that_is_under_way_to_a_node_arrives_or_is_lost_at_once():
     assert hand.place == 2 and [event.fields["number"] for event in hand.trace.of_kind("deliver")] == [1, 2]
     hand.take("all messages to knocker are lost")
     assert hand.last == 4 and hand["knocker"].heard == 0 and not any(word.startswith("all") for word in words(hand))
-    assert hand.back(4).take("all messages to door arrive").last == 4  # what was taken back is still known
+    assert hand.back(4).take("all messages to door arrive").last == 4  # The undone steps are still stored.
 
 
 def test_a_step_can_still_be_chosen_by_the_wording_of_earlier_releases():

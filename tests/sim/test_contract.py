@@ -1,4 +1,4 @@
-"""What a node may do, and what is said when it does something else."""
+"""Test the `Node` and `Context` API in the simulator, and the error messages for a node that misuses it."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def run(kind, **options):
     return world
 
 
-def test_a_class_may_get_a_handler_after_its_first_run():
+def test_a_handler_can_be_added_to_a_class_after_its_first_run():
     class Growing(Node):
         def on_start(self, ctx):
             ctx.send(ctx.me, Ask(3))
@@ -66,7 +66,7 @@ def test_a_class_may_get_a_handler_after_its_first_run():
     assert run(Growing)["n1"].heard == 3
 
 
-def test_a_request_is_answered_and_a_late_answer_is_dropped():
+def test_rpc_returns_the_response_or_times_out_and_drops_a_late_response():
     class Asker(Node):
         async def on_start(self, ctx):
             self.seen = []
@@ -83,7 +83,7 @@ def test_a_request_is_answered_and_a_late_answer_is_dropped():
     assert run(Asker)["n1"].seen == [8, "n2 did not respond to ask within 0 s", 0.5]
 
 
-def test_an_error_for_an_answer_is_raised_where_it_is_awaited():
+def test_an_error_response_raises_request_failed_in_the_caller():
     class Refuses(Node):
         def on_ask(self, message, sender, ctx):
             ctx.reply(message, Error(22, "not the expected value"))
@@ -100,7 +100,7 @@ def test_an_error_for_an_answer_is_raised_where_it_is_awaited():
     assert world["n1"].seen == (22, True, "precondition-failed (code 22): not the expected value")
 
 
-def test_a_spawned_coroutine_begins_when_the_handler_stops():
+def test_a_spawned_coroutine_starts_after_the_handler_returns():
     class Spawner(Node):
         def on_start(self, ctx):
             self.order = []
@@ -113,7 +113,7 @@ def test_a_spawned_coroutine_begins_when_the_handler_stops():
     assert run(Spawner)["n1"].order == ["handler", "spawned"]
 
 
-def test_a_handler_may_spawn_thousands():
+def test_a_handler_can_spawn_thousands_of_coroutines():
     class Spawner(Node):
         def on_start(self, ctx):
             self.begun = 0
@@ -127,7 +127,7 @@ def test_a_handler_may_spawn_thousands():
     assert run(Spawner)["n1"].begun == 3000
 
 
-def test_a_timer_is_set_anew_and_cancelled():
+def test_a_timer_can_be_reset_and_canceled():
     class Timed(Node):
         def on_start(self, ctx):
             self.gone_off = []
@@ -142,7 +142,7 @@ def test_a_timer_is_set_anew_and_cancelled():
     assert run(Timed)["n1"].gone_off == [("a", 2.0)]
 
 
-def test_what_was_not_saved_is_gone_after_a_crash():
+def test_a_crash_loses_unsaved_state():
     class Forgetful(Node):
         def on_start(self, ctx):
             self.saved, self.kept = ctx.load("count", 0), 0
@@ -164,7 +164,7 @@ def test_what_was_not_saved_is_gone_after_a_crash():
 HEARD = []
 
 
-def test_what_nodes_keep_beside_themselves_is_neither_shared_nor_survives_a_crash():
+def test_globals_and_class_attributes_are_private_to_a_node_and_lost_in_a_crash():
     class Keeps(Node):
         heard = 0
 
@@ -185,7 +185,7 @@ def test_what_nodes_keep_beside_themselves_is_neither_shared_nor_survives_a_cras
     assert (HEARD, Keeps.heard) == ([], 0)
 
 
-def test_a_suspended_handler_does_not_survive_a_crash_not_even_its_finally():
+def test_the_finally_block_of_a_handler_suspended_at_a_crash_cannot_save():
     class Clings(Node):
         async def on_start(self, ctx):
             if ctx.load("lives", 0) == 0:
@@ -199,7 +199,7 @@ def test_a_suspended_handler_does_not_survive_a_crash_not_even_its_finally():
     assert world.hosts["n1"].disk == {"lives": 1}
 
 
-def test_what_is_saved_and_loaded_is_a_copy():
+def test_save_and_load_copy_their_values():
     class Saver(Node):
         def on_start(self, ctx):
             log = [{"term": 1}]
@@ -214,7 +214,7 @@ def test_what_is_saved_and_loaded_is_a_copy():
     assert run(Saver)["n1"].log == [{"term": 2}, {"term": 3}]
 
 
-def test_clocks_can_be_wrong():
+def test_clock_skew_affects_a_nodes_time_and_timers():
     from labsupport.node.faults import Skew
 
     class Clock(Node):
@@ -229,10 +229,12 @@ def test_clocks_can_be_wrong():
     assert [event.at_s for event in world.trace if event.kind == "timer"] == [0.5]
 
 
-# ------------------------------------------------------------------------------------------------ what is said
+# ---------------------------------------------------------------------------------------------- error messages
 
 
 def starts(act):
+    """Return a node class whose `on_start` returns ``act(self, ctx)``."""
+
     class Wrong(Node):
         def on_start(self, ctx):
             return act(self, ctx)
@@ -244,6 +246,8 @@ def starts(act):
 
 
 def starts_async(act):
+    """Return a node class whose `on_start` awaits ``act(ctx)``."""
+
     class Wrong(Node):
         async def on_start(self, ctx):
             await act(ctx)
@@ -266,7 +270,7 @@ class NoTimer(Node):
 
 
 @pytest.mark.parametrize(
-    "kind, said",
+    "kind, expected",
     [
         (
             starts(lambda self, ctx: ctx.send("n2", Unheard())),
@@ -294,14 +298,14 @@ class NoTimer(Node):
         (NoTimer, "NoTimer has no on_timer"),
     ],
 )
-def test_a_mistake_is_explained(kind, said):
-    with pytest.raises(LearnerError, match=f"(?s){said}") as caught:
+def test_misuse_of_the_node_api_is_explained_with_advice_and_the_last_events(kind, expected):
+    with pytest.raises(LearnerError, match=f"(?s){expected}") as caught:
         run(kind)
     assert caught.value.do
     assert "The last events:" in str(caught.value)
 
 
-def test_the_real_functions_are_back_after_a_run():
+def test_patched_standard_library_functions_are_restored_after_a_run():
     before = (time.sleep, random.random, sleep, datetime.datetime, date)
     run(Quiet)
     assert (time.sleep, random.random, sleep, datetime.datetime, date) == before
@@ -318,21 +322,21 @@ def seeded(*seed, **named):
     return random.random()
 
 
-CHANCE = {
+RANDOM_SOURCES = {
     "random": lambda: random.random(),
-    "a stream": lambda: [random.Random().random(), random.Random(None).random()],
-    "the system's": lambda: random.SystemRandom().randint(1, 10**9),
+    "unseeded Random": lambda: [random.Random().random(), random.Random(None).random()],
+    "SystemRandom": lambda: random.SystemRandom().randint(1, 10**9),
     "uuid4": lambda: str(uuid.uuid4()),
     "uuid1": lambda: str(uuid.uuid1()),
     "secrets": lambda: [secrets.token_hex(8), secrets.token_urlsafe(), secrets.randbelow(10**9), secrets.choice("abc")],
     "bytes": lambda: [os.urandom(8).hex(), secrets.token_hex(nbytes=8)],
-    "what a handler imports": imported,
-    "a seed that is none": lambda: [seeded(), seeded(None), seeded(a=None)],
+    "import inside a handler": imported,
+    "seed(None)": lambda: [seeded(), seeded(None), seeded(a=None)],
 }
 
 
-@pytest.mark.parametrize("draw", CHANCE.values(), ids=CHANCE)
-def test_pythons_own_chance_comes_from_the_worlds_seed(draw):
+@pytest.mark.parametrize("draw", RANDOM_SOURCES.values(), ids=RANDOM_SOURCES)
+def test_standard_library_randomness_is_determined_by_the_worlds_seed(draw):
     class Draws(Node):
         def on_start(self, ctx):
             self.drawn = draw()
@@ -344,7 +348,7 @@ def test_pythons_own_chance_comes_from_the_worlds_seed(draw):
     assert first["n1"].drawn == again["n1"].drawn not in (other["n1"].drawn, first["n2"].drawn)
 
 
-def test_pythons_own_clocks_show_the_time_of_the_node():
+def test_standard_library_clocks_return_the_nodes_virtual_time():
     class Looks(Node):
         async def on_start(self, ctx):
             await ctx.sleep(3)
@@ -358,7 +362,7 @@ def test_pythons_own_clocks_show_the_time_of_the_node():
     assert world["n2"].today == (second, second.replace(tzinfo=datetime.timezone.utc), second.date())
 
 
-def test_a_class_with_a_forbidden_call_can_be_used_otherwise():
+def test_patched_date_and_random_classes_still_support_construction_and_isinstance():
     class Uses(Node):
         def on_start(self, ctx):
             self.day = date(2026, 1, 2)
@@ -378,7 +382,7 @@ class Loops(Node):
                 break
 
 
-def test_a_handler_that_does_not_return_is_ended(monkeypatch):
+def test_the_watchdog_interrupts_a_handler_that_never_returns(monkeypatch):
     monkeypatch.setattr(watchdog, "MOST_S", 0.2)
     monkeypatch.setattr(watchdog, "PERIOD_S", 0.05)
     with pytest.raises(LearnerError, match=r"did not return.*on_start, line \d+") as caught:
@@ -390,7 +394,7 @@ def test_a_handler_that_does_not_return_is_ended(monkeypatch):
         explore(Loops, states=0, schedules=40)
 
 
-def test_a_long_run_of_short_handlers_is_not_ended(monkeypatch):
+def test_the_watchdog_does_not_interrupt_a_long_run_of_short_handlers(monkeypatch):
     class Busy(Node):
         def on_start(self, ctx):
             self.until = time_of_work() + 0.3
@@ -401,7 +405,7 @@ def test_a_long_run_of_short_handlers_is_not_ended(monkeypatch):
             if time_of_work() > self.until:
                 ctx.cancel_timer("again")
 
-    time_of_work = time.process_time  # not one of those that are watched: this test needs the real one
+    time_of_work = time.process_time  # The simulator does not patch this clock, so it returns real CPU time.
     monkeypatch.setattr(watchdog, "MOST_S", 0.05)
     monkeypatch.setattr(watchdog, "PERIOD_S", 0.01)
     World(Busy, nodes=1).run()
@@ -459,13 +463,13 @@ class Slips(Property):
 """
 
 
-def test_an_exception_in_a_property_is_shown_where_it_is():
+def test_an_exception_in_a_property_is_reported_with_its_location():
     exec(compile(ANOTHER_CELL, "another cell", "exec"), cell := {})
     with pytest.raises(RunFailed, match=r"KeyError\('trem'\) in heard, line 8"):
         run(starts(lambda self, ctx: ctx.note("up", term=1)), properties=[cell["Slips"]])
 
 
-def test_a_handler_with_wrong_arguments_is_refused_when_the_class_is_made():
+def test_a_handler_with_the_wrong_signature_is_rejected_at_class_definition():
     with pytest.raises(LearnerError, match=r"on_ask\(self, message, sender, ctx\)"):
 
         class Wrong(Node):
@@ -473,7 +477,7 @@ def test_a_handler_with_wrong_arguments_is_refused_when_the_class_is_made():
                 pass
 
 
-def test_a_handler_of_no_message_is_refused_with_the_name_that_was_meant():
+def test_a_handler_for_an_unknown_message_type_is_rejected_with_a_suggestion():
     class Wrong(Node):
         def on_anser(self, message, sender, ctx):
             pass
@@ -486,7 +490,7 @@ def test_a_handler_of_no_message_is_refused_with_the_name_that_was_meant():
 
 
 class Forgets(Node):
-    """Asks, and does not await the answer."""
+    """Call `ctx.rpc` without awaiting it."""
 
     def on_start(self, ctx):
         ctx.rpc(ctx.peers[0], Ask(1))
@@ -504,7 +508,7 @@ class UsesTheAnswer(Node):
 
 
 class ReadsAToken(Node):
-    """Read a field whose name is also an attribute of the runner's `Wait`."""
+    """Read a field whose name the runner could also have used for an attribute of its `Wait`."""
 
     def on_start(self, ctx):
         ctx.note("granted", token=ctx.rpc(ctx.peers[0], Ask(1)).token)
@@ -523,7 +527,7 @@ class Returns(Node):
 
 
 @pytest.mark.parametrize(
-    ("kind", "said"),
+    ("kind", "expected"),
     [
         (Forgets, r"on_start, line \d+, called ctx.rpc\(...\), but the result was never awaited: ctx.rpc\(ctx.peers"),
         (ForgetsToSleep, r"called ctx.sleep\(...\), but the result was never awaited"),
@@ -533,8 +537,8 @@ class Returns(Node):
         (Returns, "without awaiting it"),
     ],
 )
-def test_a_missing_or_repeated_await_is_reported(kind, said):
-    with pytest.raises(LearnerError, match=said):
+def test_a_missing_or_repeated_await_is_reported(kind, expected):
+    with pytest.raises(LearnerError, match=expected):
         World(kind, nodes=2).run(until_s=3)
 
 
@@ -569,6 +573,18 @@ def test_reading_a_field_from_an_awaited_call_is_explained(kind, expected):
         World(kind, nodes=1).run(until_s=3)
 
 
+@pytest.mark.parametrize("field", ["token", "dest", "what", "seconds"])
+def test_an_awaited_call_does_not_return_the_runners_value_for_a_field(field):
+    class ReadsAField(ReadsTheCall):
+        async def on_start(self, ctx):
+            call = ctx.rpc(ctx.me, Ask(1))
+            await call
+            ctx.note("answered", value=getattr(call, field))
+
+    with pytest.raises(LearnerError, match=rf"accessed \.{field} on the object that ctx\.rpc"):
+        World(ReadsAField, nodes=1).run(until_s=3)
+
+
 def test_another_attribute_error_in_a_coroutine_is_reported_unchanged():
     class ReadsAMissingAttribute(Node):
         async def on_start(self, ctx):
@@ -580,7 +596,7 @@ def test_another_attribute_error_in_a_coroutine_is_reported_unchanged():
 
 
 class AsksLater(Node):
-    """Prepares its questions, and is content with the first answer."""
+    """Create one RPC per peer, but await only the first."""
 
     async def on_start(self, ctx):
         for question in [ctx.rpc(peer, Ask(1)) for peer in ctx.peers]:
@@ -591,5 +607,5 @@ class AsksLater(Node):
         ctx.reply(message, Answer(2))
 
 
-def test_what_is_awaited_later_or_not_needed_any_more_is_no_mistake():
+def test_an_rpc_may_be_awaited_later_or_abandoned():
     World(AsksLater, nodes=3).run(until_s=3)

@@ -1,4 +1,4 @@
-"""The searches find what is wrong, shrink it and show it again, and accuse nobody who is right."""
+"""Test that the searches find, shrink and replay violations, and report none for a correct implementation."""
 
 from __future__ import annotations
 
@@ -21,25 +21,25 @@ from labsupport.sim.world import World
 from labsupport.workloads.linearizable import Linearizable
 
 
-def test_two_leaders_of_one_term_are_found_exhaustively_in_six_steps(raft, scenario):
+def test_the_exhaustive_search_finds_two_leaders_of_one_term_in_six_steps(raft, scenario):
     done = explore(raft("wrong/two_votes_in_a_term").Wrong, **scenario, schedules=0)
     assert done.finding.broken == "OneLeaderPerTerm" and len(done.finding.steps) == 6
     assert not done and "both lead in term 1" in str(done)
 
 
-# One for each property; `bench worlds` finds all thirteen.
-KNOWN = {
+# There is one buggy Raft for each safety property. `bench worlds` searches all thirteen.
+VIOLATED_PROPERTY = {
     "always_truncates": "EqualEntries",
     "duplicate_votes": "OneLeaderPerTerm",
     "stale_leader_read": "FreshReads",
 }
 
 
-@pytest.mark.parametrize("name", KNOWN)
-def test_a_wrong_raft_is_found_and_shrunk_to_a_run_that_fails_again(name, raft, scenario):
+@pytest.mark.parametrize("name", VIOLATED_PROPERTY)
+def test_a_raft_bug_is_found_and_shrunk_to_a_replayable_counterexample(name, raft, scenario):
     done = explore(raft(f"wrong/{name}").Wrong, **scenario, states=0, schedules=200)
     found = done.finding
-    assert found.broken == KNOWN[name]
+    assert found.broken == VIOLATED_PROPERTY[name]
     assert 0 < len(found.steps) <= 60
     again = found.replay()
     assert (again.violation.name, again.violation.sentence) == (found.broken, found.sentence)
@@ -47,20 +47,20 @@ def test_a_wrong_raft_is_found_and_shrunk_to_a_run_that_fails_again(name, raft, 
     assert found.replay(len(found.steps) - 1).violation is None
 
 
-def test_a_run_of_more_than_a_thousand_events_is_shrunk_as_far(raft, scenario):
-    kept = Scenario(raft("wrong/no_prev_term_check").Wrong, (3, 5), scenario["clients"], scenario["properties"])
-    worlds = (swarm.run(kept, seed) for seed in range(500))
+def test_a_run_of_over_a_thousand_events_is_shrunk_to_at_most_sixty_steps(raft, scenario):
+    setup = Scenario(raft("wrong/no_prev_term_check").Wrong, (3, 5), scenario["clients"], scenario["properties"])
+    worlds = (swarm.run(setup, seed) for seed in range(500))
     found = of_world(next(world for world in worlds if world.violation is not None and world.events > 1000))
     assert 0 < len(found.steps) <= 60
     assert found.replay().violation.sentence == found.sentence
 
 
-def test_a_raft_that_never_elects_is_found_by_asking_for_progress(raft, scenario):
+def test_a_raft_that_stops_electing_leaders_violates_the_liveness_property(raft, scenario):
     done = explore(raft("wrong/vote_not_reset").Wrong, **scenario, states=0, schedules=100)
     assert done.finding.broken == "CommitsInTheEnd"
 
 
-def test_the_right_raft_is_not_accused(raft, scenario):
+def test_no_violation_is_reported_for_the_correct_raft(raft, scenario):
     done = explore(raft("right").Raft, **scenario, states=500, schedules=40)
     assert done, str(done)
     assert (
@@ -69,7 +69,7 @@ def test_the_right_raft_is_not_accused(raft, scenario):
     )
 
 
-def test_a_search_that_reaches_nothing_does_not_pass(raft, scenario):
+def test_a_search_fails_if_a_required_note_never_occurs(raft, scenario):
     class Idle(raft("right").Raft):
         def await_election(self, ctx):
             pass
@@ -96,8 +96,8 @@ class Got:
     value: int | None = None
 
 
-class Copies(Node):
-    """A register of which each node has a copy, and tells the others later."""
+class AsyncRegister(Node):
+    """Replicate a register asynchronously: acknowledge each write first, and then forward it to the peers."""
 
     value = None
 
@@ -135,26 +135,27 @@ class PutsFew(Property):
         return "too many puts" if len(world.trace.notes("put")) > 3 else ""
 
 
-def test_a_property_that_looks_at_the_trace_sees_one():
-    assert explore(Copies, properties=[PutsFew], **SMALL).finding.broken == "PutsFew"
+def test_a_property_can_read_the_trace_during_a_search():
+    assert explore(AsyncRegister, properties=[PutsFew], **SMALL).finding.broken == "PutsFew"
 
 
-def test_copies_that_learn_of_a_write_later_are_not_linearizable():
-    finding = explore(Copies, properties=[Linearizable()], **SMALL).finding
+def test_an_asynchronously_replicated_register_is_not_linearizable():
+    finding = explore(AsyncRegister, properties=[Linearizable()], **SMALL).finding
     assert finding.broken == "Linearizable" and ("stale read" in str(finding) or "lost write" in str(finding))
-    world = World(Copies, nodes=1, clients=SMALL["clients"], properties=[Linearizable()])
+    world = World(AsyncRegister, nodes=1, clients=SMALL["clients"], properties=[Linearizable()])
     world.run()
     assert world.finish() is None
 
 
-def test_a_client_that_does_not_see_its_own_write_has_lost_it():
-    class Forgets(Copies):
+def test_a_read_that_misses_the_clients_own_write_is_reported_as_a_lost_write():
+    class Forgets(AsyncRegister):
         def on_put(self, message, sender, ctx):
             ctx.reply(message, Got())
 
     class Looks(Node):
         async def on_start(self, ctx):
-            for kind, question in (("write", Put(1)), ("read", Get())):  # the second leaves when the first is answered
+            # The client sends the read as soon as the write is acknowledged.
+            for kind, question in (("write", Put(1)), ("read", Get())):
                 asked = ctx.call(kind, value=getattr(question, "value", None))
                 ctx.returned(asked, (await ctx.rpc("n1", question)).value)
 
@@ -163,7 +164,7 @@ def test_a_client_that_does_not_see_its_own_write_has_lost_it():
     assert "lost write" in world.finish().sentence
 
 
-# ------------------------------------------------------------------------------------------------ the code's own faults
+# --------------------------------------------------------------------------------------- nondeterminism and exceptions
 
 
 @message
@@ -183,7 +184,7 @@ class Gossip(Node):
 
 class Unrepeatable(Gossip):
     def on_hello(self, message, sender, ctx):
-        self.number = time.process_time_ns()  # which nobody watches
+        self.number = time.process_time_ns()  # The simulator does not patch this clock.
         ctx.note("number", value=self.number)
 
 
@@ -197,7 +198,7 @@ class Unsorted(Gossip):
         pass
 
 
-def test_a_run_that_depends_on_the_order_of_a_set_is_told():
+def test_a_run_that_depends_on_set_iteration_order_is_reported():
     with pytest.raises(
         LearnerError, match=r"Seed 0 produces a different run in another process.*walks past="
     ) as caught:
@@ -205,7 +206,7 @@ def test_a_run_that_depends_on_the_order_of_a_set_is_told():
     assert "sorted" in caught.value.do
 
 
-class SaysASet(Property):
+class ReportsASet(Property):
     def __init__(self):
         self.words = {f"{word}{word}" for word in "abcdefgh"}
 
@@ -213,8 +214,8 @@ class SaysASet(Property):
         return f"{self.words} are never right"
 
 
-def test_a_property_may_show_a_set():
-    assert explore(Gossip, states=0, schedules=2, properties=[SaysASet]).finding.broken == "SaysASet"
+def test_a_set_in_a_violation_message_is_not_reported_as_nondeterminism():
+    assert explore(Gossip, states=0, schedules=2, properties=[ReportsASet]).finding.broken == "ReportsASet"
 
 
 class Knocks(Gossip):
@@ -227,11 +228,11 @@ class Knocks(Gossip):
         ctx.send(name[1], Hello(1))
 
 
-def test_a_timer_with_a_tuple_for_its_name_is_the_same_in_another_process():
+def test_a_tuple_as_a_timer_name_is_not_reported_as_nondeterminism():
     assert explore(Knocks, states=0, schedules=2)
 
 
-def test_what_only_one_process_can_have_is_refused():
+def test_a_node_class_with_an_unpicklable_attribute_is_rejected():
     class Held(Gossip):
         lock = threading.Lock()
 
@@ -239,14 +240,14 @@ def test_what_only_one_process_can_have_is_refused():
         explore(Held, states=20, schedules=2)
 
 
-def test_a_run_that_does_not_repeat_is_told():
+def test_the_random_search_reports_a_nondeterministic_node():
     with pytest.raises(
         LearnerError, match=r"Seed 0 produces a different run in another process, starting at event \d+"
     ):
         explore(Unrepeatable, states=0, schedules=2)
 
 
-def test_the_exhaustive_search_tells_that_one_path_leads_to_two_states():
+def test_the_exhaustive_search_reports_a_nondeterministic_node():
     with pytest.raises(LearnerError, match="to two different states"):
         explore(Unrepeatable, states=500, schedules=0)
 
@@ -254,8 +255,8 @@ def test_the_exhaustive_search_tells_that_one_path_leads_to_two_states():
 LAST = 0
 
 
-class CountsBeside(Gossip):
-    """Counts what it hears where all nodes would find it if they were not processes."""
+class CountsInAGlobal(Gossip):
+    """Count received messages in a global variable, which the simulator must keep separate for each node."""
 
     def on_hello(self, message, sender, ctx):
         global LAST
@@ -270,20 +271,20 @@ class HeardBoth(Property):
         return "one node has heard both" if facts["count"] == 2 else ""
 
 
-def test_one_note_may_stand_without_a_comma():
+def test_hears_and_sometimes_accept_a_string_instead_of_a_tuple():
     class Heard(HeardBoth):
         hears = "heard"
 
-    done = explore(CountsBeside, nodes=3, schedules=0, properties=[Heard], sometimes="heard")
+    done = explore(CountsInAGlobal, nodes=3, schedules=0, properties=[Heard], sometimes="heard")
     assert len(done.finding.steps) == 2 and not done.unreached
 
 
-def test_what_a_node_keeps_in_a_global_is_its_own():
-    assert World(CountsBeside, nodes=2, properties=[HeardBoth]).run() is None
-    assert len(explore(CountsBeside, nodes=3, schedules=0, properties=[HeardBoth]).finding.steps) == 2
+def test_each_node_has_its_own_globals_in_a_world_and_in_a_search():
+    assert World(CountsInAGlobal, nodes=2, properties=[HeardBoth]).run() is None
+    assert len(explore(CountsInAGlobal, nodes=3, schedules=0, properties=[HeardBoth]).finding.steps) == 2
 
 
-def test_an_exception_in_a_handler_is_a_finding_like_any_other():
+def test_an_exception_in_a_handler_is_reported_as_a_counterexample():
     class Breaks(Gossip):
         def on_hello(self, message, sender, ctx):
             if self.seen:
@@ -294,17 +295,17 @@ def test_an_exception_in_a_handler_is_a_finding_like_any_other():
     assert done.finding.broken == "KeyError in on_hello" and len(done.finding.steps) == 2
 
 
-# ------------------------------------------------------------------------------------------------ the parts
+# ---------------------------------------------------------------------------------------- search components
 
 
-def test_a_state_space_that_ends_is_known_to_have_ended():
+def test_the_search_of_a_finite_state_space_is_reported_as_complete():
     done = exhaustive.climb(Scenario(Gossip, (2,)), nodes=2)
     assert done.complete and done.failed is None and done.states > 3
 
 
-def test_the_order_of_what_a_property_hears_is_tried_both_ways():
+def test_the_search_tries_both_orders_of_the_notes_that_a_property_observes():
     class Lock(Node):
-        """n1 holds a lock and gives it up; n2 takes it without asking: wrong only if it comes first."""
+        """Release a lock on n1 and take it unconditionally on n2, which is a violation only if n2 acts first."""
 
         def on_start(self, ctx):
             ctx.set_timer("act", 1)
@@ -327,7 +328,7 @@ def test_the_order_of_what_a_property_hears_is_tried_both_ways():
 
 
 @pytest.mark.long
-def test_stages_lead_to_figure_8(raft, scenario):
+def test_a_staged_search_finds_the_figure_8_bug(raft, scenario):
     figure_8 = raft("figure_8")
     given = {"nodes": 3, "clients": {"c1": figure_8.Writer}, "properties": scenario["properties"][:2]}
     done = explore(raft("wrong/figure_8").Wrong, **given, stages=figure_8.STAGES)
@@ -336,28 +337,28 @@ def test_stages_lead_to_figure_8(raft, scenario):
 
 
 @pytest.mark.long
-def test_a_right_raft_survives_figure_8(raft, scenario):
+def test_the_correct_raft_passes_the_figure_8_stages(raft, scenario):
     figure_8 = raft("figure_8")
     given = {"nodes": 3, "clients": {"c1": figure_8.Writer}, "properties": scenario["properties"][:2]}
     done = explore(raft("right").Raft, **given, stages=figure_8.STAGES)
     assert done and not done.unreached, str(done)
 
 
-def test_stages_that_are_not_reached_have_shown_nothing(raft, scenario):
+def test_a_staged_search_fails_if_a_stage_is_not_reached(raft, scenario):
     done = explore(
         raft("right").Raft, nodes=3, stages=[SearchStage("a king", lambda world: False, limits=SearchLimits(states=20))]
     )
     assert not done and "no run contained any a king" in str(done)
 
 
-def test_a_seed_draws_the_same_plan_and_the_same_run(raft, scenario):
-    kept = Scenario(raft("right").Raft, (3, 5), scenario["clients"], scenario["properties"])
+def test_the_same_seed_generates_the_same_fault_plan_and_trace(raft, scenario):
+    setup = Scenario(raft("right").Raft, (3, 5), scenario["clients"], scenario["properties"])
     for seed in range(4):
-        assert swarm.draw(kept, seed) == swarm.draw(kept, seed)
-        assert swarm.run(kept, seed).trace.digest() == swarm.run(kept, seed).trace.digest()
+        assert swarm.draw(setup, seed) == swarm.draw(setup, seed)
+        assert swarm.run(setup, seed).trace.digest() == swarm.run(setup, seed).trace.digest()
 
 
-def test_the_drawing_says_everything_in_words(raft, scenario):
+def test_the_diagram_of_a_counterexample_describes_its_events_and_its_violation(raft, scenario):
     found = explore(raft("wrong/two_votes_in_a_term").Wrong, **scenario, schedules=0).finding
     picture = drawn(found.trace)
     lines = picture.splitlines()
@@ -368,9 +369,9 @@ def test_the_drawing_says_everything_in_words(raft, scenario):
     assert "earlier events are not shown" in drawn(found.trace, lines=5)
 
 
-def test_the_shrinker_does_not_slide_to_another_violation(raft, scenario):
-    kept = Scenario(raft("wrong/vote_not_saved").Wrong, (3, 5), scenario["clients"], scenario["properties"])
+def test_the_shrinker_rejects_a_run_with_a_different_violation(raft, scenario):
+    setup = Scenario(raft("wrong/vote_not_saved").Wrong, (3, 5), scenario["clients"], scenario["properties"])
     every = exhaustive.climb(Scenario(raft("wrong/two_votes_in_a_term").Wrong, (3,), {}, scenario["properties"]))
-    world = kept.steps(0, 3, clients=False)
+    world = setup.steps(0, 3, clients=False)
     world.violation = every.failed.violation
     assert not TraceMinimizer(world).fails(every.steps)

@@ -1,4 +1,4 @@
-"""What is known of a node's steps is what a whole world shows."""
+"""Test that the exhaustive search's summaries of node states agree with a full replay of the same steps."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from labsupport.sim.scenario import Scenario
 
 
 @pytest.fixture(autouse=True)
-def every_state_is_made_once_more(monkeypatch):
-    """And compared with what is known of it."""
+def replay_every_state(monkeypatch):
+    """Make the search replay the steps to every state, and compare the result with its summary."""
     monkeypatch.setattr(exhaustive, "CHECK_EVERY", 1)
 
 
@@ -37,17 +37,17 @@ class Greets(Node):
 
 
 @pytest.mark.parametrize("limits", [SearchLimits(timers=3), SearchLimits(timers=2, crashes=1)])
-def test_a_raft_is_in_every_state_as_in_a_world_that_is_made_anew(limits, raft, scenario):
-    kept = Scenario(raft("right").Raft, (3,), {}, scenario["properties"])
-    assert exhaustive.StateSearch(kept, limits=SearchLimits(**{**vars(limits), "states": 400})).run().states == 400
+def test_every_summarized_raft_state_matches_a_full_replay(limits, raft, scenario):
+    setup = Scenario(raft("right").Raft, (3,), {}, scenario["properties"])
+    assert exhaustive.StateSearch(setup, limits=SearchLimits(**{**vars(limits), "states": 400})).run().states == 400
 
 
-def test_messages_of_clients_are_part_of_a_life(raft, scenario):
-    kept = Scenario(raft("right").Raft, (2,), {"c1": raft("figure_8").Writer}, scenario["properties"])
-    assert exhaustive.StateSearch(kept, nodes=2, limits=SearchLimits(states=300, clients=True)).run().states == 300
+def test_summarized_states_account_for_client_messages(raft, scenario):
+    setup = Scenario(raft("right").Raft, (2,), {"c1": raft("figure_8").Writer}, scenario["properties"])
+    assert exhaustive.StateSearch(setup, nodes=2, limits=SearchLimits(states=300, clients=True)).run().states == 300
 
 
-def test_a_node_that_looks_at_its_clock_is_taken_through_the_steps_of_all():
+def test_the_search_handles_a_node_that_reads_its_clock():
     class Clocked(Greets):
         def on_greeting(self, message, sender, ctx):
             self.got = ctx.now()
@@ -56,7 +56,7 @@ def test_a_node_that_looks_at_its_clock_is_taken_through_the_steps_of_all():
     assert done.complete and done.states > 100
 
 
-def test_two_orders_in_a_queue_are_two_states():
+def test_queues_with_the_same_items_in_different_orders_are_different_states():
     class Queue(Greets):
         def on_start(self, ctx):
             self.queue = collections.deque()
@@ -83,19 +83,19 @@ def test_two_orders_in_a_queue_are_two_states():
         (Greets().on_start, Greets().on_greeting),
     ],
 )
-def test_what_has_no_attributes_is_told_too(one, other):
+def test_iterators_uuids_classes_and_methods_have_distinct_canonical_texts(one, other):
     assert state.told(one) != state.told(other)
 
 
-def test_what_is_found_happens_again_step_by_step(raft, scenario):
-    kept = Scenario(raft("wrong/vote_not_saved").Wrong, (3,), {}, scenario["properties"])
-    done = exhaustive.climb(kept)
-    world = kept.steps(0, 3)
+def test_replaying_the_steps_of_a_counterexample_reproduces_the_violation(raft, scenario):
+    setup = Scenario(raft("wrong/vote_not_saved").Wrong, (3,), {}, scenario["properties"])
+    done = exhaustive.climb(setup)
+    world = setup.steps(0, 3)
     assert all([world.do(step) for step in done.steps])
     assert str(world.violation) == str(done.failed.violation)
 
 
-def test_a_node_that_cannot_start_is_found_before_any_step():
+def test_an_exception_in_on_start_is_found_before_any_step():
     class Breaks(Greets):
         def on_start(self, ctx):
             raise KeyError(ctx.me)

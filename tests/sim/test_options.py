@@ -1,4 +1,4 @@
-"""Disk loss, the duration of random faults, `Property.after`, unrecorded worlds, vector clocks and parallel search."""
+"""Test disk loss, fault durations, `Property.after`, unrecorded worlds, vector clocks and parallel search."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ class Beat:
 
 
 class Counter(Node):
-    """Counts its timer events on disk, and sends each count to its peers."""
+    """Count timer events on disk, and send each count to the peers."""
 
     def on_start(self, ctx):
         self.count = ctx.load("count", 0)

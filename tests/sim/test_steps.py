@@ -1,4 +1,4 @@
-"""A step keeps its meaning when other steps are left out."""
+"""Test that a recorded step can still be replayed after the shrinker has removed other steps."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Answered:
 
 
 class Speaker(Node):
-    """Says its next number to n2, and a number of chance to itself, whenever one of its timers goes off."""
+    """On each timer, record three random numbers and send the next sequence number to n2."""
 
     def on_start(self, ctx):
         self.count, self.chance, self.heard = 0, [], []
@@ -44,7 +44,7 @@ class Speaker(Node):
 
 
 class Asker(Node):
-    """n1 asks everybody for an answer, once and without end."""
+    """Send one request from n1 to every peer, and count the responses."""
 
     async def on_start(self, ctx):
         self.answers = 0
@@ -59,46 +59,46 @@ class Asker(Node):
         ctx.reply(message, Answered())
 
 
-def led(kind: type[Node], nodes: int, steps: list[RunStep]) -> tuple[Steps, list[RunStep]]:
-    """The world after the steps that are possible, and those steps as they were taken."""
+def replay(kind: type[Node], nodes: int, steps: list[RunStep]) -> tuple[Steps, list[RunStep]]:
+    """Execute the steps that are possible, and return the world and the steps that it recorded."""
     world = Scenario(kind).steps(7, nodes)
     for step in steps:
         world.do(step)
     return world, steps_of(world.trace.records, world.drawn)
 
 
-ALL = [*(RunStep("timer", "n1", name) for name in "abc"), RunStep("deliver", "n2", ("n1", "said", (2,)))]
+STEPS = [*(RunStep("timer", "n1", name) for name in "abc"), RunStep("deliver", "n2", ("n1", "said", (2,)))]
 
 
-def test_it_draws_what_it_has_drawn():
-    world, (_, _, third, _) = led(Speaker, 2, ALL)
-    again, (taken,) = led(Speaker, 2, [third])
+def test_a_replayed_step_gets_its_recorded_random_numbers():
+    world, (_, _, third, _) = replay(Speaker, 2, STEPS)
+    again, (taken,) = replay(Speaker, 2, [third])
     assert again["n1"].chance == world["n1"].chance[2:]
     assert taken.drawn == third.drawn != ()
 
 
-def test_it_delivers_what_the_same_step_has_sent_though_that_says_something_else_now():
-    world, (_, second, third, heard) = led(Speaker, 2, ALL)
-    again, _ = led(Speaker, 2, [second, third, heard])
+def test_a_delivery_uses_the_message_of_the_same_send_even_if_its_content_changed():
+    world, (_, second, third, heard) = replay(Speaker, 2, STEPS)
+    again, _ = replay(Speaker, 2, [second, third, heard])
     assert (world["n2"].heard, again["n2"].heard) == ([2], [1])
 
 
-def test_it_delivers_the_same_content_when_the_step_that_sent_it_is_gone():
-    _, (first, _, third, heard) = led(Speaker, 2, ALL)
-    again, _ = led(Speaker, 2, [first, third, heard])
+def test_a_delivery_falls_back_to_equal_content_if_the_sending_step_was_removed():
+    _, (first, _, third, heard) = replay(Speaker, 2, STEPS)
+    again, _ = replay(Speaker, 2, [first, third, heard])
     assert again["n2"].heard == [2]
 
 
-def test_it_takes_an_answer_of_another_node_when_its_own_does_not_come():
+def test_a_delivery_falls_back_to_a_response_from_another_node():
     answer = RunStep("deliver", "n1", ("n2", "answered", ()))
     asked = [RunStep("deliver", name, ("n1", "asked", ())) for name in ("n2", "n3")]
-    assert led(Asker, 3, [asked[1], answer])[0]["n1"].answers == 1
-    assert led(Asker, 3, [*asked, answer, answer])[0]["n1"].answers == 2
-    assert led(Asker, 3, [asked[0], answer, answer])[0]["n1"].answers == 1
+    assert replay(Asker, 3, [asked[1], answer])[0]["n1"].answers == 1
+    assert replay(Asker, 3, [*asked, answer, answer])[0]["n1"].answers == 2
+    assert replay(Asker, 3, [asked[0], answer, answer])[0]["n1"].answers == 1
 
 
-def test_what_was_drawn_beyond_that_comes_from_the_stream():
-    _, (first, *_) = led(Speaker, 2, ALL)
+def test_a_step_that_runs_out_of_recorded_random_numbers_uses_the_seeded_generator():
+    _, (first, *_) = replay(Speaker, 2, STEPS)
     short = dataclasses.replace(first, drawn=first.drawn[:1])
-    assert led(Speaker, 2, [short])[0]["n1"].chance[0][0] == first.drawn[0]
-    assert len(led(Speaker, 2, [short])[1][0].drawn) == len(first.drawn)
+    assert replay(Speaker, 2, [short])[0]["n1"].chance[0][0] == first.drawn[0]
+    assert len(replay(Speaker, 2, [short])[1][0].drawn) == len(first.drawn)

@@ -1,4 +1,4 @@
-"""The simulated world: its faults do what they say, and one seed is one run."""
+"""Test the simulator's fault injection and timers, and that a seed determines the whole run."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Tick:
 
 
 class Sender(Node):
-    """Sends a hundred numbered messages, one every 10 ms, and counts what comes in."""
+    """Send 100 numbered messages from n1 to n2, one every 10 ms, and record each arrival."""
 
     def on_start(self, ctx):
         self.number, self.got = 0, []
@@ -49,17 +49,17 @@ def received(faults, **options):
     return [number for number, _ in world["n2"].got], world
 
 
-def test_without_faults_everything_arrives_in_order_and_once():
+def test_without_faults_every_message_arrives_once_and_in_order():
     assert received(Faults(link=Link(delay_ms=1)))[0] == list(range(1, 101))
 
 
-def test_loss_loses_about_its_share():
+def test_messages_are_lost_at_about_the_configured_rate():
     numbers, world = received(Faults(loss=0.3))
     assert 50 < len(numbers) < 90
     assert len(world.trace.of_kind("lose")) == 100 - len(numbers)
 
 
-def test_duplicates_arrive_twice():
+def test_messages_are_duplicated_at_about_the_configured_rate():
     numbers, _ = received(Faults(duplicate=0.3))
     assert 10 < len(numbers) - len(set(numbers)) < 50
 
@@ -69,7 +69,7 @@ class Handful:
     numbers: list
 
 
-def test_each_arrival_is_a_copy_of_what_was_sent():
+def test_each_delivery_is_an_independent_copy_of_the_sent_message():
     class Changes(Node):
         def on_start(self, ctx):
             self.got, self.sent = [], [[1], [2]]
@@ -87,17 +87,17 @@ def test_each_arrival_is_a_copy_of_what_was_sent():
     assert {str(event.body["numbers"]) for event in world.trace.of_kind("send", "deliver")} <= {"[[1], [2]]"}
 
 
-def test_large_delays_reorder():
+def test_variable_delays_reorder_messages():
     numbers, _ = received(Faults(link=Link(delay_ms=50, distribution="exponential")))
     assert sorted(numbers) == list(range(1, 101)) and numbers != sorted(numbers)
 
 
-def test_a_straggler_comes_after_everything_else():
+def test_a_straggler_is_overtaken_by_later_messages_but_not_lost():
     numbers, _ = received(Faults(link=Link(delay_ms=1, straggle=0.05, straggle_ms=2000)))
     assert sorted(numbers) == list(range(1, 101)) and numbers[:50] != list(range(1, 51))
 
 
-def test_a_partition_cuts_both_ways_and_heals():
+def test_a_partition_drops_messages_until_it_heals():
     numbers, _ = received(Faults(link=Link(delay_ms=0), plan=[Partition([["n1"]], at_s=0.305, for_s=0.3)]))
     assert numbers == [*range(1, 31), *range(61, 101)]
 
@@ -108,12 +108,12 @@ def test_a_partition_that_begins_when_another_one_ends_is_not_healed_with_it():
 
 
 @pytest.mark.parametrize("first, lost", [("n1", True), ("n2", False)])
-def test_a_one_way_partition_cuts_one_way(first, lost):
+def test_a_one_way_partition_drops_messages_in_one_direction_only(first, lost):
     numbers, _ = received(Faults(link=Link(delay_ms=0), plan=[Partition([[first]], one_way=True)]))
     assert (numbers == []) is lost
 
 
-def test_the_leader_can_be_cut_off_whoever_it_is():
+def test_a_partition_can_isolate_the_current_leader():
     class Leads(Sender):
         def on_tick(self, message, sender, ctx):
             ctx.note("leader")
@@ -129,19 +129,19 @@ def test_a_node_that_is_down_receives_nothing():
     assert {event.label for event in world.trace.of_kind("lose")} == {"receiver is down"}
 
 
-def test_a_paused_node_gets_everything_when_it_goes_on():
+def test_a_paused_node_receives_its_queued_messages_when_it_resumes():
     numbers, world = received(Faults(link=Link(delay_ms=0), plan=[Pause("n2", 0.305, for_s=0.3)]))
     assert numbers == list(range(1, 101))
     assert {at for number, at in world["n2"].got if 31 <= number <= 60} == {0.605}
 
 
-def test_a_paused_node_that_crashes_loses_what_was_waiting():
+def test_a_paused_node_that_crashes_loses_its_queued_messages():
     plan = [Pause("n2", 0.305, for_s=0.3), Crash("n2", 0.5, restart_after_s=0.05)]
     _, world = received(Faults(link=Link(delay_ms=0), plan=plan))
     assert 31 not in [number for number, _ in world["n2"].got]
 
 
-def test_a_timer_that_is_put_off_right_after_a_pause_still_goes_off():
+def test_a_timer_that_is_reset_right_after_a_pause_still_fires():
     class PutsOff(Sender):
         def on_tick(self, message, sender, ctx):
             ctx.set_timer("watch", 0.1)
@@ -158,7 +158,7 @@ def test_a_timer_that_is_put_off_right_after_a_pause_still_goes_off():
     assert [round(note["at_s"], 2) for note in world.trace.notes("silence")] == [1.1]
 
 
-def test_a_request_that_is_made_when_one_was_given_up_has_its_whole_time():
+def test_a_retry_right_after_a_timeout_gets_its_full_timeout():
     class Insists(Sender):
         async def on_start(self, ctx):
             for _ in range(3 if ctx.me == "n1" else 0):
@@ -175,7 +175,7 @@ def test_a_request_that_is_made_when_one_was_given_up_has_its_whole_time():
     assert [note["at_s"] for note in world.trace.notes("gave up")] == [0.2, 0.4, 0.6]
 
 
-def test_a_node_that_waits_for_a_moment_of_its_clock_gets_there():
+def test_a_node_that_sets_timers_for_the_remaining_time_reaches_its_deadline():
     class Waits(Sender):
         def on_start(self, ctx):
             self.until = ctx.now() + ctx.random.uniform(0.1, 0.3)
@@ -192,7 +192,7 @@ def test_a_node_that_waits_for_a_moment_of_its_clock_gets_there():
     assert len(world.trace.notes("there")) == 3
 
 
-def test_a_node_that_waits_for_no_time_at_all_again_and_again_gets_there():
+def test_repeated_zero_length_sleeps_advance_the_clock():
     class Waits(Sender):
         async def on_start(self, ctx):
             while ctx.now() < 0.00001:
@@ -204,14 +204,15 @@ def test_a_node_that_waits_for_no_time_at_all_again_and_again_gets_there():
     assert len(world.trace.notes("there")) == 3
 
 
-def test_a_fault_plan_for_a_stranger_is_refused():
+def test_a_fault_plan_that_names_an_unknown_node_is_rejected():
     with pytest.raises(LearnerError, match="n7"):
         World(Sender, nodes=2, faults=Faults(plan=[Crash("n7", 1)]))
     with pytest.raises(LearnerError, match="leader"):
-        World(Sender, nodes=2, faults=Faults(plan=[Skew("leader", 1)]))  # nobody leads when clocks are set
+        # A skew cannot target the leader.
+        World(Sender, nodes=2, faults=Faults(plan=[Skew("leader", 1)]))
 
 
-def test_a_crash_at_a_save_comes_before_it_or_after_it():
+def test_crash_at_save_injects_crashes_both_before_and_after_the_save():
     class Saves(Node):
         def on_start(self, ctx):
             ctx.set_timer("t", 0.01)
@@ -230,7 +231,7 @@ def test_a_crash_at_a_save_comes_before_it_or_after_it():
     assert len(again) > 5 and len(crashed_after) > 5
 
 
-def test_a_delivery_is_caused_by_its_sending():
+def test_the_cause_of_a_delivery_is_its_send_event():
     _, world = received(Faults(link=Link(delay_ms=1)))
     trace = world.trace
     for event in trace.of_kind("deliver"):
@@ -256,7 +257,7 @@ for seed in range(int(sys.argv[3])):
 """
 
 
-def test_a_seed_is_one_run_in_every_process_and_under_every_hash_seed():
+def test_a_seed_produces_the_same_trace_in_every_process_and_with_every_hash_seed():
     printed = []
     for hash_seed in ("0", "1", "2718"):
         command = [sys.executable, "-c", DIGESTS, str(HERE / "rafts"), str(ROOT), "60"]
@@ -266,7 +267,7 @@ def test_a_seed_is_one_run_in_every_process_and_under_every_hash_seed():
     assert len(set(printed[0])) == 60
 
 
-def test_a_right_raft_elects_commits_and_breaks_nothing(raft):
+def test_the_correct_raft_elects_a_leader_and_commits_safely_under_faults(raft):
     right, properties = raft("right"), raft("properties")
     faults = Faults(loss=0.02, duplicate=0.02, crashes_per_s=1, partitions_per_s=1, crash_at_save=0.001, until_s=3)
     for seed in range(5):
@@ -279,7 +280,7 @@ def test_a_right_raft_elects_commits_and_breaks_nothing(raft):
         assert len(world.trace.history()) > 20
 
 
-def test_the_example_in_the_documentation_holds():
+def test_the_doctests_of_the_world_module_pass():
     done = doctest.testmod(world_module)
     assert done.attempted >= 6 and done.failed == 0
 

@@ -1,4 +1,4 @@
-"""A node in a plain loop, the cheapest that Python can do: whatever comes goes on to the next node."""
+"""Forward every token to another node, in a minimal read loop, so that a benchmark mostly measures the router."""
 
 import json
 import os

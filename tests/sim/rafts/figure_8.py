@@ -1,4 +1,4 @@
-"""Figure 8 of the Raft paper as stages, with three nodes."""
+"""Define the search stages that reproduce Figure 8 of the Raft paper on three nodes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from labsupport.sim.exhaustive import SearchLimits, SearchStage
 
 
 class Writer(Node):
-    """Asks a node to write whenever the timer of that name goes off."""
+    """Keep one timer per server, and send a write to that server when its timer fires."""
 
     def on_start(self, ctx):
         self.value = 0

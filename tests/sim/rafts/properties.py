@@ -1,4 +1,4 @@
-"""What every Raft has to keep, written against what the nodes note and what the clients are told."""
+"""Define Raft's safety and liveness properties in terms of the notes that servers and clients record."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class OneLeaderPerTerm(Property):
 
 
 class EqualEntries(Property):
-    """No two nodes ever apply different commands at one place of the log."""
+    """Check that no two nodes apply different entries at the same log index."""
 
     hears = ("applied",)
 
@@ -31,7 +31,7 @@ class EqualEntries(Property):
 
 
 class FreshReads(Property):
-    """A read never shows a state older than a write or read that was over before it began."""
+    """Check that a read returns no older version than any operation that completed before the read began."""
 
     hears = ("call", "fresh")
 
@@ -50,7 +50,7 @@ class FreshReads(Property):
 
 
 class CommitsInTheEnd(Property):
-    """Liveness: once all is calm, something new is applied."""
+    """Check liveness: after the faults stop, at least one new entry must be applied."""
 
     hears = ("applied",)
 
@@ -66,7 +66,7 @@ class CommitsInTheEnd(Property):
 
     def at_end(self, world):
         if self.when_calm is not None and self.highest < self.when_calm + 1:
-            return f"nothing was applied after index {self.highest}, although all was calm for seconds"
+            return f"nothing was applied after index {self.highest}, although the faults stopped seconds ago"
         return ""
 
 

@@ -1,6 +1,7 @@
-"""A right Raft in the style that lesson 10 teaches: async, each rule of the paper in a method of its own.
+"""Implement a correct Raft in the async style of lesson 10, with one method for each rule of the paper.
 
-The wrong Rafts beside it replace one such method each. One register is replicated; reads go through the log, too.
+Each module in wrong/ introduces a bug by overriding one or two of these methods. The state machine is a single
+register, and reads also go through the log.
 """
 
 from __future__ import annotations
@@ -218,7 +219,7 @@ class Raft(Node):
         return prev == 0 or (prev <= len(self.log) and self.log[prev - 1]["term"] == message.prev_term)
 
     def take(self, message):
-        """Put the new entries into the log; whether it has changed."""
+        """Merge the message's entries into the log, and return whether the log changed."""
         for number, entry in enumerate(message.entries, message.prev_index):
             if number >= len(self.log) or self.log[number]["term"] != entry["term"]:
                 self.log[number:] = message.entries[number - message.prev_index :]
@@ -254,7 +255,7 @@ class Raft(Node):
 
 
 class Client(Node):
-    """Writes and reads the register in turn, wherever it finds the leader."""
+    """Read and write the register at random, and switch to a random server after a timeout or an error."""
 
     async def on_start(self, ctx):
         self.leader, count = ctx.peers[0], 0

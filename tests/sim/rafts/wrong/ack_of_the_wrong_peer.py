@@ -1,4 +1,4 @@
-"""Credits each answer to the peer that was the last to be sent entries (a closure over the variable of a loop)."""
+"""Bug: credit each acknowledgement to the last peer that was sent entries, as a closure over a loop variable does."""
 
 from right import Raft
 

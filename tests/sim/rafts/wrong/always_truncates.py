@@ -1,4 +1,4 @@
-"""Cuts its log at each message, so that an old one that comes late undoes newer ones."""
+"""Bug: truncate the log on every AppendEntries, so that a delayed message erases newer entries."""
 
 from right import Raft
 

@@ -1,4 +1,4 @@
-"""Counts the same vote each time that it arrives."""
+"""Bug: count a peer's vote again each time that it arrives."""
 
 from right import Raft
 
@@ -10,7 +10,7 @@ class Wrong(Raft):
             await super().ask_for_vote(peer, ctx)
         finally:
             if self.role == "candidate" and term == self.term:
-                ctx.spawn(self.ask_for_vote(peer, ctx))  # asks until all have answered
+                ctx.spawn(self.ask_for_vote(peer, ctx))  # Repeat the request for as long as the election lasts.
 
     def vote_counts(self, term, reply, peer):
         return self.role == "candidate" and term == self.term

@@ -1,11 +1,11 @@
-"""Commits entries of older terms by counting their copies (Figure 8 of the paper)."""
+"""Bug: commit entries of earlier terms by counting their replicas (Figure 8 of the Raft paper)."""
 
 from right import Raft
 
 
 class Wrong(Raft):
     def begin_term(self, ctx):
-        pass  # the empty entry at the begin of a term would hide the mistake
+        pass  # A no-op entry at the start of the term would hide the bug.
 
     def may_commit(self, index):
         return True

@@ -1,4 +1,4 @@
-"""Takes entries after a gap or after an entry of another term."""
+"""Bug: accept entries without checking the term of the preceding entry."""
 
 from right import Raft
 

@@ -1,4 +1,4 @@
-"""Votes for anybody, however short the log."""
+"""Bug: vote for a candidate without checking that its log is up to date."""
 
 from right import Raft
 

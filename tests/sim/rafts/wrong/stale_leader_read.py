@@ -1,4 +1,4 @@
-"""A leader answers reads from its own state, without asking whether it still leads."""
+"""Bug: serve reads from the leader's local state without confirming that it is still the leader."""
 
 from right import Raft, ReadOk
 

@@ -1,4 +1,4 @@
-"""Forgets in a crash which term it is."""
+"""Bug: save neither the term nor the vote, so that a crash loses both."""
 
 from right import Raft
 

@@ -1,4 +1,4 @@
-"""Grants every request of its term, so that two candidates can win it."""
+"""Bug: vote for more than one candidate in a term, so that two candidates can win it."""
 
 from right import Raft
 

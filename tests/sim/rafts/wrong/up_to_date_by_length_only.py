@@ -1,4 +1,4 @@
-"""Takes the longer log for the newer one."""
+"""Bug: compare logs by length only, ignoring the term of the last entry."""
 
 from right import Raft
 

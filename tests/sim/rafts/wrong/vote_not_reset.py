@@ -1,4 +1,4 @@
-"""Liveness: keeps its vote when a new term begins, so that terms pass without a leader."""
+"""Liveness bug: keep the vote when a new term begins, so that terms pass without a leader."""
 
 from right import Raft
 

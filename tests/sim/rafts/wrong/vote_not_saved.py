@@ -1,4 +1,4 @@
-"""Forgets in a crash whom it has voted for."""
+"""Bug: grant a vote without saving it, so that the node can vote again after a crash."""
 
 from right import Raft
 

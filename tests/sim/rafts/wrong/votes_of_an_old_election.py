@@ -1,4 +1,4 @@
-"""Counts a vote that was given in an earlier term."""
+"""Bug: count a vote that was granted in an earlier term."""
 
 from right import Raft
 
