@@ -1,4 +1,4 @@
-"""What the tests of the checkers share: the reference, and a short way to write a history down."""
+"""Fixtures for the checker tests: the brute-force reference checker, and a compact notation for histories."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from labsupport.node.history import Ending, History, Operation
 
 @pytest.fixture(scope="session")
 def reference():
-    """The module `reference.py` beside this file; pytest imports test files without their folder on the path."""
+    """Load `reference.py` by its path, because pytest does not add this folder to `sys.path`."""
     path = pathlib.Path(__file__).with_name("reference.py")
     spec = importlib.util.spec_from_file_location("checkers_reference", path)
     module = importlib.util.module_from_spec(spec)
@@ -23,14 +23,17 @@ def reference():
 
 
 @pytest.fixture(scope="session")
-def told():
-    """A history from rows (client, kind, value, result, called, returned); returned None: never answered."""
+def history_of():
+    """Return a function that builds a history from rows of (client, kind, value, result, called, returned).
+
+    If `returned` is None, the operation got no response.
+    """
 
     def make(*rows, key=None) -> History:
-        made = []
+        operations = []
         for client, kind, value, result, called, returned in rows:
             ending = Ending.UNKNOWN if returned is None else Ending.OK
-            made.append(Operation(client, kind, key, value, result, called, returned, ending))
-        return History(made)
+            operations.append(Operation(client, kind, key, value, result, called, returned, ending))
+        return History(operations)
 
     return make

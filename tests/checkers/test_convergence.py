@@ -1,4 +1,4 @@
-"""Convergence, ids and logs: each anomaly by its name, and what must not be one."""
+"""Test the checkers for broadcasts, counters and unique IDs on valid histories and on each kind of anomaly."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from labsupport.node.verdict import Outcome
 OK, FAILED, UNKNOWN = Ending
 
 
-def op(client, kind, value=None, result=None, at=0, key="k", ending=OK, lasts=1):
-    returned = None if ending is UNKNOWN else at + lasts
+def op(client, kind, value=None, result=None, at=0, key="k", ending=OK, duration=1):
+    returned = None if ending is UNKNOWN else at + duration
     return Operation(client, kind, key, value, result, at, returned, ending)
 
 
 # ------------------------------------------------------------------------------------------- convergence
 
 
-def add(value, at, client="a", **more):
-    return op(client, "add", value, at=at, key=None, **more)
+def add(value, at, client="a", **options):
+    return op(client, "add", value, at=at, key=None, **options)
 
 
 def read(result, at, client="a"):
@@ -41,40 +41,43 @@ def read(result, at, client="a"):
         ([add(1, 0, ending=UNKNOWN), read([1], 2), read([], 4)], "fail", ("lost",)),
     ],
 )
-def test_broadcast_loses_nothing_that_was_known(rows, result, names):
+def test_final_reads_must_contain_every_acknowledged_or_previously_read_element(rows, result, names):
     finding = broadcast(History(rows), final_from=4)
     assert (finding.result.value, finding.names) == (result, names)
 
 
-def test_broadcast_tells_how_late_an_element_was():
+def test_broadcast_reports_how_long_reads_missed_each_element():
     rows = [add(1, 0), add(2, 0, "b"), read([2], 3, "b"), read([1, 2], 9, "b")]
     assert broadcast(History(rows), final_from=9).latencies == [2, 0]
 
 
-def test_in_the_end_lost_is_only_what_nobody_has():
+def test_an_element_is_lost_only_if_all_final_reads_succeed_and_lack_it():
     adds = [add(1, 0), add(2, 2, ending=UNKNOWN), add(3, 2, "b")]
     assert broadcast(History([*adds, read([1, 2, 3], 5), read([3, 1], 5, "b")]), final_from=5)
-    some = broadcast(History([*adds, read([1, 3], 5), read([1], 6, "b")]), final_from=5)
-    assert some.names == ("missing",) and "b is missing the element of add(3); a has it" in some.summary
+    partly_missing = broadcast(History([*adds, read([1, 3], 5), read([1], 6, "b")]), final_from=5)
+    assert (
+        partly_missing.names == ("missing",)
+        and "b is missing the element of add(3); a has it" in partly_missing.summary
+    )
     assert broadcast(History([*adds, read([1], 5), read([1], 6, "b")]), final_from=5).names == ("lost",)
-    silent = op("c", "read", at=6, key=None, ending=UNKNOWN)
-    unheard = broadcast(History([*adds, read([1], 5), silent]), final_from=5)
-    assert unheard.names == ("missing",) and "some final reads got no response" in unheard.summary
+    timed_out_read = op("c", "read", at=6, key=None, ending=UNKNOWN)
+    inconclusive = broadcast(History([*adds, read([1], 5), timed_out_read]), final_from=5)
+    assert inconclusive.names == ("missing",) and "some final reads got no response" in inconclusive.summary
 
 
-@pytest.mark.parametrize(("total", "fine"), [(5, True), (2, True), (9, True), (3, False), (10, False), (0, False)])
-def test_a_counters_last_reads_are_sums_of_acknowledged_and_some_unanswered(total, fine):
+@pytest.mark.parametrize(("total", "is_valid"), [(5, True), (2, True), (9, True), (3, False), (10, False), (0, False)])
+def test_a_final_counter_read_may_include_any_subset_of_the_unacknowledged_additions(total, is_valid):
     rows = [add(5, 0), add(4, 0, "b", ending=UNKNOWN), add(-3, 0, "c", ending=UNKNOWN), add(9, 0, "d", ending=FAILED)]
-    assert bool(counter_total(History([*rows, read(total, 5)]), final_from=5)) is fine
+    assert bool(counter_total(History([*rows, read(total, 5)]), final_from=5)) is is_valid
     assert bool(counter_total(History([*rows, read(99, 0, "e"), read(5, 5, "e")]), final_from=5))
 
 
 # ------------------------------------------------------------------------------------------- ids
 
 
-def test_an_id_is_handed_out_once():
-    def generate(client, result, at, **more):
-        return op(client, "generate", result=result, at=at, **more)
+def test_only_equal_ids_from_successful_operations_are_duplicates():
+    def generate(client, result, at, **options):
+        return op(client, "generate", result=result, at=at, **options)
 
     assert unique_ids(History([generate("a", 1, 0), generate("b", "1", 0), generate("c", True, 0)]))
     assert unique_ids(History([generate("a", [1, 2], 0), generate("b", [1, 2], 0)])).names == ("duplicate id",)

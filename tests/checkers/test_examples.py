@@ -1,4 +1,4 @@
-"""The examples in the docstrings of histories and checkers run as they are printed."""
+"""Run the doctests of the history module and of the checkers."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from labsupport import checkers
 
 MODULES = [
     "labsupport.node.history",
-    *(f"labsupport.checkers.{part.name}" for part in pkgutil.iter_modules(checkers.__path__)),
+    *(f"labsupport.checkers.{module.name}" for module in pkgutil.iter_modules(checkers.__path__)),
 ]
 
 
 @pytest.mark.parametrize("name", MODULES)
-def test_the_examples_of_a_module_hold(name):
+def test_the_doctests_of_a_module_pass(name):
     module = importlib.import_module(name)
     assert doctest.testmod(module).failed == 0
 
 
-def test_there_are_examples():
-    found = [test for name in MODULES for test in doctest.DocTestFinder().find(importlib.import_module(name))]
-    assert sum(bool(test.examples) for test in found) >= 10
+def test_the_modules_contain_doctests():
+    doctests = [test for name in MODULES for test in doctest.DocTestFinder().find(importlib.import_module(name))]
+    assert sum(bool(test.examples) for test in doctests) >= 10

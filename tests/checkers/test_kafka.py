@@ -1,4 +1,4 @@
-"""Partitioned logs: each anomaly by its name, and what Kafka allows."""
+"""Test the checker for partitioned logs on each kind of anomaly, and on histories that Kafka allows."""
 
 from __future__ import annotations
 
@@ -41,23 +41,23 @@ def poll(at, *pairs, client="c"):
         ([send(10, 1, 0), send(11, 0, 2), poll(4, (0, 11), (1, 10))], ("nonmonotonic send",)),
     ],
 )
-def test_an_anomaly_of_a_partitioned_log_is_called_by_its_name(rows, names):
+def test_a_log_history_yields_exactly_the_expected_anomalies(rows, names):
     finding = partitioned_log(History(rows))
     assert finding.names == names
     assert all(anomaly.operations and anomaly.summary for anomaly in finding.anomalies)
 
 
-def test_after_an_assignment_a_client_may_read_again():
-    again = Operation("c", "assign", None, ["k"], None, 6, 7)
-    rows = [send(10, 0, 0), poll(4, (0, 10)), again, poll(8, (0, 10))]
+def test_a_client_may_poll_the_same_offset_again_after_an_assignment():
+    assign = Operation("c", "assign", None, ["k"], None, 6, 7)
+    rows = [send(10, 0, 0), poll(4, (0, 10)), assign, poll(8, (0, 10))]
     assert partitioned_log(History(rows))
 
 
-def test_without_polls_nothing_can_be_said():
+def test_the_result_is_unknown_without_polls():
     assert partitioned_log(History([send(10, 0, 0)])).result is Outcome.UNKNOWN
 
 
-def test_what_was_acknowledged_and_not_polled_in_the_end_is_unseen_only_if_there_was_an_end():
+def test_an_unpolled_message_is_unseen_only_if_a_final_poll_reached_the_end_of_the_log():
     history = [
         send(1, 0, 0),
         send(2, 1, 2),
@@ -69,7 +69,7 @@ def test_what_was_acknowledged_and_not_polled_in_the_end_is_unseen_only_if_there
     assert partitioned_log(History([*history, poll(8)]), final_from=5).names == ("unseen",)
 
 
-def test_a_right_log_whose_last_polls_got_no_answer_is_not_accused():
+def test_the_result_is_unknown_if_the_last_poll_gets_no_response():
     history = [send(1, 0, 0), send(2, 1, 2), Operation("c", "assign", "beginning", ["k"], None, 5, 5), poll(6, (0, 1))]
     finding = partitioned_log(
         History([*history, Operation("c", "poll", called=8, ending=Ending.UNKNOWN)]), final_from=5

@@ -1,4 +1,4 @@
-"""Isolation of transactions: each anomaly by its name, and agreement with a search through all orders."""
+"""Test the transaction checker on each kind of anomaly, and compare it with a brute-force search."""
 
 from __future__ import annotations
 
@@ -14,12 +14,11 @@ from labsupport.node.history import Ending, History, Operation
 from labsupport.node.verdict import Outcome
 
 
-def txn(client, steps, *when, ending=Ending.OK):
-    """A transaction from steps as they were answered: ("r", "x", [1]), ("append", "x", 2)."""
-    asked = [[what, key, None if what == "r" else value] for what, key, value in steps]
-    called, returned = when if len(when) == 2 else (when[0], None)
+def txn(client, steps, called, returned=None, *, ending=Ending.OK):
+    """Build a transaction from its steps, including the results of reads: ("r", "x", [1]), ("append", "x", 2)."""
+    requested = [[kind, key, None if kind == "r" else value] for kind, key, value in steps]
     result = [list(step) for step in steps] if ending is Ending.OK else None
-    return Operation(client, "txn", None, asked, result, called, returned, ending)
+    return Operation(client, "txn", None, requested, result, called, returned, ending)
 
 
 def r(key, value):
@@ -77,7 +76,7 @@ RW_REGISTER = {
     "never written": [txn("a", [r("x", 5)], 0, 1)],
 }
 
-# The strongest model that still allows each anomaly; None where the weakest forbids it.
+# This maps each anomaly to the strongest model that allows it, or to None if every model forbids it.
 ALLOWED_BY = {
     "G0": None, "never written": None, "incompatible order": None, "duplicate elements": None,
     "G1a": "read-uncommitted", "G1b": "read-uncommitted", "G1c": "read-uncommitted",
@@ -94,20 +93,20 @@ def cases():
 
 
 @pytest.mark.parametrize(("workload", "name", "operations"), list(cases()))
-def test_an_anomaly_is_named_and_forbidden_from_the_right_model_on(workload, name, operations):
+def test_an_anomaly_is_reported_by_exactly_the_models_that_forbid_it(workload, name, operations):
     history = History(operations)
     allowed = MODELS.index(ALLOWED_BY[name]) if ALLOWED_BY[name] else -1
-    for place, model in enumerate(MODELS):
+    for strength, model in enumerate(MODELS):
         finding = transactions(history, workload, model)
-        assert (name in finding.names) is (place > allowed), (model, finding)
-        if place > allowed:
+        assert (name in finding.names) is (strength > allowed), (model, finding)
+        if strength > allowed:
             anomaly = next(anomaly for anomaly in finding.anomalies if anomaly.name == name)
             assert finding.result is Outcome.FAIL
             assert 1 <= len(anomaly.operations) <= 3 and anomaly.summary
 
 
 @pytest.mark.parametrize("model", MODELS)
-def test_transactions_one_after_the_other_are_fine_under_every_model(model):
+def test_serial_transactions_satisfy_every_model(model):
     lists = [
         txn("a", [a("x", 1), r("x", [1])], 0, 1),
         txn("b", [r("x", [1]), a("x", 2), a("y", 1)], 2, 3),
@@ -118,26 +117,28 @@ def test_transactions_one_after_the_other_are_fine_under_every_model(model):
     assert transactions(History(registers), "rw-register", model)
 
 
-def test_an_unanswered_transaction_counts_exactly_if_it_was_seen():
-    lost = txn("a", [a("x", 1), a("y", 1)], 0, ending=Ending.UNKNOWN)
-    assert transactions(History([lost, txn("b", [r("x", []), r("y", [])], 5, 6)]))
-    assert transactions(History([lost, txn("b", [r("x", []), r("y", [])], 5, 6), txn("c", [r("x", [1])], 7, 8)]))
-    torn = [lost, txn("b", [r("x", [1]), r("y", [])], 5, 6), txn("c", [r("y", [1])], 7, 8)]
+def test_a_transaction_without_a_response_counts_as_committed_only_if_it_was_observed():
+    unacknowledged = txn("a", [a("x", 1), a("y", 1)], 0, ending=Ending.UNKNOWN)
+    assert transactions(History([unacknowledged, txn("b", [r("x", []), r("y", [])], 5, 6)]))
+    assert transactions(
+        History([unacknowledged, txn("b", [r("x", []), r("y", [])], 5, 6), txn("c", [r("x", [1])], 7, 8)])
+    )
+    torn = [unacknowledged, txn("b", [r("x", [1]), r("y", [])], 5, 6), txn("c", [r("y", [1])], 7, 8)]
     assert transactions(History(torn), model="snapshot-isolation").names == ("G-single",)
 
 
-def test_nothing_committed_is_unknown():
+def test_the_result_is_unknown_if_no_transaction_committed():
     history = History([txn("a", [a("x", 1)], 0, ending=Ending.UNKNOWN)])
     assert transactions(history).result is Outcome.UNKNOWN
 
 
-@pytest.mark.parametrize("wanted", [{"workload": "txn-list-append"}, {"model": "serialisable"}])
-def test_a_workload_or_a_model_that_there_is_not_is_refused(wanted):
+@pytest.mark.parametrize("arguments", [{"workload": "txn-list-append"}, {"model": "serialisable"}])
+def test_an_unknown_workload_or_model_raises_an_error(arguments):
     with pytest.raises(LearnerError, match="does not support"):
-        transactions(History(), **wanted)
+        transactions(History(), **arguments)
 
 
-def test_a_workload_that_writes_a_value_twice_is_refused():
+def test_writing_a_value_twice_raises_an_error():
     with pytest.raises(LearnerError, match="twice"):
         transactions(History([txn("a", [a("x", 1)], 0, 1), txn("b", [a("x", 1)], 0, 1)]))
 
@@ -145,25 +146,32 @@ def test_a_workload_that_writes_a_value_twice_is_refused():
 # ------------------------------------------------------------------------------------------- agreement
 
 
-def random_transactions(draw: random.Random, lists: bool) -> History:
-    """Transactions on two keys, run one by one at their returns, some on an old state; then every key is read."""
-    clock, states, running, operations = 0, [{}], {}, []
-    value, started = 0, 0
-    count = draw.randrange(2, 6)
+def random_transactions(rng: random.Random, lists: bool) -> History:
+    """Generate transactions on two keys, followed by a read of both keys.
+
+    Each transaction takes effect at the moment it returns. Some read from a stale snapshot, which can cause anomalies.
+    """
+    clock = 0
+    states = [{}]
+    running = {}  # This maps a client to the time at which it invoked its transaction.
+    operations = []
+    value = 0
+    started = 0
+    count = rng.randrange(2, 6)
     while started < count or running:
         clock += 1
-        client = draw.randrange(3)
+        client = rng.randrange(3)
         if client not in running:
             if started < count:
                 started += 1
                 running[client] = clock
             continue
-        state = dict(states[-1] if draw.random() < 0.75 else draw.choice(states))
+        state = dict(states[-1] if rng.random() < 0.75 else rng.choice(states))
         newest = dict(states[-1])
         steps = []
-        for _ in range(draw.randrange(1, 4)):
-            key = draw.choice("xy")
-            if draw.random() < 0.5:
+        for _ in range(rng.randrange(1, 4)):
+            key = rng.choice("xy")
+            if rng.random() < 0.5:
                 seen = state.get(key, () if lists else None)
                 steps.append(r(key, list(seen) if lists else seen))
             else:
@@ -173,61 +181,65 @@ def random_transactions(draw: random.Random, lists: bool) -> History:
                 newest[key] = (*newest.get(key, ()), value) if lists else value
         states.append(newest)
         operations.append(txn(client, steps, running.pop(client), clock))
-    last = [r(key, list(states[-1].get(key, ())) if lists else states[-1].get(key)) for key in "xy"]
-    return History([*operations, txn("last", last, clock + 1, clock + 2)])
+    final_reads = [r(key, list(states[-1].get(key, ())) if lists else states[-1].get(key)) for key in "xy"]
+    return History([*operations, txn("last", final_reads, clock + 1, clock + 2)])
 
 
-def run(state, operation):
-    """The state after a transaction, if it can have had its result."""
-    lists = dict(state)
-    for what, key, value in operation.result:
-        if what == "r":
-            seen = lists.get(key)
+def apply_transaction(state, operation):
+    """Return a list with the state after a transaction, or an empty list if its reads do not match `state`."""
+    store = dict(state)
+    for kind, key, value in operation.result:
+        if kind == "r":
+            seen = store.get(key)
             if (list(seen or ()) if isinstance(value, list) else seen) != value:
                 return []
         else:
-            lists[key] = (*lists.get(key, ()), value) if what == "append" else value
-    return [tuple(sorted(lists.items()))]
+            store[key] = (*store.get(key, ()), value) if kind == "append" else value
+    return [tuple(sorted(store.items()))]
 
 
-def without_time(history: History) -> History:
+def all_concurrent(history: History) -> History:
+    """Return the history with all transactions overlapping, so that real time does not constrain their order."""
     return History(Operation(n, op.kind, None, op.value, op.result, 0, 1) for n, op in enumerate(history))
 
 
 @settings(max_examples=200, deadline=None)
 @given(seed=st.integers(min_value=0, max_value=2**32))
-def test_lists_read_to_the_end_are_judged_as_by_a_search_through_all_orders(reference, seed):
+def test_the_list_checker_agrees_with_a_brute_force_search_given_final_reads(reference, seed):
     history = random_transactions(random.Random(seed), lists=True)
-    assert bool(transactions(history)) is reference.brute_force(history, (), run)
-    serial = without_time(history)
-    assert bool(transactions(serial, model="serializable")) is reference.brute_force(serial, (), run)
+    assert bool(transactions(history)) is reference.brute_force(history, (), apply_transaction)
+    concurrent = all_concurrent(history)
+    assert bool(transactions(concurrent, model="serializable")) is reference.brute_force(
+        concurrent, (), apply_transaction
+    )
 
 
 @settings(max_examples=200, deadline=None)
 @given(seed=st.integers(min_value=0, max_value=2**32))
-def test_registers_raise_no_false_alarm(reference, seed):
+def test_the_register_checker_accepts_every_strictly_serializable_history(reference, seed):
     history = random_transactions(random.Random(seed), lists=False)
-    if reference.brute_force(history, (), run):
+    if reference.brute_force(history, (), apply_transaction):
         assert transactions(history, "rw-register")
 
 
-def test_the_random_transactions_show_both_verdicts_and_many_anomalies():
-    names, fine = set(), 0
+def test_the_random_histories_include_valid_ones_and_several_kinds_of_anomaly():
+    names = set()
+    passed = 0
     for seed in range(300):
         finding = transactions(random_transactions(random.Random(seed), lists=True))
         names.update(finding.names)
-        fine += bool(finding)
-    assert 30 < fine < 270
+        passed += bool(finding)
+    assert 30 < passed < 270
     assert names >= {"G-single", "G2", "G-single-realtime"}
 
 
 def test_a_session_must_see_its_own_earlier_writes_but_not_those_of_other_clients():
     def missed_write(reader, ending=Ending.OK):
-        write = txn("a", [a("x", 1)], 0, 1) if ending is Ending.OK else txn("a", [a("x", 1)], 0, ending=ending)
+        write = txn("a", [a("x", 1)], 0, 1 if ending is Ending.OK else None, ending=ending)
         return History([write, txn(reader, [r("x", [])], 2, 3), txn("c", [r("x", [1])], 4, 5)])
 
     model = "strong-session-serializable"
-    assert [one.name for one in transactions(missed_write("a"), model=model).anomalies] == ["G-single-process"]
+    assert transactions(missed_write("a"), model=model).names == ("G-single-process",)
     assert transactions(missed_write("a"), model="serializable")
     assert transactions(missed_write("a", Ending.UNKNOWN), model=model)
     assert transactions(missed_write("b"), model=model)

@@ -1,7 +1,7 @@
-"""Every workload against programs that are right and programs that are wrong, as real processes: each gets its due.
+"""Run every workload against correct and faulty programs, as real processes, and check the verdicts.
 
-Goal: no verdict is trusted that was not seen both ways. Method: short runs of the programs in nodes/, whose one
-argument names the mistake that they make.
+Each workload must accept a correct program and reject a faulty one. The programs are in nodes/, and their only
+command-line argument selects a flaw.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from labsupport.workloads.workload import Workload
 
 NODES = pathlib.Path(__file__).parent / "nodes"
 
-RIGHT = [
+CORRECT = [
     ("echo", "echo", 2),
     ("unique-ids", "ids", 3),
     ("broadcast", "broadcast", 3),
@@ -32,8 +32,8 @@ RIGHT = [
     ("txn-rw-register", "transactions", 2),
 ]
 
-# Workload, program, its flaw, how many nodes, and the names of the anomalies of which one must be found.
-WRONG = [
+# Each row has the workload, the program, its flaw, the number of nodes, and anomalies of which one must be found.
+FAULTY = [
     ("echo", "echo", "changes", 2, {"wrong echo"}),
     ("unique-ids", "ids", "counter", 3, {"duplicate id"}),
     ("broadcast", "broadcast", "alone", 3, {"missing"}),
@@ -44,7 +44,7 @@ WRONG = [
     ("kafka", "logs", "loses", 1, {"lost write"}),
     ("kafka", "logs", "skips", 1, {"poll skip"}),
     ("kafka", "logs", "forgets", 1, {"unseen"}),
-    ("lin-kv", "store", "alone", 2, {"stale read", "no order", "new then old", "split view", "never written"}),
+    ("lin-kv", "store", "alone", 2, {"stale read", "no order", "new then old", "never written"}),
     ("txn-list-append", "transactions", "alone", 2, {"incompatible order"}),
     ("txn-list-append", "transactions", "aborts", 2, {"G1a"}),
     ("txn-rw-register", "transactions", "aborts", 2, {"G1a"}),
@@ -52,8 +52,8 @@ WRONG = [
 
 
 @pytest.fixture(autouse=True)
-def impatient(monkeypatch):
-    """Clients give up soon, so that short runs see something of the time after a fault."""
+def short_timeouts(monkeypatch):
+    """Shorten the clients' timeouts, so that a short run also has operations after a fault."""
     monkeypatch.setattr(Workload, "timeout_s", 1.0)
     monkeypatch.setattr(KafkaWorkload, "final_limit_s", 1.5)
 
@@ -66,27 +66,28 @@ def run(workload: str, program: str, flaw: str = "", nodes: int = 3, seed: int =
     return conduct(command, workload, setting, **options)
 
 
-@pytest.mark.parametrize(("workload", "program", "nodes"), RIGHT, ids=[row[0] for row in RIGHT])
-def test_a_right_program_is_valid(workload, program, nodes):
-    found = run(workload, program, nodes=nodes, rate=200).results  # of few cas perhaps none would succeed
-    assert found["valid"] is True, found
-    assert found["stats"]["ok"] >= 20 and found["nodes"]["problems"] == []
+@pytest.mark.parametrize(("workload", "program", "nodes"), CORRECT, ids=[row[0] for row in CORRECT])
+def test_a_correct_program_is_valid(workload, program, nodes):
+    # The rate is high because the verdict is unknown unless at least one compare-and-set succeeds.
+    results = run(workload, program, nodes=nodes, rate=200).results
+    assert results["valid"] is True, results
+    assert results["stats"]["ok"] >= 20 and results["nodes"]["problems"] == []
 
 
 @pytest.mark.parametrize(
-    ("workload", "program", "flaw", "nodes", "names"), WRONG, ids=[f"{row[0]}-{row[2]}" for row in WRONG]
+    ("workload", "program", "flaw", "nodes", "names"), FAULTY, ids=[f"{row[0]}-{row[2]}" for row in FAULTY]
 )
-def test_a_wrong_program_is_invalid_for_the_right_reason(workload, program, flaw, nodes, names):
-    found = run(workload, program, flaw, nodes).results
-    assert found["valid"] is False
-    assert set(found["workload"]["counts"]) & names, found["workload"]["summary"]
-    assert found["workload"]["anomalies"][0]["summary"] and found["nodes"]["broken"] == []
+def test_a_faulty_program_is_invalid_with_the_expected_anomaly(workload, program, flaw, nodes, names):
+    results = run(workload, program, flaw, nodes).results
+    assert results["valid"] is False
+    assert set(results["workload"]["counts"]) & names, results["workload"]["summary"]
+    assert results["workload"]["anomalies"][0]["summary"] and results["nodes"]["broken"] == []
 
 
 # ------------------------------------------------------------------------------------------------ faults
 
 
-def test_a_broadcast_that_sends_again_survives_partitions_and_one_that_does_not_is_invalid():
+def test_a_broadcast_survives_partitions_only_if_it_retransmits():
     faults = {"nemesis": ["partition"], "nemesis_interval_s": 0.4, "time_limit_s": 3.0}
     good = run("broadcast", "broadcast", nodes=5, **faults)
     assert good.results["valid"] is True, good.results
@@ -99,64 +100,65 @@ def test_a_broadcast_that_sends_again_survives_partitions_and_one_that_does_not_
     )
 
 
-def test_killed_nodes_come_back_and_have_lost_what_they_kept_in_memory():
-    found = run("broadcast", "broadcast", "alone", 1, 18, nemesis=["kill"], nemesis_interval_s=0.7, time_limit_s=2.4)
-    assert found.results["valid"] is False and set(found.results["workload"]["counts"]) <= {"lost", "missing"}
-    assert found.results["nemesis"] and found.results["nodes"]["broken"] == []
+def test_a_killed_node_restarts_without_its_in_memory_state():
+    faults = {"nemesis": ["kill"], "nemesis_interval_s": 0.7, "time_limit_s": 2.4}
+    record = run("broadcast", "broadcast", "alone", nodes=1, seed=18, **faults)
+    assert record.results["valid"] is False and set(record.results["workload"]["counts"]) <= {"lost", "missing"}
+    assert record.results["nemesis"] and record.results["nodes"]["broken"] == []
 
 
-def test_pauses_delay_and_harm_nobody_who_sends_again():
-    found = run("broadcast", "broadcast", nodes=3, nemesis=["pause"], nemesis_interval_s=0.3, time_limit_s=2.0)
-    assert found.results["valid"] is True and found.results["nemesis"][0].startswith("Pause(")
+def test_a_broadcast_that_retransmits_survives_pauses():
+    record = run("broadcast", "broadcast", nodes=3, nemesis=["pause"], nemesis_interval_s=0.3, time_limit_s=2.0)
+    assert record.results["valid"] is True and record.results["nemesis"][0].startswith("Pause(")
 
 
-def test_a_program_without_the_topology_cannot_start_a_broadcast():
-    found = run("broadcast", "echo", nodes=1).results
-    assert found["valid"] is False and found["nodes"]["broken"]
+def test_a_program_that_does_not_handle_the_topology_makes_a_broadcast_run_invalid():
+    results = run("broadcast", "echo", nodes=1).results
+    assert results["valid"] is False and results["nodes"]["broken"]
 
 
-# ------------------------------------------------------------------------------------------------ what nodes do wrong
+# ------------------------------------------------------------------------------------------------ misbehaving nodes
 
 
-def test_a_field_too_many_is_a_malformed_reply_and_invalid():
-    found = run("echo", "echo", "extra", nodes=1).results
-    assert found["replies"]["valid"] is False and found["valid"] is False
-    assert 'the field "node" is unknown' in found["replies"]["malformed"][0]
+def test_a_reply_with_an_unknown_field_makes_the_run_invalid():
+    results = run("echo", "echo", "extra", nodes=1).results
+    assert results["replies"]["valid"] is False and results["valid"] is False
+    assert 'the field "node" is unknown' in results["replies"]["malformed"][0]
 
 
-def test_refusals_count_against_the_availability_that_was_asked_for():
-    found = run("unique-ids", "ids", nodes=1, availability=1.0).results
-    assert found["availability"] == {"valid": True, "ok_fraction": 1.0, "wanted": 1.0}
-    found = run("echo", "echo", "refuses", nodes=1, availability=1.0).results
-    assert found["availability"]["valid"] is False and 0.5 < found["availability"]["ok_fraction"] < 0.9
-    assert found["errors"][0]["error"] == "temporarily-unavailable (code 11)"
-    assert found["errors"][0]["example"] == "too busy"
+def test_error_replies_count_against_the_required_availability():
+    results = run("unique-ids", "ids", nodes=1, availability=1.0).results
+    assert results["availability"] == {"valid": True, "ok_fraction": 1.0, "wanted": 1.0}
+    results = run("echo", "echo", "refuses", nodes=1, availability=1.0).results
+    assert results["availability"]["valid"] is False and 0.5 < results["availability"]["ok_fraction"] < 0.9
+    assert results["errors"][0]["error"] == "temporarily-unavailable (code 11)"
+    assert results["errors"][0]["example"] == "too busy"
 
 
-def test_a_stray_line_is_told_and_does_no_harm():
-    found = run("echo", "echo", "strays", nodes=1).results
-    assert found["valid"] is True and "about to answer" in found["nodes"]["problems"][0]
+def test_a_stray_output_line_is_reported_but_the_run_stays_valid():
+    results = run("echo", "echo", "strays", nodes=1).results
+    assert results["valid"] is True and "about to answer" in results["nodes"]["problems"][0]
 
 
-def test_a_node_that_dies_ends_the_run_with_its_last_words():
-    found = run("echo", "echo", "dies", nodes=1, time_limit_s=60.0)
-    assert found.results["valid"] is False
-    assert "exit status 3" in found.results["nodes"]["broken"][0]
-    assert "these are my last words" in found.results["nodes"]["broken"][0]
-    assert "these are my last words" in found.logs["n1"]
+def test_a_node_crash_ends_the_run_and_reports_its_exit_status_and_stderr():
+    record = run("echo", "echo", "dies", nodes=1, time_limit_s=60.0)
+    assert record.results["valid"] is False
+    assert "exit status 3" in record.results["nodes"]["broken"][0]
+    assert "these are my last words" in record.results["nodes"]["broken"][0]
+    assert "these are my last words" in record.logs["n1"]
 
 
-def test_a_node_that_does_not_start_is_a_result():
-    found = run("echo", "nothing_of_this_name", nodes=1).results
-    assert found["valid"] is False and "before it responded to init" in found["nodes"]["broken"][0]
+def test_a_node_that_fails_to_start_makes_the_run_invalid_without_raising():
+    results = run("echo", "no_such_program", nodes=1).results
+    assert results["valid"] is False and "before it responded to init" in results["nodes"]["broken"][0]
 
 
 # ------------------------------------------------------------------------------------------------ counts
 
 
 def test_messages_are_counted_as_maelstrom_counts_them():
-    found = run("lin-kv", "store", nodes=2).results
-    count = found["stats"]["count"]
-    # A request and a reply to the client, a request and a reply to the service.
-    assert found["net"]["servers"]["sent"] == found["net"]["clients"]["sent"] == 2 * count
-    assert found["net"]["all"]["per_operation"] == 4.0
+    results = run("lin-kv", "store", nodes=2).results
+    count = results["stats"]["count"]
+    # Each operation costs a request and a reply between client and node, and again between node and service.
+    assert results["net"]["servers"]["sent"] == results["net"]["clients"]["sent"] == 2 * count
+    assert results["net"]["all"]["per_operation"] == 4.0

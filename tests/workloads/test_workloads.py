@@ -1,4 +1,4 @@
-"""Generators and clients without any process: what is asked, what an answer means, and that a seed fixes it all."""
+"""Test workloads without processes: the steps that they generate, how they interpret replies, and their checks."""
 
 from __future__ import annotations
 
@@ -24,75 +24,76 @@ from labsupport.workloads.topologies import TOPOLOGIES
 from labsupport.workloads.workload import MALFORMED, Workload
 
 NODES = ("n1", "n2", "n3", "n4", "n5")
-MODULES = [part.name for part in pkgutil.iter_modules(workloads.__path__)]
+MODULES = [module.name for module in pkgutil.iter_modules(workloads.__path__)]
 
 
 @pytest.mark.parametrize("name", MODULES)
-def test_the_examples_of_a_module_hold(name):
+def test_the_doctests_of_a_module_pass(name):
     assert doctest.testmod(importlib.import_module(f"labsupport.workloads.{name}")).failed == 0
 
 
 def steps(name: str, count: int = 400, **setting) -> list[Step]:
-    chosen = WORKLOADS[name](Setting(nodes=NODES, **setting))
-    seats = [Seat(NODES[number % 5]) for number in range(chosen.setting.concurrency)]
-    return [chosen.step(seats[number % len(seats)]) for number in range(count)]
+    workload = WORKLOADS[name](Setting(nodes=NODES, **setting))
+    seats = [Seat(NODES[number % 5]) for number in range(workload.setting.concurrency)]
+    return [workload.step(seats[number % len(seats)]) for number in range(count)]
 
 
 @pytest.mark.parametrize("name", WORKLOADS)
-def test_the_same_seed_asks_the_same_and_another_does_not(name):
+def test_the_seed_determines_the_generated_steps(name):
     assert steps(name, seed=3) == steps(name, seed=3)
     assert name == "unique-ids" or steps(name, seed=3) != steps(name, seed=4)
 
 
-# ------------------------------------------------------------------------------------------------ what is drawn
+# ------------------------------------------------------------------------------------------------ generated steps
 
 
 @pytest.mark.parametrize(("name", "kind"), [("broadcast", "broadcast"), ("g-set", "add")])
 def test_every_element_is_added_once_and_half_of_the_steps_read(name, kind):
-    drawn = steps(name)
-    added = [step.value for step in drawn if step.kind == kind]
+    generated = steps(name)
+    added = [step.value for step in generated if step.kind == kind]
     assert added == list(range(len(added))) and 140 < len(added) < 260
-    assert {step.kind for step in drawn} == {kind, "read"}
+    assert {step.kind for step in generated} == {kind, "read"}
 
 
 @pytest.mark.parametrize(("name", "lowest"), [("pn-counter", -5), ("g-counter", 0)])
-def test_counters_are_given_numbers_of_their_range(name, lowest):
+def test_counter_deltas_cover_the_range_of_the_workload(name, lowest):
     values = {step.value for step in steps(name) if step.kind == "add"}
     assert values == set(range(lowest, 5))
 
 
-def test_lin_kv_changes_its_keys_before_too_much_can_be_unanswered():
-    drawn = steps("lin-kv", 2000, concurrency=10)
-    assert {step.kind for step in drawn} == {"read", "write", "cas"}
-    writes = Counter(step.key for step in drawn if step.kind != "read")
+def test_lin_kv_replaces_a_key_after_a_fixed_number_of_writes():
+    generated = steps("lin-kv", 2000, concurrency=10)
+    assert {step.kind for step in generated} == {"read", "write", "cas"}
+    writes = Counter(step.key for step in generated if step.kind != "read")
     assert len(writes) >= 10 and max(writes.values()) == WRITES_PER_KEY
 
 
 @pytest.mark.parametrize(("name", "writes"), [("txn-list-append", "append"), ("txn-rw-register", "w")])
-def test_transactions_write_unique_values_and_wear_keys_out(name, writes):
-    every = [tuple(part) for step in steps(name, max_writes_per_key=4, max_txn_length=3) for part in step.value]
-    written = [part for part in every if part[0] == writes]
+def test_transactions_write_unique_values_and_respect_the_configured_limits(name, writes):
+    operations = [tuple(op) for step in steps(name, max_writes_per_key=4, max_txn_length=3) for op in step.value]
+    written = [op for op in operations if op[0] == writes]
     assert len(set(written)) == len(written) > 100
     assert max(Counter(key for _, key, _ in written).values()) == 4
     assert {len(step.value) for step in steps(name, max_txn_length=3)} == {1, 2, 3}
 
 
-# ------------------------------------------------------------------------------------------------ what answers mean
+# ------------------------------------------------------------------------------------------------ replies
 
 
-def attempt(name: str | Workload, step: Step, *answers, seat: Seat | None = None) -> tuple[Attempt, list[dict]]:
-    """What becomes of a step whose requests get these answers; and the requests."""
-    requests, left = [], iter(answers)
+def attempt(name: str | Workload, step: Step, *replies, seat: Seat | None = None) -> tuple[Attempt, list[dict]]:
+    """Perform a step whose requests get `replies` in turn, and return the outcome and the requests that were sent."""
+    requests = []
+    remaining = iter(replies)
 
     async def ask(request: dict) -> dict:
         requests.append(request)
-        answer = next(left)
-        if isinstance(answer, Exception):
-            raise answer
-        return answer
+        reply = next(remaining)
+        if isinstance(reply, Exception):
+            raise reply
+        return reply
 
-    chosen = WORKLOADS[name](Setting(nodes=NODES)) if isinstance(name, str) else name
-    return asyncio.run(chosen.attempt(step, seat or Seat("n1"), ask)), requests
+    workload = WORKLOADS[name](Setting(nodes=NODES)) if isinstance(name, str) else name
+    return asyncio.run(workload.attempt(step, seat or Seat("n1"), ask)), requests
 
 
 @pytest.mark.parametrize(
@@ -114,9 +115,9 @@ def attempt(name: str | Workload, step: Step, *answers, seat: Seat | None = None
         ("kafka", Step("send", "1", 1), TimeoutError(), Ending.UNKNOWN),
     ],
 )
-def test_an_error_is_a_failure_only_if_nothing_can_have_happened_or_nothing_could(name, step, error, ending):
-    tried, _ = attempt(name, step, error)
-    assert tried.ending is ending and tried.error
+def test_an_error_counts_as_failed_only_if_the_step_certainly_had_no_effect(name, step, error, ending):
+    outcome, _ = attempt(name, step, error)
+    assert outcome.ending is ending and outcome.error
 
 
 @pytest.mark.parametrize(
@@ -134,21 +135,21 @@ def test_an_error_is_a_failure_only_if_nothing_can_have_happened_or_nothing_coul
         ("txn-list-append", Step("txn", value=[["r", 1, None]]), {"type": "txn_ok", "txn": [["r", 1, 5]]}, "r"),
     ],
 )
-def test_a_reply_of_another_form_is_malformed(name, step, reply, why):
-    tried, _ = attempt(name, step, {**reply, "in_reply_to": 1})
-    assert tried.error == MALFORMED and why in tried.why and tried.ending is not Ending.OK
+def test_a_reply_that_does_not_match_the_protocol_is_malformed(name, step, reply, why):
+    outcome, _ = attempt(name, step, {**reply, "in_reply_to": 1})
+    assert outcome.error == MALFORMED and why in outcome.why and outcome.ending is not Ending.OK
 
 
 def test_a_reply_may_carry_the_reserved_keys():
-    tried, _ = attempt("lin-kv", Step("write", 1, 2), {"type": "write_ok", "in_reply_to": 3, "msg_id": 4})
-    assert tried.ending is Ending.OK
+    outcome, _ = attempt("lin-kv", Step("write", 1, 2), {"type": "write_ok", "in_reply_to": 3, "msg_id": 4})
+    assert outcome.ending is Ending.OK
 
 
-def test_a_register_that_shows_0_for_nothing_is_taken_for_null():
+def test_a_register_read_of_0_is_treated_as_null():
     step = Step("txn", value=[["r", 1, None], ["r", 2, None], ["w", 1, 7]])
     reply = {"type": "txn_ok", "txn": [["r", 1, 0], ["r", 2, False], ["w", 1, 7]]}
-    tried, _ = attempt("txn-rw-register", step, reply)
-    assert tried.result == [["r", 1, None], ["r", 2, False], ["w", 1, 7]]
+    outcome, _ = attempt("txn-rw-register", step, reply)
+    assert outcome.result == [["r", 1, None], ["r", 2, False], ["w", 1, 7]]
 
 
 @pytest.mark.parametrize(
@@ -159,68 +160,71 @@ def test_a_register_that_shows_0_for_nothing_is_taken_for_null():
         ("kafka", Step("poll"), {"type": "poll_ok", "msgs": {"a": None}}, {"a": []}),
     ],
 )
-def test_null_is_taken_for_an_empty_list(name, step, reply, result):
-    tried, _ = attempt(name, step, reply)
-    assert tried.ending is Ending.OK and tried.result == result
+def test_null_is_treated_as_an_empty_list(name, step, reply, result):
+    outcome, _ = attempt(name, step, reply)
+    assert outcome.ending is Ending.OK and outcome.result == result
 
 
-def test_kinds_of_fields():
+def test_field_types_accept_only_matching_values():
     assert OFFSETS.holds({"a": 1}) and not OFFSETS.holds({"a": None}) and not OFFSETS.holds([])
     assert MESSAGES.holds({"a": [[1, None]]}) and not MESSAGES.holds({"a": [1]}) and MESSAGES.holds({"a": None})
     assert not INTEGER.holds(False)
 
 
-# ------------------------------------------------------------------------------------------------ kafka's clients
+# ------------------------------------------------------------------------------------------------ kafka clients
 
 
-def test_a_client_of_kafka_starts_at_the_committed_offset_polls_on_and_commits():
+def test_a_kafka_client_starts_at_the_committed_offset_and_commits_what_it_polls():
     seat = Seat("n1")
     committed = {"type": "list_committed_offsets_ok", "offsets": {"a": 7}}
     _, requests = attempt("kafka", Step("assign", value=["a", "b"]), committed, seat=seat)
     assert requests == [{"type": "list_committed_offsets", "keys": ["a", "b"]}]
-    told = {"type": "poll_ok", "msgs": {"a": [[7, "x"], [9, "y"]], "b": []}}
-    tried, requests = attempt("kafka", Step("poll"), told, {"type": "commit_offsets_ok"}, seat=seat)
+    poll_reply = {"type": "poll_ok", "msgs": {"a": [[7, "x"], [9, "y"]], "b": []}}
+    outcome, requests = attempt("kafka", Step("poll"), poll_reply, {"type": "commit_offsets_ok"}, seat=seat)
     assert requests == [{"type": "poll", "offsets": {"a": 7, "b": 0}}, {"type": "commit_offsets", "offsets": {"a": 9}}]
-    assert tried.ending is Ending.OK and tried.result == {"a": [[7, "x"], [9, "y"]], "b": []}
+    assert outcome.ending is Ending.OK and outcome.result == {"a": [[7, "x"], [9, "y"]], "b": []}
     assert attempt("kafka", Step("poll"), TimeoutError(), seat=seat)[1][0]["offsets"] == {"a": 10, "b": 0}
 
 
-def test_a_client_of_kafka_whose_commit_fails_polls_the_same_again():
+def test_a_kafka_client_repeats_its_poll_if_the_commit_fails():
     seat = Seat("n1")
     attempt("kafka", Step("assign", "beginning", ["a"]), seat=seat)
-    told = {"type": "poll_ok", "msgs": {"a": [[0, "x"]]}}
-    tried, _ = attempt("kafka", Step("poll"), told, RequestFailed(11), seat=seat)
-    assert tried.ending is Ending.FAILED
+    poll_reply = {"type": "poll_ok", "msgs": {"a": [[0, "x"]]}}
+    outcome, _ = attempt("kafka", Step("poll"), poll_reply, RequestFailed(11), seat=seat)
+    assert outcome.ending is Ending.FAILED
     assert attempt("kafka", Step("poll"), TimeoutError(), seat=seat)[1] == [{"type": "poll", "offsets": {"a": 0}}]
 
 
-def test_a_client_of_kafka_chooses_keys_before_it_polls_and_again_after_a_crash():
-    chosen, seat = WORKLOADS["kafka"](Setting()), Seat("n1")
-    kinds = [chosen.step(seat).kind for _ in range(2000)]
+def test_a_kafka_client_polls_only_with_assigned_keys_and_forgets_them_in_a_crash():
+    workload = WORKLOADS["kafka"](Setting())
+    seat = Seat("n1")
+    kinds = [workload.step(seat).kind for _ in range(2000)]
     assert {"assign", "send"} == set(kinds)
     seat.memory["next"] = {"a": 0}
-    assert "poll" in [chosen.step(seat).kind for _ in range(10)]
+    assert "poll" in [workload.step(seat).kind for _ in range(10)]
     for _ in range(5000):
-        chosen.step(seat)
-    assert not seat.memory  # it was replaced meanwhile
+        workload.step(seat)
+    assert not seat.memory  # A simulated crash has cleared the client's state.
 
 
-def test_the_final_polls_of_kafka_go_on_until_everything_known_was_seen():
-    chosen, seat = WORKLOADS["kafka"](Setting()), Seat("n1")
+def test_the_final_kafka_polls_continue_up_to_the_highest_known_offset():
+    workload = WORKLOADS["kafka"](Setting())
+    seat = Seat("n1")
     for offset in range(2):
-        chosen.heard(Step("send", "a", offset), Attempt(Ending.OK, offset))
-    taken, offsets = [], iter(range(2))
-    for step in chosen.final_steps(seat):
-        taken.append(step.kind)
+        workload.heard(Step("send", "a", offset), Attempt(Ending.OK, offset))
+    kinds = []
+    offsets = iter(range(2))
+    for step in workload.final_steps(seat):
+        kinds.append(step.kind)
         polled = {"type": "poll_ok", "msgs": {"a": [[next(offsets), "x"]]}} if step.kind == "poll" else {}
-        attempt(chosen, step, polled, {"type": "commit_offsets_ok"}, seat=seat)
-    assert taken == ["assign", "poll", "poll"]
+        attempt(workload, step, polled, {"type": "commit_offsets_ok"}, seat=seat)
+    assert kinds == ["assign", "poll", "poll"]
 
 
-# ------------------------------------------------------------------------------------------------ judging
+# ------------------------------------------------------------------------------------------------ checks
 
 
-def test_only_the_final_reads_of_a_counter_are_judged():
+def test_only_the_final_reads_of_a_counter_are_checked():
     history = History(
         [
             Operation("a", "add", value=2, called=0, returned=1),
@@ -234,7 +238,7 @@ def test_only_the_final_reads_of_a_counter_are_judged():
     assert not WORKLOADS["g-counter"](Setting()).check(history, None)
 
 
-def test_the_worst_of_several_consistency_models_is_the_verdict():
+def test_the_check_fails_if_any_of_several_consistency_models_is_violated():
     history = History(
         [
             Operation("a", "txn", value=[["append", 1, 1]], result=[["append", 1, 1]], called=0, returned=1),
@@ -253,19 +257,20 @@ def test_the_worst_of_several_consistency_models_is_the_verdict():
 
 @pytest.mark.parametrize("name", TOPOLOGIES)
 @pytest.mark.parametrize("count", [1, 2, 5, 25])
-def test_neighbours_are_mutual_and_everybody_is_reached(name, count):
+def test_every_topology_is_symmetric_and_connected(name, count):
     nodes = [f"n{number}" for number in range(count)]
-    found = TOPOLOGIES[name](nodes)
-    assert list(found) == nodes
-    assert all(one in found[other] for one in nodes for other in found[one])
-    reached, new = set(), {nodes[0]}
-    while new:
-        reached |= new
-        new = {other for one in new for other in found[one]} - reached
+    neighbors = TOPOLOGIES[name](nodes)
+    assert list(neighbors) == nodes
+    assert all(node in neighbors[other] for node in nodes for other in neighbors[node])
+    reached = set()
+    frontier = {nodes[0]}
+    while frontier:
+        reached |= frontier
+        frontier = {other for node in frontier for other in neighbors[node]} - reached
     assert reached == set(nodes)
 
 
-def test_a_grid_has_four_neighbours_at_most_and_a_tree4_five():
+def test_grid_and_tree4_nodes_have_the_expected_neighbors():
     nodes = [f"n{number}" for number in range(25)]
     assert Counter(map(len, TOPOLOGIES["grid"](nodes).values())) == {2: 4, 3: 12, 4: 9}
     assert TOPOLOGIES["tree4"](nodes)["n1"] == ["n0", "n5", "n6", "n7", "n8"]
@@ -273,18 +278,20 @@ def test_a_grid_has_four_neighbours_at_most_and_a_tree4_five():
 
 @pytest.mark.parametrize("seed", range(20))
 @pytest.mark.parametrize("count", [2, 3, 4, 5, 25])
-def test_a_fault_goes_on_and_off_in_turn(seed, count):
+def test_the_fault_schedule_is_sorted_repeats_each_kind_and_has_no_overlapping_partitions(seed, count):
     nodes = [f"n{number}" for number in range(count)]
     faults = plan(["partition", "kill", "pause"], nodes, 2, 60, seed)
     assert [fault.at_s for fault in faults] == sorted(fault.at_s for fault in faults) and faults[-1].at_s < 60
-    cut = [fault for fault in faults if isinstance(fault, Partition)]
-    assert len(cut) >= 4 and all(one.at_s + one.for_s <= other.at_s for one, other in pairwise(cut))
-    assert all(fault.cuts(nodes) for fault in cut)
+    partitions = [fault for fault in faults if isinstance(fault, Partition)]
+    assert len(partitions) >= 4 and all(
+        earlier.at_s + earlier.for_s <= later.at_s for earlier, later in pairwise(partitions)
+    )
+    assert all(fault.cuts(nodes) for fault in partitions)
     for kind in (Crash, Pause):
-        struck = Counter(fault.at_s for fault in faults if isinstance(fault, kind))
-        assert len(struck) >= 4 and max(struck.values()) <= count
+        targets_per_fault = Counter(fault.at_s for fault in faults if isinstance(fault, kind))
+        assert len(targets_per_fault) >= 4 and max(targets_per_fault.values()) <= count
 
 
-def test_without_operations_nothing_is_said_of_their_availability():
-    found = Record(WORKLOADS["echo"](Setting())).results
-    assert found["valid"] == "unknown" and "availability" not in as_text(found)
+def test_a_run_without_operations_is_unknown_and_reports_no_availability():
+    results = Record(WORKLOADS["echo"](Setting())).results
+    assert results["valid"] == "unknown" and "availability" not in as_text(results)

@@ -1,43 +1,48 @@
-"""broadcast: what a neighbour has not acknowledged is sent again; flaws: once (sends once), alone (sends nothing)."""
+"""A node for the broadcast workload, which retransmits each message until its neighbors acknowledge it.
+
+Flaws:
+    once: The node does not retransmit.
+    alone: The node does not forward messages at all.
+"""
 
 import sys
 
 from wire import FLAW, Wire
 
 known = set()
-neighbours = []
-unacknowledged = {}  # by neighbour
+neighbors = []
+unacknowledged = {}  # This maps each neighbor to the messages that it has not acknowledged.
 
 
 def learn(messages, source):
     fresh = set(messages) - known
     known.update(fresh)
-    for neighbour in neighbours:
-        if neighbour != source and FLAW != "alone":
-            unacknowledged[neighbour] |= fresh
+    for neighbor in neighbors:
+        if neighbor != source and FLAW != "alone":
+            unacknowledged[neighbor] |= fresh
             if fresh:
-                send(neighbour, fresh)
+                send(neighbor, fresh)
 
 
-def send(neighbour, messages):
+def send(neighbor, messages):
     sent = sorted(messages)
 
     def acknowledged(body):
-        unacknowledged[neighbour].difference_update(sent)
+        unacknowledged[neighbor].difference_update(sent)
 
-    node.ask(neighbour, {"type": "gossip", "messages": sent}, acknowledged)
+    node.request(neighbor, {"type": "gossip", "messages": sent}, acknowledged)
 
 
-def send_again():
-    for neighbour, messages in unacknowledged.items():
+def retransmit():
+    for neighbor, messages in unacknowledged.items():
         if messages and FLAW != "once":
-            send(neighbour, messages)
+            send(neighbor, messages)
 
 
 def topology(body, sender):
-    print("told who is next to me", file=sys.stderr, flush=True)
-    neighbours[:] = body["topology"][node.me]
-    unacknowledged.update({neighbour: set() for neighbour in neighbours})
+    print("received the topology", file=sys.stderr, flush=True)
+    neighbors[:] = body["topology"][node.me]
+    unacknowledged.update({neighbor: set() for neighbor in neighbors})
     return {"type": "topology_ok"}
 
 
@@ -56,5 +61,5 @@ def read(body, sender):
 
 
 node = Wire(topology=topology, broadcast=broadcast, gossip=gossip, read=read)
-node.every(0.15, send_again)
+node.every(0.15, retransmit)
 node.run()

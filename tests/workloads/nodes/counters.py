@@ -1,8 +1,13 @@
-"""g-counter and pn-counter: totals by node, merged by the greater one; flaws: alone, sums (merges by adding)."""
+"""A PN-Counter for the g-counter and pn-counter workloads. It gossips per-node totals and merges them by maximum.
+
+Flaws:
+    alone: The node does not gossip.
+    sums: The node merges totals by adding them.
+"""
 
 from wire import FLAW, Wire
 
-totals = {}  # by node: [added, subtracted]
+totals = {}  # This maps each node to [sum of increments, sum of decrements].
 
 
 def add(body, sender):
@@ -21,12 +26,12 @@ def gossip(body, sender):
         totals[name] = list(map(merge, totals.get(name, [0, 0]), theirs))
 
 
-def tell():
+def send_gossip():
     for peer in node.peers:
         if FLAW != "alone":
             node.send(peer, {"type": "gossip", "totals": totals})
 
 
 node = Wire(add=add, read=read, gossip=gossip)
-node.every(0.1, tell)
+node.every(0.1, send_gossip)
 node.run()

@@ -1,4 +1,13 @@
-"""echo; flaws: changes, extra (a field too many), refuses (one in four), strays, dies, mute."""
+"""A node for the echo workload.
+
+Flaws:
+    changes: Every fifth reply is in upper case.
+    extra: Replies have an unknown field.
+    refuses: Every fourth request gets an error.
+    strays: The node writes lines that are not JSON to standard output.
+    dies: The node exits on the tenth request.
+    mute: The node never replies.
+"""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""A learner's node for the broadcast workload: saves what it knows, and sends it again until it is acknowledged."""
+"""`Node` classes for the broadcast workload. `SavesAll` saves its messages and retransmits them until acknowledged."""
 
 from __future__ import annotations
 
@@ -46,12 +46,12 @@ class GossipOk:
 
 
 class SavesAll(Node):
-    again = True
+    retransmits = True
 
     def on_start(self, ctx):
         self.known = set(ctx.load("known", []))
         self.missing = {peer: set(self.known) for peer in ctx.peers}
-        ctx.set_timer("again", 0.2)
+        ctx.set_timer("retransmit", 0.2)
 
     def on_topology(self, message, sender, ctx):
         ctx.reply(message, TopologyOk())
@@ -72,9 +72,9 @@ class SavesAll(Node):
 
     def on_timer(self, name, ctx):
         for peer in ctx.peers:
-            if self.missing[peer] and self.again:
+            if self.missing[peer] and self.retransmits:
                 ctx.send(peer, Gossip(sorted(self.missing[peer])))
-        ctx.set_timer("again", 0.2)
+        ctx.set_timer("retransmit", 0.2)
 
     def learn(self, messages, ctx):
         fresh = set(messages) - self.known
@@ -87,4 +87,4 @@ class SavesAll(Node):
 
 
 class SendsOnce(SavesAll):
-    again = False
+    retransmits = False

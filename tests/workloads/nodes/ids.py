@@ -1,4 +1,4 @@
-"""unique-ids; flaw: counter (every node counts on its own)."""
+"""A node for the unique-ids workload. With the flaw `counter`, it omits its own name from the IDs."""
 
 import itertools
 

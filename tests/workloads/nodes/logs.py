@@ -1,4 +1,11 @@
-"""kafka on one node; flaws: reuses (an offset), loses (acknowledged ones), skips (in polls), forgets (the end)."""
+"""A single node for the kafka workload.
+
+Flaws:
+    reuses: Every seventh send overwrites the previous offset.
+    loses: Every seventh send is acknowledged but not stored.
+    skips: A poll omits its second message.
+    forgets: A poll returns only the first three offsets of a log.
+"""
 
 from wire import FLAW, Wire
 
@@ -21,16 +28,16 @@ def send(body, sender):
 
 
 def poll(body, sender):
-    found = {}
+    by_key = {}
     for key, start in body["offsets"].items():
         log = logs.get(key, {})
-        there = [[offset, log[offset]] for offset in sorted(log) if offset >= start and log[offset] is not None]
+        messages = [[offset, log[offset]] for offset in sorted(log) if offset >= start and log[offset] is not None]
         if FLAW == "skips":
-            there = there[:1] + there[2:]
+            messages = messages[:1] + messages[2:]
         if FLAW == "forgets":
-            there = [pair for pair in there if pair[0] < 3]
-        found[key] = there[:5]
-    return {"type": "poll_ok", "msgs": found}
+            messages = [pair for pair in messages if pair[0] < 3]
+        by_key[key] = messages[:5]
+    return {"type": "poll_ok", "msgs": by_key}
 
 
 def commit_offsets(body, sender):
@@ -39,8 +46,8 @@ def commit_offsets(body, sender):
 
 
 def list_committed_offsets(body, sender):
-    found = {key: committed[key] for key in body["keys"] if key in committed}
-    return {"type": "list_committed_offsets_ok", "offsets": found}
+    by_key = {key: committed[key] for key in body["keys"] if key in committed}
+    return {"type": "list_committed_offsets_ok", "offsets": by_key}
 
 
 Wire(send=send, poll=poll, commit_offsets=commit_offsets, list_committed_offsets=list_committed_offsets).run()

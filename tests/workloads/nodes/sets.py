@@ -1,9 +1,14 @@
-"""g-set, each node gossiping all it knows; flaws: alone (tells nobody), once (tells of each element once)."""
+"""A node for the g-set workload, which periodically gossips its whole set.
+
+Flaws:
+    alone: The node does not gossip.
+    once: The node gossips each element only once.
+"""
 
 from wire import FLAW, Wire
 
 elements = set()
-told = set()
+sent = set()
 
 
 def add(body, sender):
@@ -19,14 +24,14 @@ def gossip(body, sender):
     elements.update(body["elements"])
 
 
-def tell():
-    fresh = elements - told if FLAW == "once" else elements
+def send_gossip():
+    to_send = elements - sent if FLAW == "once" else elements
     for peer in node.peers:
-        if fresh and FLAW != "alone":
-            node.send(peer, {"type": "gossip", "elements": sorted(fresh)})
-    told.update(fresh)
+        if to_send and FLAW != "alone":
+            node.send(peer, {"type": "gossip", "elements": sorted(to_send)})
+    sent.update(to_send)
 
 
 node = Wire(add=add, read=read, gossip=gossip)
-node.every(0.1, tell)
+node.every(0.1, send_gossip)
 node.run()

@@ -1,4 +1,7 @@
-"""lin-kv by asking the service lin-kv; flaw: alone (each node has its own copy)."""
+"""A node for the lin-kv workload, which forwards every request to Maelstrom's lin-kv service.
+
+With the flaw `alone`, each node serves requests from its own data instead.
+"""
 
 from wire import FLAW, Wire
 
@@ -6,15 +9,15 @@ values = {}
 
 
 def forward(body, sender):
-    asked = {key: value for key, value in body.items() if key != "msg_id"}
+    request = {key: value for key, value in body.items() if key != "msg_id"}
 
-    def answered(answer):
-        node.answer(sender, body, {key: value for key, value in answer.items() if key != "in_reply_to"})
+    def on_reply(reply):
+        node.reply(sender, body, {key: value for key, value in reply.items() if key != "in_reply_to"})
 
-    node.ask("lin-kv", asked, answered)
+    node.request("lin-kv", request, on_reply)
 
 
-def own(body, sender):
+def serve_locally(body, sender):
     key = body["key"]
     if body["type"] == "write":
         values[key] = body["value"]
@@ -29,6 +32,6 @@ def own(body, sender):
     return {"type": f"{body['type']}_ok"}
 
 
-handler = own if FLAW == "alone" else forward
+handler = serve_locally if FLAW == "alone" else forward
 node = Wire(read=handler, write=handler, cas=handler)
 node.run()

@@ -1,4 +1,4 @@
-"""A small runtime for the node programs of these tests: the Maelstrom protocol in one thread, standard library only."""
+"""A minimal single-threaded Maelstrom runtime for the node programs of these tests, using only the standard library."""
 
 from __future__ import annotations
 
@@ -7,62 +7,67 @@ import os
 import select
 import sys
 import time
+from types import SimpleNamespace
 
-FLAW = sys.argv[1] if len(sys.argv) > 1 else ""  # which mistake the program is to make
+FLAW = sys.argv[1] if len(sys.argv) > 1 else ""  # The argument selects the bug that the program should have.
 
 
 class Wire:
-    """Handlers by message type, called as ``handler(body, sender)``; what one returns is the reply."""
+    """A node that calls ``handler(body, sender)`` for each type of message, and replies with any result but None."""
 
     def __init__(self, **handlers):
-        self.me, self.peers = "", []
+        self.me = ""
+        self.peers = []
         self.handlers = handlers
-        self._waiting, self._next, self._periods = {}, 0, []
+        self._callbacks = {}
+        self._last_msg_id = 0
+        self._timers = []
 
-    def every(self, seconds, act):
-        """Call a function again and again."""
-        self._periods.append([time.monotonic() + seconds, seconds, act])
+    def every(self, interval_s, action):
+        """Call `action` periodically, once the node is initialized."""
+        self._timers.append(SimpleNamespace(due=time.monotonic() + interval_s, interval_s=interval_s, action=action))
 
     def send(self, dest, body):
         os.write(1, json.dumps({"src": self.me, "dest": dest, "body": body}).encode() + b"\n")
 
-    def ask(self, dest, body, then):
-        """Send a request; its answer's body goes to a function."""
-        self._next += 1
-        self._waiting[self._next] = then
-        self.send(dest, {**body, "msg_id": self._next})
+    def request(self, dest, body, callback):
+        """Send a request, and pass the body of its reply to `callback`."""
+        self._last_msg_id += 1
+        self._callbacks[self._last_msg_id] = callback
+        self.send(dest, {**body, "msg_id": self._last_msg_id})
 
     def run(self):
-        unread = b""
+        buffer = b""
         while True:
-            wait = min((due - time.monotonic() for due, _, _ in self._periods), default=None)
+            wait = min((timer.due - time.monotonic() for timer in self._timers), default=None)
             if select.select([0], [], [], None if wait is None else max(wait, 0))[0]:
                 data = os.read(0, 65536)
                 if not data:
                     return
-                *lines, unread = (unread + data).split(b"\n")
+                *lines, buffer = (buffer + data).split(b"\n")
                 for line in lines:
-                    self._take(json.loads(line))
-            for period in self._periods:
-                if period[0] <= time.monotonic():
-                    period[0] = time.monotonic() + period[1]
+                    self._dispatch(json.loads(line))
+            for timer in self._timers:
+                if timer.due <= time.monotonic():
+                    timer.due = time.monotonic() + timer.interval_s
                     if self.me:
-                        period[2]()
+                        timer.action()
 
-    def _take(self, message):
-        body, sender = message["body"], message["src"]
-        if body.get("in_reply_to") in self._waiting:
-            self._waiting.pop(body["in_reply_to"])(body)
+    def _dispatch(self, message):
+        body = message["body"]
+        sender = message["src"]
+        if body.get("in_reply_to") in self._callbacks:
+            self._callbacks.pop(body["in_reply_to"])(body)
             return
         if body["type"] == "init":
-            self.me, names = body["node_id"], body["node_ids"]
-            self.peers = [name for name in names if name != self.me]
-            answer = {"type": "init_ok"}
+            self.me = body["node_id"]
+            self.peers = [name for name in body["node_ids"] if name != self.me]
+            reply = {"type": "init_ok"}
         else:
-            answer = self.handlers[body["type"]](body, sender)
-        if answer is not None:
-            self.answer(sender, body, answer)
+            reply = self.handlers[body["type"]](body, sender)
+        if reply is not None:
+            self.reply(sender, body, reply)
 
-    def answer(self, sender, body, answer):
-        """Reply later."""
-        self.send(sender, {**answer, "in_reply_to": body["msg_id"]})
+    def reply(self, sender, body, reply):
+        """Send the reply to the request `body`. A handler that returned None can call this later."""
+        self.send(sender, {**reply, "in_reply_to": body["msg_id"]})
