@@ -48,13 +48,18 @@ def broadcast(history: History, final_from: float | None = None) -> Finding:
     # Later reads usually repeat an unexpected element, so one anomaly of each name is enough.
     anomalies = list({anomaly.name: anomaly for anomaly in _unexpected_elements(adds, reads)}.values())
     latencies = []
-    if final_reads:
-        attempted = sum(op.kind == "read" and op.called >= final_reads[0][0].called for op in history)
+    if final_from is not None and final_reads:
+        attempted = sum(op.kind == "read" and op.called >= final_from for op in history)
         anomalies += _absent_elements(adds, reads, final_reads, attempted)
         _, final_elements = final_reads[-1]
         latencies = [_stable_latency(element, add, reads) for element, add in adds.items() if element in final_elements]
     good = f"all {len(final_reads)} final reads contain the {len(latencies):,} elements."
-    return conclude("broadcast", anomalies, good=good, unknown="" if latencies else NO_FINAL_READ, latencies=latencies)
+    unknown = ""
+    if not final_reads:
+        unknown = NO_FINAL_READ
+    elif not latencies:
+        unknown = "No element is known to have been added, so the result is unknown."
+    return conclude("broadcast", anomalies, good=good, unknown=unknown, latencies=latencies)
 
 
 def _unexpected_elements(adds: dict[Hashable, Operation], reads: SetReads) -> Iterator[Anomaly]:

@@ -65,6 +65,20 @@ def test_an_element_is_lost_only_if_all_final_reads_succeed_and_lack_it():
     assert inconclusive.names == ("missing",) and "some final reads got no response" in inconclusive.summary
 
 
+@pytest.mark.parametrize("invoked_at", [5, 6, 7])
+def test_an_element_is_not_lost_if_any_final_read_got_no_response(invoked_at):
+    timed_out_read = op("b", "read", at=invoked_at, key=None, ending=UNKNOWN)
+    finding = broadcast(History([add(1, 0), read([], 6), timed_out_read]), final_from=5)
+    assert finding.names == ("missing",)
+
+
+def test_an_unknown_broadcast_result_says_whether_final_reads_or_elements_were_lacking():
+    without_final_reads = broadcast(History([add(1, 0), read([1], 2)]), final_from=5)
+    assert without_final_reads.result is Outcome.UNKNOWN and "No final read" in without_final_reads.summary
+    without_elements = broadcast(History([read([], 5)]), final_from=5)
+    assert without_elements.result is Outcome.UNKNOWN and "No element" in without_elements.summary
+
+
 @pytest.mark.parametrize(("total", "is_valid"), [(5, True), (2, True), (9, True), (3, False), (10, False), (0, False)])
 def test_a_final_counter_read_may_include_any_subset_of_the_unacknowledged_additions(total, is_valid):
     rows = [add(5, 0), add(4, 0, "b", ending=UNKNOWN), add(-3, 0, "c", ending=UNKNOWN), add(9, 0, "d", ending=FAILED)]
