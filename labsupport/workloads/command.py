@@ -187,6 +187,17 @@ def _availability(text: str) -> float:
     return 1.0 if text == "total" else _number(float, 0, 1)(text)
 
 
+def _parse_options(argv: Sequence[str]) -> argparse.Namespace:
+    """Return the parsed options, or exit with a usage error if they are invalid."""
+    option_parser = parser()
+    options = option_parser.parse_args(argv)
+    if not options.nodes and not options.node_count:
+        option_parser.error("--nodes needs at least one name, such as --nodes n1,n2")
+    if not options.consistency_models:
+        option_parser.error(f"--consistency-models needs at least one of {', '.join(FORBIDDEN)}")
+    return options
+
+
 def main(argv: Sequence[str]) -> int:
     """Run the command with the arguments that follow ``maelstrom``, and return its exit status.
 
@@ -196,7 +207,7 @@ def main(argv: Sequence[str]) -> int:
         LabError: The run is impossible. With ``--json``, the error is printed as JSON instead.
     """
     separator = argv.index("--") if "--" in argv else len(argv)
-    options = parser().parse_args(argv[:separator])
+    options = _parse_options(argv[:separator])
     link = Link(options.latency, options.latency_dist, least_ms=0.0, loss=options.p_loss, duplicate=options.p_duplicate)
     try:
         record = conduct(

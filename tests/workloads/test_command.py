@@ -67,6 +67,14 @@ def test_an_invalid_option_value_is_a_usage_error(args, capsys):
     assert raised.value.code == 2 and args.split()[1] in capsys.readouterr().err
 
 
+@pytest.mark.parametrize("option", ["--nodes", "--consistency-models"])
+@pytest.mark.parametrize("value", ["", " , "])
+def test_an_empty_list_of_nodes_or_models_is_a_usage_error(option, value, capsys):
+    with pytest.raises(SystemExit) as raised:
+        command.main(["run", "--bin", "no/such/program", option, value])
+    assert raised.value.code == 2 and f"{option} needs at least one" in capsys.readouterr().err
+
+
 def test_the_default_seed_is_random():
     assert parse()[0].seed != parse()[0].seed
 
