@@ -101,5 +101,7 @@ class EchoNode(Node):
 
 def test_a_handler_receives_an_instance_of_the_message_class_even_if_the_node_never_names_it():
     clients = AllClients("echo", Setting(("n1",)), [(1.0, "n1", Step("echo", value="Ada"))])
-    World(EchoNode, nodes=1, clients=clients.kinds).run()
+    world = World(EchoNode, nodes=1, clients=clients.kinds)
+    world.run()
     assert not clients.errors
+    assert [operation.result for operation in world.trace.history()] == ["Ada"]

@@ -132,7 +132,12 @@ def test_an_error_counts_as_failed_only_if_the_step_certainly_had_no_effect(name
         ("kafka", Step("send", "1", 1), {"type": "send_ok", "offset": "0"}, 'offset is "0"'),
         ("lin-kv", Step("write", 1, 2), {"type": "write_ok", "msg_id": "x"}, 'msg_id is "x"'),
         ("txn-list-append", Step("txn", value=[["r", 1, None]]), {"type": "txn_ok", "txn": []}, "responded with None"),
-        ("txn-list-append", Step("txn", value=[["r", 1, None]]), {"type": "txn_ok", "txn": [["r", 1, 5]]}, "r"),
+        (
+            "txn-list-append",
+            Step("txn", value=[["r", 1, None]]),
+            {"type": "txn_ok", "txn": [["r", 1, 5]]},
+            "responded with ['r', 1, 5]",
+        ),
     ],
 )
 def test_a_reply_that_does_not_match_the_protocol_is_malformed(name, step, reply, why):
