@@ -28,7 +28,7 @@ from labsupport import formats, locations
 from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
-from labsupport.publish import glossary
+from labsupport.publish import backups, glossary
 
 # Earlier releases defined the three constants in this module, so they can still be imported from here.
 from labsupport.publish.edition import FOR_LEARNERS, NOT_FOR_LEARNERS, NOT_GIVEN_OUT, given_out, pack  # noqa: F401
@@ -133,8 +133,12 @@ def outdated() -> dict[pathlib.Path, str | None]:
         wanted = {LESSONS / path.name: learners_text(path.read_text("utf-8")) for path in solved}
         wanted[LESSONS / glossary.FILE_NAME] = glossary.page(solved)
         stray = {path: None for path in LESSONS.glob("*.ipynb") if path not in wanted}
-    differing = {path: text for path, text in wanted.items() if not path.exists() or path.read_text("utf-8") != text}
+    differing = {path: text for path, text in wanted.items() if not _has_text(path, text)}
     return {**differing, **stray}
+
+
+def _has_text(path: pathlib.Path, text: str) -> bool:
+    return path.exists() and path.read_text("utf-8", errors="replace") == text
 
 
 def main(args: argparse.Namespace) -> int:
@@ -160,6 +164,8 @@ def main(args: argparse.Namespace) -> int:
             option = f" --extra {root}" if checks else ""
             print(f"{path.relative_to(root)} is outdated: run python3 -m labsupport release{option}", file=sys.stderr)
         return 1
+    for path, copy in backups.back_up_work(changes, root, learners_text).items():
+        print(f"copied {path.relative_to(root)} to {copy.relative_to(root)}, because it may contain your work")
     for path, text in changes.items():
         name = path.relative_to(root)
         if text is None:

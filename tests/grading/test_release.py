@@ -6,13 +6,14 @@ import argparse
 import json
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import zipfile
 
 import pytest
 
-from labsupport.errors import LabBug, LearnerError
+from labsupport.errors import LabBug, LearnerError, SetupError
 from labsupport.lessons import catalogue
 from labsupport.publish import edition, release
 
@@ -34,6 +35,54 @@ def bundle(folder: pathlib.Path) -> list[str]:
 
 def test_the_lessons_folder_is_up_to_date_with_the_solutions():
     assert release.outdated() == {}
+
+
+@pytest.fixture
+def small_course(tmp_path, monkeypatch):
+    """Release a course with one notebook in a temporary folder, and return the path of the learners' notebook."""
+    (tmp_path / "lessons").mkdir()
+    (tmp_path / "solutions").mkdir()
+    shutil.copy(release.SOLUTIONS / "00_start_here.ipynb", tmp_path / "solutions")
+    monkeypatch.setattr(release, "ROOT", tmp_path)
+    monkeypatch.setattr(release, "LESSONS", tmp_path / "lessons")
+    monkeypatch.setattr(release, "SOLUTIONS", tmp_path / "solutions")
+    release.main(argparse.Namespace(for_learners=None))
+    return tmp_path / "lessons" / "00_start_here.ipynb"
+
+
+@pytest.mark.parametrize(
+    ("name", "edit"),
+    [
+        ("00_start_here.ipynb", lambda data: data.replace(b"raise NotImplementedError", b"print")),
+        ("00_start_here.ipynb", lambda data: data.replace(b'"execution_count": null', b'"execution_count": 1')),
+        ("00_start_here.ipynb", lambda data: data[:1000] + b"\xff"),
+        ("50_added.ipynb", lambda data: data),
+    ],
+    ids=["answered", "run", "damaged", "not part of the course"],
+)
+def test_release_keeps_a_copy_of_a_notebook_that_may_contain_work(small_course, tmp_path, capsys, name, edit):
+    generated = small_course.read_bytes()
+    small_course.with_name(name).write_bytes(edit(generated))
+    release.main(argparse.Namespace(for_learners=None))
+    [copy] = tmp_path.glob(f"backups/*/lessons/{name}")
+    assert copy.read_bytes() == edit(generated)
+    assert str(copy.relative_to(tmp_path)) in capsys.readouterr().out
+    assert release.outdated() == {}
+
+
+def test_release_makes_no_copy_of_a_notebook_that_is_only_outdated(small_course, tmp_path):
+    small_course.write_text(small_course.read_text("utf-8").replace(" the ", " a ", 1), "utf-8")
+    assert small_course in release.outdated()
+    release.main(argparse.Namespace(for_learners=None))
+    assert not (tmp_path / "backups").exists()
+
+
+def test_release_changes_nothing_if_it_cannot_keep_a_copy(small_course, tmp_path):
+    small_course.write_text("my work")
+    (tmp_path / "backups").write_text("a file in the way")
+    with pytest.raises(SetupError, match="no lesson was changed"):
+        release.main(argparse.Namespace(for_learners=None))
+    assert small_course.read_text() == "my work"
 
 
 def test_a_solution_region_is_replaced_by_its_stub_with_the_same_indentation():
