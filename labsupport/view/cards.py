@@ -167,10 +167,7 @@ class VerdictCard(Card):
 
     def _ladder(self) -> str:
         """Return the hints as nested collapsible sections, with the reference solution inside the last one."""
-        way_on = (
-            "<p>If you are still stuck, continue with the lesson and return later. No later cell depends on "
-            "this exercise.</p>"
-        )
+        way_on = "<p>If you are still stuck, you can continue with the lesson and return to this exercise later.</p>"
         if self.solution:
             way_on += _folded("Show the reference solution", f"{_PRE}{escape(self.solution)}</pre>")
         for number, text in reversed(list(enumerate(self.hints, 1))):
