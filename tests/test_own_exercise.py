@@ -24,17 +24,17 @@ FORGETFUL = SOLUTION.replace("ctx.save(token=self.token)", "pass")
 NOTEBOOK = "50_tokens.ipynb"
 
 
-def labsupport(*words):
+def labsupport(*words, cwd=ROOT):
     return subprocess.run(
-        [sys.executable, "-m", "labsupport", *map(str, words)], cwd=ROOT, capture_output=True, text=True
+        [sys.executable, "-m", "labsupport", *map(str, words)], cwd=cwd, capture_output=True, text=True
     )
 
 
-def write_course(folder, lesson=LESSON, solution=SOLUTION, call=CALL, name="l50_tokens"):
+def write_course(folder, lesson=LESSON, solution=SOLUTION, call=CALL, name="l50_tokens", check=CHECK):
     checks = folder / "lessons" / "lab_checks" / name
     checks.mkdir(parents=True)
     (checks / "lesson.py").write_text(lesson)
-    (checks / "tokens.py").write_text(CHECK)
+    (checks / "tokens.py").write_text(check)
     cells = [
         nbformat.v4.new_code_cell(SETUP),
         nbformat.v4.new_code_cell(solution, metadata={"tags": ["exercise"]}),
@@ -105,6 +105,15 @@ def test_the_grader_uses_the_instructors_check_and_not_a_submitted_one(course, t
         ({"lesson": LESSON.replace('"50.1"', '"07.4"')}, "number the exercises 50.1"),
         ({"solution": SOLUTION.replace("###", "#")}, "learners would receive it"),
         ({"call": 'check("50.2", TokenServer)'}, 'check("50.1", TokenServer)'),
+        ({"lesson": LESSON.replace('("TokenServer",)', '("TokenServer")')}, "with the comma"),
+        ({"lesson": LESSON.replace("        ),\n    ),\n)", "        )\n    ),\n)")}, "after the only exercise"),
+        ({"lesson": LESSON.replace('glossary.",', 'glossary."')}, "does not have 3 hints"),
+        ({"lesson": LESSON.replace(":TokenCheck", ":TokenChek")}, "names the class TokenChek"),
+        ({"lesson": LESSON.replace(":TokenCheck", ".TokenCheck")}, "my_check:MyCheck"),
+        ({"lesson": LESSON.replace(":TokenCheck", "")}, "my_check:MyCheck"),
+        ({"check": "import missing_library"}, "No module named 'missing_library'"),
+        ({"check": CHECK.replace("on_restart", "on_restrat")}, "names the misconception 'forgets_on_restrat'"),
+        ({"check": CHECK.replace('="forgets_on_restart"', '={"forgets": True}')}, "listed: forgets_on_restart"),
     ],
 )
 def test_a_mistake_in_the_folder_is_explained_and_nothing_is_released(tmp_path, mistake, message):
@@ -112,6 +121,47 @@ def test_a_mistake_in_the_folder_is_explained_and_nothing_is_released(tmp_path, 
     assert refused.returncode == 2
     assert message in refused.stderr
     assert not (tmp_path / "lessons" / NOTEBOOK).exists()
+
+
+@pytest.mark.parametrize("subfolder", ["lessons", "solutions", "lessons/lab_checks", "lessons/lab_checks/l50_tokens"])
+def test_a_subfolder_passed_as_extra_is_answered_with_the_right_folder(course, subfolder):
+    with pytest.raises(LearnerError, match=rf"--extra {re.escape(str(course))}(?!/)"):
+        catalogue.add_instructors_folder(course / subfolder)
+
+
+def test_a_missing_extra_folder_is_reported(tmp_path):
+    with pytest.raises(LearnerError, match="There is no folder"):
+        catalogue.add_instructors_folder(tmp_path / "typo")
+
+
+@pytest.mark.parametrize("look_up", [lambda: catalogue.find("50.1"), lambda: catalogue.lesson("50")])
+def test_an_instructors_lesson_without_its_checks_is_explained(look_up):
+    with pytest.raises(LearnerError, match="comes from your instructor"):
+        look_up()
+
+
+def test_the_commands_check_and_progress_find_the_exercise(course, tmp_path, monkeypatch):
+    monkeypatch.setenv("LAB_PROGRESS_FILE", str(tmp_path / "progress.jsonl"))
+    (tmp_path / "wrong.py").write_text(f"{SETUP}\n{FORGETFUL}")
+    (tmp_path / "right.py").write_text(f"{SETUP}\n{SOLUTION}")
+    failed = labsupport("check", "50.1", tmp_path / "wrong.py", "--extra", course)
+    assert failed.returncode == 1 and "reused a token" in failed.stdout, failed.stdout + failed.stderr
+    passed = labsupport("check", "50", tmp_path / "right.py", cwd=course)
+    assert passed.returncode == 0, passed.stdout + passed.stderr
+    assert "✓ 50.1" in labsupport("progress", "--extra", course).stdout
+
+
+def test_the_grader_shows_the_exception_of_a_broken_check(course, tmp_path):
+    broken = write_course(tmp_path / "course", check=CHECK.replace("self.random.randint", "self.random.rand_int"))
+    shutil.copyfile(course / "lessons" / NOTEBOOK, broken / "lessons" / NOTEBOOK)
+    notebook = nbformat.read(course / "lessons" / NOTEBOOK, 4)
+    notebook.cells[1].source = SOLUTION
+    (tmp_path / "class" / "ada").mkdir(parents=True)
+    nbformat.write(notebook, tmp_path / "class" / "ada" / NOTEBOOK)
+    graded = labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", broken, "--jobs", 1)
+    assert graded.returncode == 1, graded.stdout + graded.stderr
+    assert "has no attribute 'rand_int'" in graded.stdout
+    assert "--regrade" in graded.stdout
 
 
 def test_a_rejected_folder_leaves_the_course_as_it_was(tmp_path):

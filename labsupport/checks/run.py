@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import random
+import textwrap
 import threading
 import time
 import traceback
@@ -31,6 +32,8 @@ PLAYING = "playing"  # This is the status that `Run.situations` gives to the tes
 PASSED = "passed"
 ENDED = {Outcome.PASS: PASSED, Outcome.FAIL: "failed", Outcome.UNKNOWN: "unknown", Outcome.NOT_STARTED: "not reached"}
 MAX_TRACE_EVENTS = 400  # A verdict keeps only this many events from the end of a trace.
+MAX_ERROR_CHARACTERS = 300  # A verdict's summary quotes only this much of an exception from the check.
+CHECK_FAILED = "the check itself failed; this is a bug in the check, not in your code"
 
 
 def situation(title: str, *, formerly: str = "") -> Callable[[Callable[..., None]], Callable[..., None]]:
@@ -157,7 +160,10 @@ class Run:
             LookupError: The exercise does not list the misconception, which is a bug in the check.
         """
         if misconception and misconception not in self.exercise.misconceptions:
-            raise LookupError(f"exercise {self.exercise.id} lists no misconception {misconception!r}")
+            listed = ", ".join(self.exercise.misconceptions) or "none"
+            raise LookupError(
+                f"exercise {self.exercise.id} lists no misconception {misconception!r}; it lists {listed}"
+            )
         raise Decided(
             Outcome.FAIL,
             summary,
@@ -275,7 +281,7 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
         lines = traceback.format_exception(type(bug), bug, bug.__traceback__)
         return Decided(
             Outcome.UNKNOWN,
-            "the check itself failed; this is a bug in the check, not in your code",
+            f"{CHECK_FAILED}: {textwrap.shorten(f'{type(bug).__name__}: {bug}', MAX_ERROR_CHARACTERS)}",
             evidence=tuple("".join(lines).splitlines()[-12:]),
         )
 
@@ -283,7 +289,7 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
 def _call_check(exercise: Exercise, answer: Answer, run: Run) -> str | None:
     if answer.in_process and exercise.needs_servers:
         run.unknown("not checked: this exercise needs real servers, so run its check on your computer")
-    check = _load_check(exercise)
+    check = load_check(exercise)
     try:
         answer.prepare(answer, run)
         return check(answer, run)
@@ -291,7 +297,7 @@ def _call_check(exercise: Exercise, answer: Answer, run: Run) -> str | None:
         raise gone.reason from None
 
 
-def _load_check(exercise: Exercise) -> Callable[..., Any]:
+def load_check(exercise: Exercise) -> Callable[..., Any]:
     """Import and return an exercise's check function. If the import needs a missing client library, install it."""
     try:
         return exercise.check

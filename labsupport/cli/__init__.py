@@ -33,7 +33,7 @@ def main(argv: Sequence[str]) -> int:
         environment.enter(argv)
         if getattr(arguments, "extra", None):
             catalogue = importlib.import_module("labsupport.lessons.catalogue")
-            catalogue.add_lessons(arguments.extra / "lessons" / catalogue.CHECKS_FOLDER)
+            catalogue.add_instructors_folder(arguments.extra)
         if arguments.needs_programs:
             programs.bring(importlib.import_module("labsupport.services.prefetch").packages())
         module, _, function = arguments.does.partition(":")
@@ -115,6 +115,7 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     words = "show which exercises are done, and what comes next"
     progress = command("progress", "labsupport.notebook.progress", words)
     progress.add_argument("--json", action="store_true", help="print one JSON document instead")
+    grading.add_extra_option(progress)
 
     check = command("check", "labsupport.notebook.check_command", "check an answer that you wrote in a Python file")
     check.add_argument("exercise", metavar="EXERCISE", help="an exercise such as 17.2, or a whole lesson such as 17")
@@ -122,6 +123,7 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     check.add_argument("--seed", type=int, default=1, metavar="N", help="the seed of the test cases (default: 1)")
     check.add_argument("--html", type=Path, metavar="FILE", help="also save the result and its diagram as a web page")
     check.add_argument("--starter", action="store_true", help="create FILE from the project's exercise cells instead")
+    grading.add_extra_option(check)
 
     words = "run systems outside a notebook, and print their addresses"
     up = command("up", "labsupport.services.up:up", words)

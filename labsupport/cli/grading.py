@@ -78,7 +78,7 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
 
 def add_extra_option(parser: argparse.ArgumentParser) -> None:
     """Add the option that names an instructor's folder of lessons."""
-    words = "a folder with your own lessons, in its subfolders solutions/ and lessons/"
+    words = "a folder with an instructor's own lessons, whose checks are in lessons/lab_checks/"
     parser.add_argument("--extra", type=Path, metavar="FOLDER", help=words)
 
 

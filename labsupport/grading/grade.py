@@ -19,6 +19,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 
 from labsupport import environment, formats, services
+from labsupport.checks.run import CHECK_FAILED
 from labsupport.errors import LearnerError
 from labsupport.grading import collect, migration
 from labsupport.grading.assembly import editions
@@ -236,6 +237,8 @@ def _show(found: Results, out: Path) -> None:
             f"Undecided marks are not exported. To decide one, add a line to {table} with the "
             "learner, the lesson and the points to add (0 confirms the mark), and run the same command again."
         )
+    if any(mark.verdict.summary.startswith(CHECK_FAILED) for mark in found.marks):
+        print("A check raised an exception. If it is your own, correct it, and run the same command with --regrade.")
     if any(mark.verdict.outcome is Outcome.UNKNOWN and mark.code for mark in found.marks):
         print("To repeat a check that gave no result, run the same command with --learner NAME.")
 

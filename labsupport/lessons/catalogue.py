@@ -26,6 +26,7 @@ BEGIN = "### BEGIN SOLUTION"
 END = "### END SOLUTION"
 STUB = "#:"
 CHECKS_FOLDER = "lab_checks"
+INSTRUCTORS_NUMBERS = frozenset(map(str, range(50, 100)))
 BUILT_IN = Path(__file__).parent
 
 
@@ -57,12 +58,29 @@ def add_lessons(checks: Path) -> None:
         raise
 
 
-def add_lessons_beside_notebook() -> None:
-    """Add the lessons whose checks lie beside the running notebook, or in ../lessons for a solved notebook.
+def add_instructors_folder(folder: Path) -> None:
+    """Add the lessons of the folder that was passed to ``--extra``.
 
-    Commands never call this, because an instructor may run them in a folder that a learner submitted.
+    Raises:
+        LearnerError: That is not the right folder, or `add_lessons` rejects its lessons.
     """
-    candidates = [Path(CHECKS_FOLDER), Path("..", "lessons", CHECKS_FOLDER)]
+    checks = folder / "lessons" / CHECKS_FOLDER
+    if not folder.is_dir():
+        raise LearnerError(f"There is no folder {folder}.", do=f"pass the folder that contains lessons/{CHECKS_FOLDER}")
+    if not checks.is_dir():
+        for parent in folder.resolve().parents[:3]:
+            if (parent / "lessons" / CHECKS_FOLDER).is_dir():
+                raise LearnerError(f"{folder} is only a part of your course's folder.", do=f"pass --extra {parent}")
+    add_lessons(checks)
+
+
+def add_lessons_beside_notebook() -> None:
+    """Add the lessons whose checks lie in the current directory, in lessons/, or in ../lessons for a solved notebook.
+
+    This runs their code. The only command that calls it is ``check``, which runs the learner's code anyway. An
+    instructor may run the other commands in a folder that a learner submitted.
+    """
+    candidates = [Path(CHECKS_FOLDER), Path("lessons", CHECKS_FOLDER), Path("..", "lessons", CHECKS_FOLDER)]
     found = next(filter(Path.is_dir, candidates), None)
     if found and extra_checks() is None:
         add_lessons(found)
@@ -89,6 +107,7 @@ def lesson(number: str) -> Lesson:
     """
     numbers = {one.number: one for one in lessons()}
     if number not in numbers:
+        _explain_missing_instructors_lesson(number)
         raise LearnerError(f"There is no lesson {number}.", do=f"choose from {', '.join(numbers)}")
     return numbers[number]
 
@@ -102,13 +121,11 @@ def find(exercise_id: str) -> Exercise:
     exercises = {exercise.id: exercise for lesson in lessons() for exercise in lesson.exercises}
     if exercise_id in exercises:
         return exercises[exercise_id]
+    _explain_missing_instructors_lesson(str(exercise_id).partition(".")[0])
     near = difflib.get_close_matches(str(exercise_id), exercises, n=1, cutoff=0.0)
     raise LearnerError(
         f"There is no exercise {exercise_id!r}.",
-        cause=(
-            "an exercise ID is a string made of the lesson's number, a dot and the exercise's number; a lesson that "
-            f"your instructor added also needs its folder {CHECKS_FOLDER} beside the notebook"
-        ),
+        cause="an exercise ID is a string made of the lesson's number, a dot and the exercise's number",
         do=f'use an ID such as check("{near[0]}", …); the exercises are {", ".join(exercises)}',
     )
 
@@ -140,6 +157,18 @@ def solution_of(exercise: Exercise) -> str:
         elif "check" in tags and "".join(cell["source"]).strip() == exercise.call:
             return "\n".join(line for line in source.split("\n") if not line.strip().startswith((BEGIN, END, STUB)))
     return ""
+
+
+def _explain_missing_instructors_lesson(number: str) -> None:
+    """Raise LearnerError if `number` is reserved for instructors, and no lesson with that number has been added."""
+    numbers = [one.number for one in lessons()]
+    if number in INSTRUCTORS_NUMBERS and number not in numbers:
+        raise LearnerError(
+            f"There is no lesson {number}.",
+            cause="a lesson with such a number comes from your instructor, and its checks were not found",
+            do=f"put the instructor's folder {CHECKS_FOLDER} beside the notebook and restart the kernel, pass --extra "
+            f"to a command that has this option, or choose from {', '.join(numbers)}",
+        )
 
 
 def _lesson_folders(folder: Path) -> list[str]:
@@ -189,6 +218,14 @@ def _validate(checks: Path, names: list[str]) -> None:
                 f"{path} does not define the lesson that its folder is named after.",
                 do='in a folder lNN_name, assign LESSON = Lesson(notebook="NN_name", ...)',
             )
+        if isinstance(found.exercises, Exercise):
+            raise LearnerError(f"In {path}, `exercises` is not a tuple.", do="add a comma after the only exercise")
+        for exercise in found.exercises:
+            if isinstance(exercise.takes, str):
+                raise LearnerError(
+                    f"In {path}, `takes` of exercise {exercise.id} is a string instead of a tuple.",
+                    do=f'write takes=("{exercise.takes}",), with the comma',
+                )
         ids = [exercise.id for exercise in found.exercises]
         if len(set(ids)) < len(ids) or not all(one.startswith(f"{number}.") for one in ids):
             raise LearnerError(

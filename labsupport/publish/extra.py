@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import ast
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import nbformat
 
-from labsupport.checks.exercise import Lesson
-from labsupport.errors import LearnerError
+from labsupport.checks.exercise import Exercise, Lesson
+from labsupport.checks.run import load_check
+from labsupport.errors import LabError, LearnerError
 from labsupport.lessons import catalogue
+
+HINTS_PER_EXERCISE = 3
 
 
 def notebooks(checks: Path, learners_text: Callable[[str], str]) -> dict[Path, str]:
     """Return the path and the text of the learners' notebook for each lesson in the folder `checks`.
 
     Raises:
-        LearnerError: A solved notebook is missing or unreadable, or its cells do not match the lesson's exercises.
+        LearnerError: A solved notebook is missing or unreadable, its cells do not match the lesson's exercises, or an
+            exercise could not be checked.
     """
     generated = {}
     for lesson in catalogue.lessons():
@@ -31,8 +36,65 @@ def notebooks(checks: Path, learners_text: Callable[[str], str]) -> dict[Path, s
                 f"The solved notebook {path} cannot be read: {error}", do="save the solved notebook under that name"
             ) from error
         _require_exercise_cells(lesson, cells, path)
+        folder = checks / f"l{lesson.notebook}"
+        for exercise in lesson.exercises:
+            _require_hints(exercise, folder)
+            _require_check(exercise, folder)
+        _require_listed_misconceptions(lesson, folder)
         generated[checks.parent / path.name] = learners_text(solved)
     return generated
+
+
+def _require_hints(exercise: Exercise, folder: Path) -> None:
+    if isinstance(exercise.hints, str) or len(exercise.hints) != HINTS_PER_EXERCISE:
+        raise LearnerError(
+            f"Exercise {exercise.id} in {folder / 'lesson.py'} does not have {HINTS_PER_EXERCISE} hints.",
+            cause="a comma between two hints may be missing",
+            do="give a tuple of three strings: where to look, a guiding question, and an outline of the answer",
+        )
+
+
+def _require_check(exercise: Exercise, folder: Path) -> None:
+    """Raise `LearnerError` unless the exercise's check can be imported."""
+    try:
+        load_check(exercise)
+    except LabError:
+        raise
+    except Exception as error:
+        raise LearnerError(
+            f"The check of exercise {exercise.id} cannot be loaded: {type(error).__name__}: {error}",
+            cause=f"checked_by={exercise.checked_by!r} is wrong, or the module that it names has an error",
+            do=f'for the class MyCheck in {folder / "my_check.py"}, write checked_by="labsupport.lessons.{folder.name}'
+            '.my_check:MyCheck"',
+        ) from error
+
+
+def _require_listed_misconceptions(lesson: Lesson, folder: Path) -> None:
+    """Raise `LearnerError` if a check names a misconception that none of the lesson's exercises lists.
+
+    Running the check would reveal such a typo only when a learner makes that very mistake.
+    """
+    listed = sorted({name for exercise in lesson.exercises for name in exercise.misconceptions})
+    for path in sorted(folder.rglob("[!.]*.py")):
+        for name, line in _misconceptions_named_in(path):
+            if name and name not in listed:
+                raise LearnerError(
+                    f"{path}, line {line}, names the misconception {name!r}, which lesson.py does not list.",
+                    do=f"add it to the exercise, or use one of those that are listed: {', '.join(listed) or 'none'}",
+                )
+
+
+def _misconceptions_named_in(path: Path) -> Iterator[tuple[str, int]]:
+    """Yield each ID that is written out in a ``misconception=`` argument in a Python file, with its line number."""
+    try:
+        tree = ast.parse(path.read_bytes())
+    except SyntaxError:
+        return  # No check imports this file, since all of them have been loaded.
+    for node in ast.walk(tree):
+        if isinstance(node, ast.keyword) and node.arg == "misconception":
+            for literal in node.value.keys if isinstance(node.value, ast.Dict) else [node.value]:
+                if isinstance(literal, ast.Constant) and isinstance(literal.value, str):
+                    yield literal.value, literal.lineno
 
 
 def _require_exercise_cells(lesson: Lesson, cells: list[nbformat.NotebookNode], path: Path) -> None:

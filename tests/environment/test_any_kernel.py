@@ -51,7 +51,7 @@ sys.meta_path.insert(0, HideClients())
 packages.add = installed.add
 for lesson in catalogue.lessons():
     for exercise in lesson.exercises:
-        assert callable(run._load_check(exercise))
+        assert callable(run.load_check(exercise))
 print(*installed)
 """
 
