@@ -1,7 +1,7 @@
-"""How often the answers in tests/ are judged as they should be, over many seeds; anything but always is a defect.
+"""Measure how often each stored answer gets its expected verdict over many seeds. Any other verdict is a defect.
 
-The test suite judges one answer to each misconception, once. Here are all, and the solved cells of solutions/.
-``bench answers/12.1`` takes one exercise, ``--quick`` judges each answer once.
+The test suite judges a sample of the answers, once each. This benchmark judges all of them, and the reference solutions
+in solutions/. ``bench answers/12.1`` selects one exercise, and ``--quick`` judges each answer once.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ RUNS, QUICK_RUNS = 20, 1
 
 
 def solutions() -> Iterator[tuple[Exercise, str, str]]:
-    """Each exercise with what its solution needs of the cells before it, and the solution."""
+    """Yield each exercise, the code from earlier cells that its reference solution needs, and that solution."""
     for lesson in catalogue.lessons():
         cells = json.loads((ROOT / "solutions" / f"{lesson.notebook}.ipynb").read_text("utf-8"))["cells"]
         sources = {cell["id"]: "".join(cell["source"]) for cell in cells if cell["cell_type"] == "code"}
@@ -34,19 +34,19 @@ def solutions() -> Iterator[tuple[Exercise, str, str]]:
                 yield exercise, "", "\n\n".join(parts)
                 continue
             cell_id = f"x-{exercise.id.replace('.', '-')}"
-            yield exercise, _given(sources, cell_id), sources[cell_id]
+            yield exercise, _dependencies(sources, cell_id), sources[cell_id]
 
 
 def answers() -> Iterator[tuple[Exercise, str, Answer, str | None]]:
-    """Every answer: its exercise, a name for it, the answer, and its misconception; None if it is right."""
+    """Yield each answer as (exercise, name, answer, misconception). The misconception is None for a correct answer."""
     for exercise, given, solution in solutions():
         yield exercise, "solution", Answer(exercise.takes, "source", (given + solution).encode(), "solution.py"), None
         for path in answer_files(exercise.id):
             yield exercise, path.stem, Answer.from_file(exercise.takes, path), misconception(path)
 
 
-def _given(sources: dict[str, str], cell_id: str) -> str:
-    """What the solution needs of the cells before it, as the grader finds it."""
+def _dependencies(sources: dict[str, str], cell_id: str) -> str:
+    """Return the code from earlier cells that the cell `cell_id` depends on, selected as the grader does."""
     before = itertools.takewhile(lambda name: name != cell_id, sources)
     program = Program([sources[name] for name in before])
     needed = program.slice(used(sources[cell_id]), program.end)
@@ -54,24 +54,26 @@ def _given(sources: dict[str, str], cell_id: str) -> str:
 
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
-    """For each answer, how many of the verdicts were right; each run draws its cases from another seed."""
+    """Yield, for each answer, the number of runs with the expected verdict. Each run uses a different seed."""
     runs = QUICK_RUNS if quick else RUNS
-    with side_by_side() as judged:
-        for exercise, name, answer, wrong in answers():
+    with side_by_side() as judge_all:
+        for exercise, name, answer, mistake in answers():
             if not exercise.id.startswith(part):
                 continue
-            rightly = sum(judged(functools.partial(is_judged_rightly, exercise, answer, wrong), range(1, runs + 1)))
+            as_expected = sum(
+                judge_all(functools.partial(gets_expected_verdict, exercise, answer, mistake), range(1, runs + 1))
+            )
             yield {
                 "case": f"{exercise.id} {name}",
-                "value": rightly,
-                "unit": "rightly judged",
+                "value": as_expected,
+                "unit": "expected verdicts",
                 "baseline": "runs",
                 "baseline_value": runs,
                 "goal": "ratio = 1",
-                "holds": rightly == runs,
+                "holds": as_expected == runs,
             }
 
 
-def is_judged_rightly(exercise: Exercise, answer: Answer, wrong: str | None, judge: Judge, seed: int) -> bool:
+def gets_expected_verdict(exercise: Exercise, answer: Answer, mistake: str | None, judge: Judge, seed: int) -> bool:
     fresh = Answer(answer.takes, answer.kind, answer.data, answer.name)
-    return is_right(judge.verdict(exercise, fresh, seed), wrong)
+    return is_right(judge.verdict(exercise, fresh, seed), mistake)

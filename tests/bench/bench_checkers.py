@@ -1,6 +1,6 @@
-"""How fast the checkers are, and that they agree with one that tries all orders.
+"""Measure the linearizability checker's speed and memory, and compare its results with a brute-force checker's.
 
-CPU time, the least of several runs; memory is what the check allocates beside its history, and the history with it.
+Each time is the minimum CPU time of several runs. Memory is the peak allocation for building a history and checking it.
 """
 
 from __future__ import annotations
@@ -21,72 +21,76 @@ REPEATS = 3
 
 
 def simulated(size: int, *, clients: int, seed: int, cas: float = 0, crashed: float = 0) -> History:
-    """A linearizable history of one register: clients call again at once, and take effect in between.
+    """Generate a linearizable history of one register.
+
+    Each operation takes effect at a random time between its call and its return. A client starts its next operation as
+    soon as the previous one returns.
 
     Args:
-        size: how many operations.
-        clients: how many at once.
-        seed: what is drawn from.
-        cas: the part of the operations that are compare-and-set.
-        crashed: the part that is never answered.
+        size: The number of operations.
+        clients: The number of concurrent clients.
+        seed: The random seed.
+        cas: The fraction of operations that are compare-and-set.
+        crashed: The fraction of operations that never return.
     """
-    draw = random.Random(f"bench {seed}")
-    state, made, operations = None, 0, []
-    # (moment, what happens, client, operation under way)
-    agenda = [(draw.expovariate(1), 0, client, None) for client in range(clients)]
-    heapq.heapify(agenda)
-    fresh_client = clients
-    while agenda:
-        moment, step, client, under_way = heapq.heappop(agenda)
-        if step == 0:
-            if made == size:
+    rng = random.Random(f"bench {seed}")
+    state, started, operations = None, 0, []
+    # Each event is (time, phase, client, operation in progress). The phases are 0 for the call, 1 for taking effect and
+    # 2 for the return. An operation in progress is [kind, value, call time, result].
+    events = [(rng.expovariate(1), 0, client, None) for client in range(clients)]
+    heapq.heapify(events)
+    next_client = clients
+    while events:
+        now, phase, client, pending = heapq.heappop(events)
+        if phase == 0:
+            if started == size:
                 continue
-            made += 1
-            roll = draw.random()
+            started += 1
+            roll = rng.random()
             if roll < cas:
-                expected = state if draw.random() < 0.7 else draw.randrange(made)
-                under_way = ["cas", (expected, made), moment, None]
+                expected = state if rng.random() < 0.7 else rng.randrange(started)
+                pending = ["cas", (expected, started), now, None]
             else:
-                under_way = ["write", made, moment, None] if roll < (1 + cas) / 2 else ["read", None, moment, None]
-            heapq.heappush(agenda, (moment + draw.expovariate(1), 1, client, under_way))
-        elif step == 1:
-            kind, value, _, _ = under_way
+                pending = ["write", started, now, None] if roll < (1 + cas) / 2 else ["read", None, now, None]
+            heapq.heappush(events, (now + rng.expovariate(1), 1, client, pending))
+        elif phase == 1:
+            kind, value, _, _ = pending
             if kind == "read":
-                under_way[3] = state
+                pending[3] = state
             elif kind == "write":
                 state = value
             else:
-                under_way[3] = state == value[0]
-                state = value[1] if under_way[3] else state
-            heapq.heappush(agenda, (moment + draw.expovariate(1), 2, client, under_way))
+                pending[3] = state == value[0]
+                state = value[1] if pending[3] else state
+            heapq.heappush(events, (now + rng.expovariate(1), 2, client, pending))
         else:
-            kind, value, called, result = under_way
-            if draw.random() < crashed:
+            kind, value, called, result = pending
+            if rng.random() < crashed:
                 operations.append(Operation(client, kind, "x", value, None, called, None, Ending.UNKNOWN))
-                client, fresh_client = fresh_client, fresh_client + 1
+                client, next_client = next_client, next_client + 1
             else:
-                operations.append(Operation(client, kind, "x", value, result, called, moment))
-            heapq.heappush(agenda, (moment, 0, client, None))
+                operations.append(Operation(client, kind, "x", value, result, called, now))
+            heapq.heappush(events, (now, 0, client, None))
     return History(operations)
 
 
 def with_stale_read(history: History, *, at: float) -> History:
-    """The history with the result of one read, at that part of it, replaced by what was written long before."""
+    """Return a copy of `history` in which one read returns an old value. `at` is its position, from 0 to 1."""
     operations = list(history)
-    reads = [place for place, op in enumerate(operations) if op.kind == "read" and op.ending is Ending.OK]
-    place = reads[int(len(reads) * at)]
-    old = operations[place - 200 if place > 200 else 0].result
-    for earlier in reversed(operations[: max(place - 200, 1)]):
-        if earlier.kind == "write" and earlier.value != operations[place].result:
+    reads = [index for index, op in enumerate(operations) if op.kind == "read" and op.ending is Ending.OK]
+    index = reads[int(len(reads) * at)]
+    old = operations[index - 200 if index > 200 else 0].result
+    for earlier in reversed(operations[: max(index - 200, 1)]):
+        if earlier.kind == "write" and earlier.value != operations[index].result:
             old = earlier.value
             break
-    op = operations[place]
-    operations[place] = Operation(op.client, op.kind, op.key, op.value, old, op.called, op.returned)
+    op = operations[index]
+    operations[index] = Operation(op.client, op.kind, op.key, op.value, old, op.called, op.returned)
     return History(operations)
 
 
-def then_stale(history: History) -> History:
-    """The history, and after it a read of a value that was overwritten."""
+def with_final_stale_read(history: History) -> History:
+    """Return `history` followed by two sequential writes and a read that returns the overwritten value."""
     end = max(op.called if op.returned is None else op.returned for op in history)
     rows = [("write", -1, None), ("write", -2, None), ("read", None, -1)]
     after = [
@@ -97,7 +101,7 @@ def then_stale(history: History) -> History:
 
 
 def cpu_seconds(work: Callable[[], object]) -> float:
-    """The least CPU time of several runs."""
+    """Return the minimum CPU time of `REPEATS` calls of `work`."""
     best = float("inf")
     for _ in range(REPEATS):
         started = time.process_time()
@@ -107,7 +111,7 @@ def cpu_seconds(work: Callable[[], object]) -> float:
 
 
 def megabytes(make: Callable[[], History]) -> float:
-    """The peak memory of making a history and checking it."""
+    """Return the peak memory, in MB, for building a history and checking it."""
     tracemalloc.start()
     try:
         linearizable(make())
@@ -116,7 +120,7 @@ def megabytes(make: Callable[[], History]) -> float:
         tracemalloc.stop()
 
 
-def _timed(case: str, history: History, goal_s: float, ok: bool) -> dict:
+def _timed_row(case: str, history: History, goal_s: float, ok: bool) -> dict:
     finding = linearizable(history)
     seconds = cpu_seconds(lambda: linearizable(history))
     return {
@@ -139,17 +143,20 @@ def _reference():
 
 
 def disagreements(count: int, *, seed: int = 1) -> tuple[int, int, int]:
-    """On random small registers: how often we disagree with the reference, how many were legal, how many crashed."""
+    """Compare the checker with brute force on `count` small random histories.
+
+    Return the numbers of disagreements, of linearizable histories, and of histories with a crashed operation.
+    """
     reference = _reference()
-    draw = random.Random(f"agree {seed}")
+    rng = random.Random(f"agree {seed}")
     different = legal = crashed = 0
     for _ in range(count):
         history = reference.random_register(
-            draw,
-            size=draw.randrange(3, 9),
-            cas=draw.choice((0, 0, 0.3, 0.6)),
-            crashed=draw.choice((0, 0.2, 0.3, 0.4)),
-            clients=draw.choice((2, 3, 4)),
+            rng,
+            size=rng.randrange(3, 9),
+            cas=rng.choice((0, 0, 0.3, 0.6)),
+            crashed=rng.choice((0, 0.2, 0.3, 0.4)),
+            clients=rng.choice((2, 3, 4)),
         )
         truth = reference.brute_force(history, None, reference.register)
         different += bool(linearizable(history)) is not truth
@@ -159,17 +166,17 @@ def disagreements(count: int, *, seed: int = 1) -> tuple[int, int, int]:
 
 
 def rows(quick: bool = False) -> list[dict]:
-    """Speed, memory and agreement of the linearizability checker."""
+    """Return the checker's times, its peak memory, and the number of disagreements with brute force."""
     large, medium = (5_000, 1_000) if quick else (20_000, 2_000)
     unique = simulated(large, clients=5, seed=1)
     mixed = simulated(medium, clients=10, seed=2, cas=0.2)
     crashing = simulated(medium, clients=10, seed=3, cas=0.2, crashed=0.01)
     found = [
-        _timed(f"{large:,} operations, 5 clients", unique, 1.0, True),
-        _timed(f"{large:,} operations, 1 stale read", with_stale_read(unique, at=0.9), 2.0, False),
-        _timed(f"{medium:,} operations, cas, 10 clients", mixed, 1.0, True),
-        _timed(f"{medium:,} operations, cas, 1 stale read", then_stale(mixed), 1.0, False),
-        _timed(f"{medium:,} operations, cas, 1 % crashed", crashing, 1.0, True),
+        _timed_row(f"{large:,} operations, 5 clients", unique, 1.0, True),
+        _timed_row(f"{large:,} operations, 1 stale read", with_stale_read(unique, at=0.9), 2.0, False),
+        _timed_row(f"{medium:,} operations, cas, 10 clients", mixed, 1.0, True),
+        _timed_row(f"{medium:,} operations, cas, 1 stale read", with_final_stale_read(mixed), 1.0, False),
+        _timed_row(f"{medium:,} operations, cas, 1 % crashed", crashing, 1.0, True),
     ]
     memory = megabytes(lambda: simulated(large, clients=5, seed=1))
     found.append(
@@ -187,7 +194,7 @@ def rows(quick: bool = False) -> list[dict]:
     found.append(
         {
             "bench": "checkers",
-            "case": f"{count:,} random small histories ({legal:,} legal, {crashed:,} with crashes) against all orders",
+            "case": f"{count:,} random small histories ({legal:,} valid, {crashed:,} with crashes) against brute force",
             "value": different,
             "unit": "disagreements",
             "goal": "none",

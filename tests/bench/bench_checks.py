@@ -1,7 +1,8 @@
-"""How many small mistakes each check notices: the course's solution is changed in one place at a time, and judged.
+"""Run mutation testing on the checks: change each reference solution in one place at a time, and judge the result.
 
-A change that passes is a hole in the check, or it changes nothing that anybody could see; those are listed with their
-reason in `equivalent_mutants.txt`. ``bench checks/12.1`` takes one exercise, ``--quick`` a sample of each.
+A mutant that passes either reveals a gap in the check or still meets the exercise's requirements. Mutants of the second
+kind are listed, each with a reason, in `equivalent_mutants.txt`. ``bench checks/12.1`` selects one exercise, and
+``--quick`` judges a sample of each exercise's mutants.
 """
 
 from __future__ import annotations
@@ -25,28 +26,33 @@ GOAL = 0.95
 
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
-    """For each exercise, how many of its mutants are caught; the others are told as they are found."""
-    with side_by_side() as judged:
+    """Yield, for each exercise, how many mutants its check rejects. Print the survivors to standard error."""
+    with side_by_side() as judge_all:
         for exercise, given, solution in solutions():
             if not exercise.id.startswith(part):
                 continue
-            made = list(mutants(solution, given))
+            candidates = list(mutants(solution, given))
             if quick:
-                made = random.Random(exercise.id).sample(made, min(SAMPLE, len(made)))
-            counted = [one for one in judged(functools.partial(caught, exercise), made) if one is not None]
+                candidates = random.Random(exercise.id).sample(candidates, min(SAMPLE, len(candidates)))
+            results = [
+                result for result in judge_all(functools.partial(caught, exercise), candidates) if result is not None
+            ]
             yield {
                 "case": exercise.id,
-                "value": sum(counted),
+                "value": sum(results),
                 "unit": "caught",
                 "baseline": "mutants",
-                "baseline_value": len(counted),
+                "baseline_value": len(results),
                 "goal": f"ratio >= {GOAL}",
-                "holds": sum(counted) >= GOAL * len(counted),
+                "holds": sum(results) >= GOAL * len(results),
             }
 
 
 def caught(exercise: Exercise, judge: Judge, mutant: Mutant) -> bool | None:
-    """None for one that passes as it may. It is tried although it is listed: the same change may be made elsewhere."""
+    """Return whether the check rejects `mutant`, or None if it passes and is listed as equivalent.
+
+    A listed mutant is still judged, because the same change can occur at another place where it is not equivalent.
+    """
     answer = Answer(exercise.takes, "source", mutant.source.encode(), "mutant.py")
     verdict = judge.verdict(exercise, answer, seed=1)
     if verdict.outcome is Outcome.PASS and f"{exercise.id}: {mutant}  # " in EQUIVALENT.read_text("utf-8"):

@@ -1,8 +1,8 @@
-"""How the cost of grading grows with the class: 1,000 different notebooks of lesson 00, compared with 100.
+"""Measure how the cost of grading grows with class size: 1,000 different notebooks of lesson 00, compared with 100.
 
-The sandbox's processes are not reported to their ancestors when they are killed, so processor time is measured for the
-whole machine. Run this on an idle one. Memory is the peak of the proportional set sizes of all the grader's processes.
-``bench class_size/zip`` and ``class_size/gztar`` submit the class as one archive instead of a folder.
+The processor time of a killed sandbox process is not reported to its ancestors, so processor time is measured for the
+whole machine. Run this on an idle one. Memory is the peak of the summed proportional set sizes of the grader's
+processes. ``bench class_size/zip`` and ``class_size/gztar`` submit the class as one archive instead of a folder.
 """
 
 from __future__ import annotations
@@ -48,10 +48,10 @@ def rows(quick: bool = False, part: str = "") -> list[dict]:
             "unit": unit,
             "baseline": f"{small_size} learners",
             "baseline_value": baseline,
-            "goal": f"ratio at most {most}",
-            "holds": value <= most * baseline,
+            "goal": f"ratio at most {max_ratio}",
+            "holds": value <= max_ratio * baseline,
         }
-        for name, unit, value, baseline, most in measures
+        for name, unit, value, baseline, max_ratio in measures
     ]
 
 

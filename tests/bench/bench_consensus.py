@@ -32,15 +32,15 @@ MISTAKES = {
     "accepting_is_no_promise two_nodes_one_ballot ballot_used_again counts_messages-across_ballots duels_for_ever",
 }
 SEEDS = 20
-FOUND_S = 20.0
-EVENTS = 25
+MAX_CHECK_S = 20.0
+MAX_EVIDENCE_EVENTS = 25
 FAILOVERS = 50
 HISTORY_S = 20
 NEMESES = ("partition", "kill", "pause", "partition,kill,pause")
 
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
-    """See `tests.bench.run`."""
+    """Yield the rows of all three parts, or of the part that is named."""
     if part in ("", "mistakes"):
         yield from _mistakes(1 if quick else SEEDS)
     if part in ("", "failovers"):
@@ -50,26 +50,28 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
 
 
 def _mistakes(seeds: int) -> Iterator[dict]:
-    with side_by_side() as judged:
+    with side_by_side() as judge_all:
         for exercise, names in MISTAKES.items():
             for name in names.split():
                 path = TESTS / "wrong_answers" / exercise / f"{name}.py"
-                found, times, events = zip(*judged(functools.partial(_found, path), range(1, seeds + 1)), strict=True)
+                found, times, events = zip(
+                    *judge_all(functools.partial(_judge_mistake, path), range(1, seeds + 1)), strict=True
+                )
                 yield {
                     "case": f"{exercise} {name}: at most {max(times):.1f} s and {max(events)} events",
                     "value": sum(found),
                     "unit": "identified",
-                    "goal": f"{seeds}, within {FOUND_S:g} s and {EVENTS} events",
-                    "holds": all(found) and max(times) < FOUND_S and max(events) <= EVENTS,
+                    "goal": f"{seeds}, within {MAX_CHECK_S:g} s and {MAX_EVIDENCE_EVENTS} events",
+                    "holds": all(found) and max(times) < MAX_CHECK_S and max(events) <= MAX_EVIDENCE_EVENTS,
                 }
 
 
-def _found(path: Path, judge: Judge, seed: int) -> tuple[bool, float, int]:
+def _judge_mistake(path: Path, judge: Judge, seed: int) -> tuple[bool, float, int]:
     """Return whether the check identifies the mistake, how long it takes, and how many events its evidence has."""
     exercise, began = catalogue.find(path.parent.name), time.monotonic()
     verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed)
-    story = "\n".join(verdict.evidence)
-    shown, left_out = re.findall(r"(?m)^ *\d+\.\d+ ", story), re.findall(r"(\d+) events are not shown", story)
+    evidence = "\n".join(verdict.evidence)
+    shown, left_out = re.findall(r"(?m)^ *\d+\.\d+ ", evidence), re.findall(r"(\d+) events are not shown", evidence)
     return is_right(verdict, misconception(path)), time.monotonic() - began, len(shown) + sum(map(int, left_out))
 
 
@@ -83,7 +85,7 @@ def _failovers(rounds: int) -> dict:
             client.rpc(leader["node"], WriteKey("x", number))
             killed_s = cluster.now_s
             cluster.kill(leader["node"])
-            times.append(until(functools.partial(_leads_since, cluster, killed_s)) - killed_s)
+            times.append(until(functools.partial(_next_election_s, cluster, killed_s)) - killed_s)
             cluster.restart(leader["node"])
             client.rpc(leader["node"], WriteKey("y", number))  # This succeeds when the node has rejoined.
     limit_s = 2 * max(Raft.ELECTION_TIMEOUT_S)
@@ -96,16 +98,18 @@ def _failovers(rounds: int) -> dict:
     }
 
 
-def _leads_since(cluster: Cluster, killed_s: float) -> float | None:
+def _next_election_s(cluster: Cluster, killed_s: float) -> float | None:
     notes = cluster.trace().of_kind("note")
     return next((event.at_s for event in notes if event.label == "leader" and event.at_s > killed_s), None)
 
 
 def _history(nemesis: str) -> dict:
     """Run the Maelstrom command from lesson 10 on five processes."""
-    words = f"maelstrom run -w lin-kv --nemesis {nemesis} --nemesis-interval 2 --rate 30".split()
-    words += ["--time-limit", str(HISTORY_S)]
+    arguments = f"maelstrom run -w lin-kv --nemesis {nemesis} --nemesis-interval 2 --rate 30".split()
+    arguments += ["--time-limit", str(HISTORY_S)]
     program = f"{TESTS / 'right_answers' / '10.5' / 'ask_is_a_coroutine.py'}:Clients"
-    run = subprocess.run([sys.executable, "-m", "labsupport", *words, "--bin", program], stdout=sys.stderr, check=False)
+    run = subprocess.run(
+        [sys.executable, "-m", "labsupport", *arguments, "--bin", program], stdout=sys.stderr, check=False
+    )
     holds = run.returncode == 0
     return {"case": f"lin-kv, {nemesis}", "value": int(holds), "unit": "valid", "goal": "linearizable", "holds": holds}

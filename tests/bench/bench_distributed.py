@@ -1,4 +1,4 @@
-"""Grading on three workers in separate network namespaces, compared with grading on one machine.
+"""Compare grading on three workers in separate network namespaces with grading on one machine.
 
 The class is graded three times with one seed: locally, by the workers, and by the workers while one of them is killed
 and the broker is restarted. The workers cannot see the submissions or the results. This needs Linux, root and `ip`.
@@ -36,7 +36,7 @@ SIZE = 100
 QUICK_SIZE = 12
 WORKERS = 3
 SEED = 7
-MOST_COST = 1.15
+MAX_COST_RATIO = 1.15
 PR_SET_CHILD_SUBREAPER = 36
 HUB_ADDRESS = "192.0.2.1"  # This range is reserved for examples, and exists only inside the benchmark's namespaces.
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -83,13 +83,13 @@ def class_rows(folder: pathlib.Path, quick: bool) -> list[dict]:
         raise LabBug("the local run did not give every learner a mark, or did not fail the wrong answers")
     keys = verdict_keys(folder, "faults")
     faults = {
-        "learners with other marks than locally": differences(expected, learners(folder, "distributed")),
+        "learners whose marks differ from local grading": differences(expected, learners(folder, "distributed")),
         "the same with a killed worker and a restarted broker": differences(expected, learners(folder, "faults")),
         "verdicts that were recorded twice": len(keys) - len(set(keys)),
     }
     # The fixed cost of starting the processes dominates a small class, so only the full size has a goal.
-    holds = distributed.processor_s <= MOST_COST * local.processor_s
-    goal = {} if quick else {"goal": f"ratio at most {MOST_COST}", "holds": holds}
+    holds = distributed.processor_s <= MAX_COST_RATIO * local.processor_s
+    goal = {} if quick else {"goal": f"ratio at most {MAX_COST_RATIO}", "holds": holds}
     return [
         *(
             {"case": case, "value": count, "unit": "", "goal": "0", "holds": not count}
@@ -141,8 +141,8 @@ def write_class(folder: pathlib.Path, size: int) -> None:
 
 def start_grader(folder: pathlib.Path, name: str, flags: Sequence[object]) -> Command:
     private = folder / "private"
-    words = ["grade", private / "submissions", "--out", private / name, "--seed", SEED, *flags]
-    return Command(words, folder / f"{name}.log")
+    arguments = ["grade", private / "submissions", "--out", private / name, "--seed", SEED, *flags]
+    return Command(arguments, folder / f"{name}.log")
 
 
 def graded(folder: pathlib.Path, name: str, flags: Sequence[object]) -> Cost:
@@ -192,16 +192,16 @@ def cluster(folder: pathlib.Path) -> Iterator[tuple[list[str], RabbitMQ, list[Co
             connect(hub, machine, number)
             # `ip netns exec` also creates a mount namespace, in which an empty file system hides the grader's files.
             hide = ["sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', str(folder / "private")]
-            words = ["grade-worker", "--jobs", 1, "--broker", urls[0], "--results", urls[1]]
-            worker = Command(words, folder / f"worker-{number}.log", prefix=["ip", "netns", "exec", machine, *hide])
+            arguments = ["grade-worker", "--jobs", 1, "--broker", urls[0], "--results", urls[1]]
+            worker = Command(arguments, folder / f"worker-{number}.log", prefix=["ip", "netns", "exec", machine, *hide])
             workers.append(stack.enter_context(worker))
         for worker in workers:
             worker.wait_for("is ready")
         yield ["--broker", rabbit.url, "--results", store.url], rabbit, workers
 
 
-def ip(*words: str) -> None:
-    subprocess.run(["ip", *words], check=True)
+def ip(*arguments: str) -> None:
+    subprocess.run(["ip", *arguments], check=True)
 
 
 @contextlib.contextmanager

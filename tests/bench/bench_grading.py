@@ -1,11 +1,15 @@
-"""Submissions a minute: one class of the same notebooks graded by us, by nbgrader and by Otter, with the same marks.
+"""Measure notebooks graded per minute by labsupport, nbgrader and Otter, on the same submissions.
 
-The assignment is the small course of `tests/grading/corpus`: five pure-Python exercises. All three put as many cases to
-the same answers, of which the mark is known beforehand; the graders take turns, and their rates are medians. nbgrader
-and Otter are installed once, into a directory of their own. Ours runs with its sandbox and with a process for each
-core, and more while the cores are idle; nbgrader's `autograde` in one, as it does; `otter run` takes one notebook at a
-time.
-Then notebooks of lessons whose exercises are checked on real servers, ours alone: no other grader can grade them.
+The assignment is the small course in `tests/grading/corpus`, which has five pure-Python exercises. All three graders
+run the same number of test cases on the same answers, and must award the marks that are known in advance. They take
+turns, and each rate is the median over the rounds. nbgrader and Otter are installed once, into their own virtual
+environment.
+
+labsupport runs with its sandbox and one process per core, and adds processes while cores are idle. `nbgrader autograde`
+uses a single process, and `otter run` grades one notebook per call.
+
+The last rows measure lessons whose exercises are checked against real servers. They have no baseline, because nbgrader
+and Otter cannot run those checks.
 """
 
 from __future__ import annotations
@@ -35,14 +39,14 @@ from labsupport.publish import release
 ROOT = Path(__file__).resolve().parents[2]
 CORPUS = ROOT / "tests" / "grading" / "corpus"
 sys.path.insert(0, str(CORPUS))
-os.environ["PYTHONPATH"] = str(CORPUS)  # the grading processes import its modules, too
+os.environ["PYTHONPATH"] = str(CORPUS)  # The grader's child processes also import the corpus's modules.
 
 import grading_course  # noqa: E402
 from grading_course import RIGHT  # noqa: E402
 
 PEERS = ("nbgrader==0.9.6", "otter-grader==7.0.0")
 LEARNERS, QUICK_LEARNERS = 100, 20
-OTTERS, QUICK_OTTERS = 20, 4  # it takes seconds for each
+OTTERS, QUICK_OTTERS = 20, 4  # Otter grades only a sample, because it takes seconds per notebook.
 ROUNDS, QUICK_ROUNDS = 3, 1
 BROKER_LEARNERS, QUICK_BROKER_LEARNERS = 40, 8
 BROKER_LESSONS = ("02", "04", "12")
@@ -62,7 +66,7 @@ RAISING = {
     "99.4": RIGHT["99.4"].replace("return max(replies)[1]", "raise KeyError(need)"),
     "99.5": RIGHT["99.5"].replace("sorted(", "sorted(None, "),
 }
-# What the checks of `grading_course` ask, as code for graders that run tests beside the answer.
+# These tests are equivalent to the checks of `grading_course`. nbgrader and Otter run them in the answer's process.
 TESTS = {
     "99.1": """clock, time = Clock(), 0
 for other in [None, 7, None, None, 3, 40, None, 41, 20, None] * 4:
@@ -102,24 +106,24 @@ for key in [f"key{n}" for n in range(300, 420, 4)]:
 
 
 def rows(quick: bool = False) -> list[dict]:
-    """The rates, and what they are compared with."""
-    learners = _class(QUICK_LEARNERS if quick else LEARNERS)
+    """Return labsupport's grading rate beside each other grader's, and its rates for lessons that need servers."""
+    learners = _generate_class(QUICK_LEARNERS if quick else LEARNERS)
     rates: dict[str, list[float]] = {"ours": [], "nbgrader": [], "otter": []}
     with tempfile.TemporaryDirectory(prefix="bench-grading-") as name:
         folder = Path(name)
         peers = Peers(folder, learners)
-        few = dict(list(learners.items())[: QUICK_OTTERS if quick else OTTERS])
+        sample = dict(list(learners.items())[: QUICK_OTTERS if quick else OTTERS])
         for _ in range(QUICK_ROUNDS if quick else ROUNDS):
-            rates["ours"].append(_rate(learners, lambda: _ours(folder, learners)))
+            rates["ours"].append(_rate(learners, lambda: _grade_with_labsupport(folder, learners)))
             rates["nbgrader"].append(_rate(learners, peers.nbgrader))
-            rates["otter"].append(_rate(few, lambda: peers.otter(few)))
+            rates["otter"].append(_rate(sample, lambda: peers.otter(sample)))
         size = QUICK_BROKER_LEARNERS if quick else BROKER_LEARNERS
-        brokers = {number: _brokers(folder / number, number, size) for number in BROKER_LESSONS}
+        brokers = {number: _lesson_rate(folder / number, number, size) for number in BROKER_LESSONS}
     ours = statistics.median(rates["ours"])
-    case = f"{len(learners)} notebooks of 5 exercises, sandbox on, the right marks"
+    case = f"{len(learners)} notebooks of 5 exercises, sandboxed, marks verified"
     return [
         _row(case, ours, "nbgrader autograde", statistics.median(rates["nbgrader"]), 12),
-        _row(case, ours, f"otter run ({len(few)} of them)", statistics.median(rates["otter"]), 25),
+        _row(case, ours, f"otter run ({len(sample)} of them)", statistics.median(rates["otter"]), 25),
         *(
             {
                 "case": f"notebooks of lesson {number}, real servers, right and wrong answers",
@@ -134,87 +138,92 @@ def rows(quick: bool = False) -> list[dict]:
 
 
 def _row(case: str, value: float, peer: str, rate: float, times: int) -> dict[str, Any]:
-    goal = {"goal": f"at least {times} times as many", "holds": value >= times * rate}
+    goal = {"goal": f"at least {times} times the baseline", "holds": value >= times * rate}
     return {"case": case, "value": value, "unit": "/min", "baseline": peer, "baseline_value": rate, **goal}
 
 
-def _class(size: int) -> dict[str, dict[str, str]]:
-    """Answers by learner: of ten, four right, two wrong in one or two, two raising, one half done, one blank."""
-    draw, ids = random.Random(7), list(RIGHT)
+def _generate_class(size: int) -> dict[str, dict[str, str]]:
+    """Return each learner's answers by exercise ID.
+
+    Of every ten learners, four answer everything correctly, two have one or two wrong answers, two have one or two
+    answers that raise, one answers only three exercises, and one submits a blank notebook.
+    """
+    rng, ids = random.Random(7), list(RIGHT)
     learners: dict[str, dict[str, str]] = {}
     for number in range(size):
         kind = number % 10
-        some = draw.sample(ids, draw.choice([1, 2]))
-        spoiled = WRONG if kind in (4, 5) else RAISING
-        answers = {**RIGHT, **{id_: spoiled[id_] for id_ in some if kind in (4, 5, 6, 7)}}
+        faulty_ids = rng.sample(ids, rng.choice([1, 2]))
+        faulty = WRONG if kind in (4, 5) else RAISING
+        answers = {**RIGHT, **{id_: faulty[id_] for id_ in faulty_ids if kind in (4, 5, 6, 7)}}
         if kind in (8, 9):
             answers = {id_: answers[id_] for id_ in ids[: 3 * (kind == 8)]}
         learners[f"learner{number:03}"] = answers
     return learners
 
 
-def _marks(learners: dict[str, dict[str, str]]) -> dict[str, float]:
+def _expected_marks(learners: dict[str, dict[str, str]]) -> dict[str, float]:
     return {name: 2.0 * sum(answers.get(id_) == RIGHT[id_] for id_ in RIGHT) for name, answers in learners.items()}
 
 
-def _rate(learners: dict[str, Any], grade_them: Callable[[], dict[str, float]]) -> float:
+def _rate(learners: dict[str, Any], run_grader: Callable[[], dict[str, float]]) -> float:
+    """Return the notebooks that `run_grader` grades per minute. Raise `LabBug` if it awards a wrong mark."""
     started = time.monotonic()
-    marks = grade_them()
-    took_s = time.monotonic() - started
-    wanted = _marks(learners)
-    if marks != wanted:
-        wrong = {name: (marks.get(name), wanted[name]) for name in wanted if marks.get(name) != wanted[name]}
-        raise LabBug(f"a grader gave other marks than the answers deserve (given, deserved): {wrong}")
-    return 60 * len(learners) / took_s
+    marks = run_grader()
+    elapsed_s = time.monotonic() - started
+    expected = _expected_marks(learners)
+    if marks != expected:
+        wrong = {name: (marks.get(name), expected[name]) for name in expected if marks.get(name) != expected[name]}
+        raise LabBug(f"a grader awarded wrong marks (awarded, expected): {wrong}")
+    return 60 * len(learners) / elapsed_s
 
 
-def _ours(folder: Path, learners: dict[str, dict[str, str]]) -> dict[str, float]:
-    handed_in, out = folder / "ours", folder / "ours-out"
+def _grade_with_labsupport(folder: Path, learners: dict[str, dict[str, str]]) -> dict[str, float]:
+    submissions, out = folder / "ours", folder / "ours-out"
     shutil.rmtree(out, ignore_errors=True)
-    handed_in.mkdir(exist_ok=True)
+    submissions.mkdir(exist_ok=True)
     for name, answers in learners.items():
-        (handed_in / f"{name}.ipynb").write_text(json.dumps(_named(grading_course.notebook(answers), name)), "utf-8")
+        (submissions / f"{name}.ipynb").write_text(json.dumps(_named(grading_course.notebook(answers), name)), "utf-8")
     options = grade.Options(modules=("grading_course",), seed=7)
-    found = grade.grade([str(handed_in)], out, options, lambda done, of: None)
+    found = grade.grade([str(submissions)], out, options, lambda done, of: None)
     if found.weaknesses:
-        raise SetupError(f"The sandbox does not hold here: {found.weaknesses[0]}", do="run it on Linux, as root or not")
+        raise SetupError(f"The sandbox is incomplete on this machine: {found.weaknesses[0]}", do="run it on Linux")
     return {learner.name: float(learner.points) for learner in found.learners}
 
 
 def _named(notebook: dict[str, Any], name: str) -> dict[str, Any]:
-    notebook["metadata"]["learner"] = name  # no two files are the same, so that each is graded
+    notebook["metadata"]["learner"] = name  # Identical notebooks would be graded only once.
     return notebook
 
 
-def _brokers(folder: Path, number: str, size: int) -> float:
-    """Notebooks of a lesson with right and wrong answers, a minute."""
+def _lesson_rate(folder: Path, number: str, size: int) -> float:
+    """Return the notebooks graded per minute for one lesson, with a mix of correct and wrong answers."""
     lesson = catalogue.lesson(number)
-    handed_in = folder / "in"
+    submissions = folder / "in"
     answers = {
         exercise.id: sorted((ROOT / "tests" / "right_answers" / exercise.id).glob("*.py"))
         + sorted((ROOT / "tests" / "wrong_answers" / exercise.id).glob("*.py"))[:2]
         for exercise in lesson.exercises
     }
-    for place in range(size):
+    for index in range(size):
         notebook = json.loads((release.LESSONS / f"{lesson.notebook}.ipynb").read_text("utf-8"))
         for cell in notebook["cells"]:
             for id_, files in answers.items():
                 if cell["id"] == f"x-{id_.replace('.', '-')}":
-                    cell["source"] = files[place % len(files)].read_text("utf-8")
-        (handed_in / f"learner{place}").mkdir(parents=True)
-        file = handed_in / f"learner{place}" / f"{lesson.notebook}.ipynb"
-        file.write_text(json.dumps(_named(notebook, str(place))), "utf-8")
+                    cell["source"] = files[index % len(files)].read_text("utf-8")
+        (submissions / f"learner{index}").mkdir(parents=True)
+        file = submissions / f"learner{index}" / f"{lesson.notebook}.ipynb"
+        file.write_text(json.dumps(_named(notebook, str(index))), "utf-8")
     started = time.monotonic()
-    grade.grade([str(handed_in)], folder / "out", grade.Options(seed=7), lambda done, of: None)
+    grade.grade([str(submissions)], folder / "out", grade.Options(seed=7), lambda done, of: None)
     return 60 * size / (time.monotonic() - started)
 
 
 class Peers:
-    """nbgrader and Otter, ready to grade the class.
+    """The baseline graders, nbgrader and Otter, set up to grade the class.
 
     Args:
-        folder: where they work.
-        learners: the class.
+        folder: Their working directory.
+        learners: Each learner's answers by exercise ID.
     """
 
     def __init__(self, folder: Path, learners: dict[str, dict[str, str]]) -> None:
@@ -237,7 +246,7 @@ class Peers:
         self._zip = next((self._otter / "dist" / "autograder").glob("*.zip"))
 
     def nbgrader(self) -> dict[str, float]:
-        """`nbgrader autograde` on the whole class."""
+        """Run `nbgrader autograde` on the whole class, and return each learner's mark."""
         shutil.rmtree(self._course / "autograded", ignore_errors=True)
         self._run(self._course, "nbgrader", "autograde", NAME, "--create", "--force")
         self._run(self._course, "nbgrader", "export", "--to", "grades.csv")
@@ -245,28 +254,30 @@ class Peers:
             return {row["student_id"]: float(row["raw_score"]) for row in csv.DictReader(file)}
 
     def otter(self, learners: dict[str, dict[str, str]]) -> dict[str, float]:
-        """`otter run` on some notebooks, one after another."""
+        """Run `otter run` on each of these learners' notebooks in turn, and return their marks."""
         marks = {}
         for name, answers in learners.items():
             folder = self._otter / name
             folder.mkdir(exist_ok=True)
             (folder / "master.ipynb").write_text(json.dumps(_without_tests(answers)), "utf-8")
             self._run(folder, "otter", "run", "-a", str(self._zip), "-o", str(folder), "master.ipynb")
-            told = json.loads((folder / "results.json").read_text("utf-8"))
-            marks[name] = float(sum(test.get("score", 0) for test in told["tests"]))
+            results = json.loads((folder / "results.json").read_text("utf-8"))
+            marks[name] = float(sum(test.get("score", 0) for test in results["tests"]))
         return marks
 
-    def _run(self, folder: Path, *words: str) -> None:
+    def _run(self, folder: Path, *arguments: str) -> None:
         path = f"{self._programs}{os.pathsep}{os.environ['PATH']}"
-        command = [str(self._programs / words[0]), *words[1:]]
+        command = [str(self._programs / arguments[0]), *arguments[1:]]
         environment = {**os.environ, "PATH": path, "JUPYTER_PLATFORM_DIRS": "1"}
         done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
         if done.returncode:
-            raise SetupError(f"{' '.join(words[:2])} failed:\n{done.stderr[-2000:]}", do=f"look at {self._programs}")
+            raise SetupError(
+                f"{' '.join(arguments[:2])} failed:\n{done.stderr[-2000:]}", do=f"look at {self._programs}"
+            )
 
 
 def _installed() -> Path:
-    """The directory of the peers' programs, installed at the first call."""
+    """Return the directory of the baseline graders' executables, installing them on first use."""
     home = user_cache_path("labsupport") / f"bench-{'-'.join(PEERS)}-{sys.version_info[0]}.{sys.version_info[1]}"
     ready = home / "ready"
     if not ready.exists():
@@ -274,16 +285,16 @@ def _installed() -> Path:
         venv.create(home, with_pip=True, clear=True)
         command = [str(home / "bin" / "python"), "-m", "pip", "install", "--quiet", *PEERS]
         if subprocess.call(command, stdout=sys.stderr):
-            raise SetupError("The graders to compare with cannot be installed.", do="connect to the network, try again")
+            raise SetupError("nbgrader and Otter could not be installed.", do="check the network connection and retry")
         ready.touch()
     return home / "bin"
 
 
-def _code(source: str, **metadata: Any) -> dict[str, Any]:
+def _code_cell(source: str, **metadata: Any) -> dict[str, Any]:
     return {"cell_type": "code", "execution_count": None, "metadata": metadata, "outputs": [], "source": source}
 
 
-def _whole(cells: list[dict[str, Any]]) -> dict[str, Any]:
+def _notebook(cells: list[dict[str, Any]]) -> dict[str, Any]:
     for number, cell in enumerate(cells):
         cell["id"] = f"cell-{number}"
     kernel = {"display_name": "Python 3", "language": "python", "name": "python3"}
@@ -291,35 +302,35 @@ def _whole(cells: list[dict[str, Any]]) -> dict[str, Any]:
 
 
 def _with_tests(answers: dict[str, str]) -> dict[str, Any]:
-    """A notebook for nbgrader: an answer and a test cell for each exercise."""
-    cells = [_code(grading_course.HELPERS)]
+    """Return a notebook for nbgrader, with an answer cell and a test cell for each exercise."""
+    cells = [_code_cell(grading_course.HELPERS)]
     for id_ in RIGHT:
         name = id_.replace(".", "-")
         graded = {"schema_version": 3, "task": False}
         answer = {**graded, "grade_id": f"x-{name}", "grade": False, "solution": True, "locked": False}
         test = {**graded, "grade_id": f"t-{name}", "grade": True, "solution": False, "locked": True, "points": 2}
-        cells.append(_code(answers.get(id_, grading_course.STUBS[id_]), nbgrader=answer))
-        cells.append(_code(TESTS[id_], nbgrader=test))
-    return _whole(cells)
+        cells.append(_code_cell(answers.get(id_, grading_course.STUBS[id_]), nbgrader=answer))
+        cells.append(_code_cell(TESTS[id_], nbgrader=test))
+    return _notebook(cells)
 
 
 def _without_tests(answers: dict[str, str]) -> dict[str, Any]:
-    sources_of = [answers.get(id_, grading_course.STUBS[id_]) for id_ in RIGHT]
-    return _whole([_code(source) for source in (grading_course.HELPERS, *sources_of)])
+    sources = [answers.get(id_, grading_course.STUBS[id_]) for id_ in RIGHT]
+    return _notebook([_code_cell(source) for source in (grading_course.HELPERS, *sources)])
 
 
 def _master() -> dict[str, Any]:
-    """The assignment in Otter's form."""
+    """Return the assignment as an Otter master notebook."""
 
     def raw(text: str) -> dict[str, Any]:
         return {"cell_type": "raw", "metadata": {}, "source": text}
 
     cells = [
         raw("# ASSIGNMENT CONFIG\nexport_cell: false\ninit_cell: false"),
-        _code(grading_course.HELPERS),
+        _code_cell(grading_course.HELPERS),
     ]
     for id_ in RIGHT:
         cells.append(raw(f"# BEGIN QUESTION\nname: q{id_.replace('.', '_')}\npoints: 2"))
-        cells += [raw("# BEGIN SOLUTION"), _code(RIGHT[id_]), raw("# END SOLUTION")]
-        cells += [raw("# BEGIN TESTS"), _code(TESTS[id_]), raw("# END TESTS"), raw("# END QUESTION")]
-    return _whole(cells)
+        cells += [raw("# BEGIN SOLUTION"), _code_cell(RIGHT[id_]), raw("# END SOLUTION")]
+        cells += [raw("# BEGIN TESTS"), _code_cell(TESTS[id_]), raw("# END TESTS"), raw("# END QUESTION")]
+    return _notebook(cells)

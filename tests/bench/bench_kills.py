@@ -1,7 +1,7 @@
-"""What is lost or happens twice when processes are killed at random moments, by our answers to 12.1, 13.1 and 14.1.
+"""Count the jobs that the solutions to 12.1, 13.1 and 14.1 lose or repeat when they are killed at random times.
 
-And the whole order system in nights of faults, each drawn from a seed. A part of it: ``bench kills/12.1``,
-``bench kills/nights``.
+The part "nights" runs the whole order system of lesson 14 under fault injection, once per seed, and counts the runs
+that violate an invariant. To run one part: ``bench kills/12.1`` or ``bench kills/nights``.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ from tests.bench.bench_answers import solutions
 
 KILLS, QUICK_KILLS = 200, 10
 NIGHTS, QUICK_NIGHTS = 50, 2
-JOBS = 10  # new ones for each life
-LEFT_S = 600.0  # for the last worker, who finds all that the others have left
+JOBS = 10  # This many new jobs are published before each kill.
+DRAIN_TIMEOUT_S = 600.0  # The last worker has this long to process the backlog that the killed workers left.
 STAGES = {"12.1": Sums, "13.1": Invoices, "14.1": Shop}
 
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
-    """How many jobs or orders came out wrong, and how many nights."""
+    """Yield the number of incorrect outcomes per exercise, and the number of fault-injection runs with a violation."""
     kills, nights = (QUICK_KILLS, QUICK_NIGHTS) if quick else (KILLS, NIGHTS)
     tap.MAX_RECEIVED_BYTES = 10**9  # A full tap closes every connection, and this one serves hundreds of workers.
     for exercise, given, solution in solutions():
@@ -42,42 +42,42 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
             answer = Answer(exercise.takes, "source", (given + solution).encode(), "solution.py")
             with STAGES[exercise.id](answer, Run(exercise, 1, False, threading.Event(), lambda kind: kind())) as stage:
                 stage.begin()
-                wrong = (_orders if isinstance(stage, Shop) else _jobs)(stage, kills)
+                wrong = (_kill_during_payments if isinstance(stage, Shop) else _kill_workers)(stage, kills)
                 answer.close()
-            yield _row(f"{exercise.id}, {kills} times SIGKILL", len(wrong), "wrong")
+            yield _row(f"{exercise.id}, {kills} kills with SIGKILL", len(wrong), "incorrect")
         if exercise.id == "14.1" and part in ("", "nights"):
-            yield _row(f"{nights} nights of the order system", _nights(given + solution, nights), "with a broken rule")
+            yield _row(f"{nights} fault-injection runs", _nights(given + solution, nights), "with a violation")
 
 
 def _row(case: str, wrong: int, unit: str) -> dict:
     return {"case": case, "value": wrong, "unit": unit, "goal": "none", "holds": not wrong}
 
 
-def _jobs(stage: QueueConsumer, kills: int) -> list[str]:
-    """Kill a worker that is at work with its jobs, or only the processes under it if it has some."""
+def _kill_workers(stage: QueueConsumer, kills: int) -> list[str]:
+    """Repeatedly kill a busy worker or only its child processes. Return the first error in the database, if any."""
     stage.next_worker()
     for _ in range(kills):
         stage.story()
         stage.publish(*stage.more(JOBS))
-        works = stage.happens(lambda: any(event.kind == "command" for event in stage.events))
+        is_working = stage.happens(lambda: any(event.kind == "command" for event in stage.events))
         time.sleep(random.uniform(0, 0.05))
-        below = psutil.Process(stage.worker.pid).children(recursive=True)
-        if works and below and random.random() < 0.5:
-            for process in below:
+        children = psutil.Process(stage.worker.pid).children(recursive=True)
+        if is_working and children and random.random() < 0.5:
+            for process in children:
                 process.kill()
-            psutil.wait_procs(below, timeout=10)  # or the next kill may strike the same dead process
-        else:  # one that does nothing any more is ended, as a supervisor would
+            psutil.wait_procs(children, timeout=10)  # Otherwise the next round could kill the same dead process.
+        else:  # This also replaces a worker that has stopped making progress, as a supervisor would.
             stage.kill(stage.worker, None, "at a random moment")
             stage.next_worker()
-    stage.kill(stage.worker, None, "the next one lives")
+    stage.kill(stage.worker, None, "so that the last worker can drain the queue")
     stage.next_worker()
-    left = lambda: stage.source.waiting(stage.queue) or stage.source.in_hand(stage.queue)  # noqa: E731
-    stage.run.wait_until(lambda: not left(), "an empty queue", LEFT_S, every_s=0.2)
+    backlog = lambda: stage.source.waiting(stage.queue) or stage.source.in_hand(stage.queue)  # noqa: E731
+    stage.run.wait_until(lambda: not backlog(), "an empty queue", DRAIN_TIMEOUT_S, every_s=0.2)
     return [stage.fault()] if stage.fault() else []
 
 
-def _orders(shop: Shop, kills: int) -> list[str]:
-    """Kill any process of the order system while somebody pays."""
+def _kill_during_payments(shop: Shop, kills: int) -> list[str]:
+    """Repeatedly kill a random process of the order system during a payment. Return the orders that went wrong."""
     for _ in range(kills):
         shop.new_order()
         shop.request_payment()
@@ -88,12 +88,13 @@ def _orders(shop: Shop, kills: int) -> list[str]:
 
 
 def _nights(source: str, count: int) -> int:
-    """In how many nights a rule was broken."""
-    names = {"__name__": "__main__"}  # from there functions are packed as they are, like those of a notebook
-    exec(source, names)
+    """Return how many of `count` fault-injection runs violated an invariant."""
+    # Functions defined in `__main__` are pickled by value, like those of a notebook.
+    namespace = {"__name__": "__main__"}
+    exec(source, namespace)
     broken = 0
     with Etcd(nodes=3) as store, RabbitMQ() as broker, contextlib.redirect_stdout(sys.stderr):
         for seed in range(count):
-            found = night(store, broker, names["pay"], names["relay"], names["lead"], seed=seed).broken
+            found = night(store, broker, namespace["pay"], namespace["relay"], namespace["lead"], seed=seed).broken
             broken += any(found.values())
     return broken

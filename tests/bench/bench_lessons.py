@@ -1,6 +1,6 @@
-"""How often a lesson runs without a fault: all that its text says is shown, and its solutions pass.
+"""Measure how often a lesson's test passes: the notebook shows the output that it promises, and its solutions pass.
 
-``bench lessons/05`` takes one lesson. A run that fails tells why.
+``bench lessons/05`` selects one lesson. The output of each failed run is printed to standard error.
 """
 
 from __future__ import annotations
@@ -17,32 +17,32 @@ from labsupport.processes.owned import OwnedProcess
 
 ROOT = Path(__file__).resolve().parents[2]
 TEST = "tests/lessons/test_lessons.py::test_a_lesson_runs_as_it_is_given_out_and_then_its_solutions_pass"
-RUNS, QUICK_RUNS, SIDE_BY_SIDE = 20, 2, 4
+RUNS, QUICK_RUNS, CONCURRENT_RUNS = 20, 2, 4
 
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
-    """For each lesson, how many of its runs were right."""
+    """Yield, for each lesson, the number of runs that passed."""
     runs = QUICK_RUNS if quick else RUNS
     for lesson in catalogue.lessons():
         if not lesson.notebook.startswith(part):
             continue
-        with ThreadPoolExecutor(SIDE_BY_SIDE) as pool:
-            right = sum(pool.map(functools.partial(is_right, lesson.notebook), range(runs)))
+        with ThreadPoolExecutor(CONCURRENT_RUNS) as pool:
+            passed = sum(pool.map(functools.partial(run_passes, lesson.notebook), range(runs)))
         yield {
             "case": lesson.notebook,
-            "value": right,
-            "unit": "right",
+            "value": passed,
+            "unit": "passed",
             "baseline": "runs",
             "baseline_value": runs,
             "goal": "ratio = 1",
-            "holds": right == runs,
+            "holds": passed == runs,
         }
 
 
-def is_right(notebook: str, number: int) -> bool:
-    words = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"{TEST}[{notebook}]"]
-    run = OwnedProcess(words, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    said, _ = run.communicate()
+def run_passes(notebook: str, number: int) -> bool:
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"{TEST}[{notebook}]"]
+    run = OwnedProcess(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    output, _ = run.communicate()
     if run.returncode != 0:
-        print(f"    run {number + 1}: {said}", file=sys.stderr, flush=True)
+        print(f"    run {number + 1}: {output}", file=sys.stderr, flush=True)
     return run.returncode == 0

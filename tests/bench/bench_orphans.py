@@ -1,8 +1,9 @@
-"""What is left two seconds after an owner of services has been killed with SIGKILL: processes and directories.
+"""Count the processes and directories that remain two seconds after the owner of some services gets SIGKILL.
 
-Half of the rounds kill the owner alone, half its whole process group, as Jupyter does to a kernel that is restarted:
-four clusters that are up, the same at a random moment of their start, and every system of the course at once. A part
-of it: ``bench orphans/every``.
+The owner is the Python process that started the services. Half of the rounds kill only the owner. The other half kill
+its whole process group, as Jupyter does when it restarts a kernel. The cases are four running clusters, the same
+clusters at a random moment of their startup, and all systems of the course at once. A part selects the cases whose name
+contains it, as in ``bench orphans/every``.
 """
 
 from __future__ import annotations
@@ -17,8 +18,9 @@ from pathlib import Path
 from tests.services.owners import CLUSTERS, EVERYTHING, Owner, leftovers
 
 LIMIT_S = 2.0
-UP_S = 600.0  # what a busy machine may take to start every system
-# What is up, in how many rounds, and within how many seconds of the start the owner is killed (None: when all are up).
+START_TIMEOUT_S = 600.0  # A busy machine may need this long to start every system.
+# Each case has the code that creates the services, the number of rounds, and the maximum delay in seconds from the
+# start to the kill. A delay of None waits until all services are ready.
 CASES = {
     "four clusters up": (CLUSTERS, 50, None),
     "four clusters at a random moment of their start": (CLUSTERS, 50, 3.0),
@@ -27,11 +29,11 @@ CASES = {
 
 
 def one_round(root: Path, services: str, *, group: bool, after_s: float | None) -> tuple[int, float]:
-    """Kill one owner; returns how many things are left after two seconds, and the ms until nothing was."""
+    """Kill one owner. Return the number of leftovers and the milliseconds until cleanup, waiting at most `LIMIT_S`."""
     with Owner(root, f"{services}; tell('starting'); start_all(*services); tell('up'); time.sleep(600)") as owner:
         owner.hear()
         if after_s is None:
-            owner.hear(UP_S)
+            owner.hear(START_TIMEOUT_S)
         else:
             time.sleep(after_s)
         owner.kill(group=group)
@@ -42,19 +44,19 @@ def one_round(root: Path, services: str, *, group: bool, after_s: float | None) 
 
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
-    """Leftovers summed over all rounds, and how long it took until there were none."""
-    moments = random.Random("orphans")
-    for case, (services, rounds, longest_s) in CASES.items():
+    """Yield, for each case, the total number of leftovers and the median cleanup time."""
+    rng = random.Random("orphans")
+    for case, (services, rounds, max_delay_s) in CASES.items():
         if part not in case:
             continue
         rounds = 2 if quick else rounds
-        left, took = [], []
+        left, cleanup_ms = [], []
         for turn in range(rounds):
-            after_s = None if longest_s is None else moments.uniform(0, longest_s)
+            after_s = None if max_delay_s is None else rng.uniform(0, max_delay_s)
             with tempfile.TemporaryDirectory() as root:
                 count, ms = one_round(Path(root).resolve(), services, group=bool(turn % 2), after_s=after_s)
             left.append(count)
-            took.append(ms)
+            cleanup_ms.append(ms)
         yield {
             "case": f"owner killed {rounds} times, {case}: left after {LIMIT_S:g} s",
             "value": sum(left),
@@ -63,7 +65,7 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
             "holds": sum(left) == 0,
         }
         yield {
-            "case": f"owner killed, {case}: until nothing is left, median (worst {max(took):.0f} ms)",
-            "value": round(statistics.median(took)),
+            "case": f"owner killed, {case}: median cleanup time (worst {max(cleanup_ms):.0f} ms)",
+            "value": round(statistics.median(cleanup_ms)),
             "unit": "ms",
         }

@@ -1,4 +1,4 @@
-"""The processor time until a failing milestone of a project reports, over the stored wrong answers.
+"""Measure the processor time that a project's milestone check takes to reject each stored wrong answer.
 
 Each answer is checked as a learner's own check would be. The time includes the child processes and the shrinking of a
 random run. ``bench projects/17.2`` takes one milestone, and ``--quick`` takes one answer per milestone.

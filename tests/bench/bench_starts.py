@@ -1,6 +1,7 @@
-"""Start after start of every system, alone and as a cluster: how many fail, and how long they take.
+"""Start every system repeatedly, as one node and as a cluster, and measure the failures and the startup time.
 
-Two hundred of each that starts in well under a second, twenty of each other. A part of it: ``bench starts/kafka3``.
+Systems that start quickly (`FAST_SYSTEMS`) are started 200 times, and the others 20 times. To run one part: ``bench
+starts/kafka3``.
 """
 
 from __future__ import annotations
@@ -13,35 +14,35 @@ from collections.abc import Iterator
 from labsupport.services import DynamoDB, Etcd, Gearman, Nats, Redis
 from tests.bench.bench_services import CASES
 
-LIGHT = {Nats, Redis, Etcd, Gearman, DynamoDB}
+FAST_SYSTEMS = {Nats, Redis, Etcd, Gearman, DynamoDB}
 STARTS, QUICK_STARTS = {True: 200, False: 20}, {True: 10, False: 2}
 
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
-    """For each system whose name and size has `part` in it: the failures, and the median of the starts."""
+    """Yield the failed starts and the median startup time of each system whose name plus node count contains `part`."""
     for kind, nodes in CASES:
         if part.lower() not in f"{kind.__name__}{nodes}".lower():
             continue
-        count = (QUICK_STARTS if quick else STARTS)[kind in LIGHT]
-        took, failed = [], 0
+        count = (QUICK_STARTS if quick else STARTS)[kind in FAST_SYSTEMS]
+        times_ms, failed = [], 0
         for _ in range(count):
             service, began = kind(nodes=nodes), time.perf_counter()
             try:
                 service.start()
-                took.append((time.perf_counter() - began) * 1000)
-            except Exception as error:  # of whatever kind: it is counted, and the next start is another chance
+                times_ms.append((time.perf_counter() - began) * 1000)
+            except Exception as error:  # Count any kind of failure, and continue with the next start.
                 failed += 1
                 print(error, file=sys.stderr)
             finally:
                 service.stop()
         name = f"{kind.__name__} × {nodes}"
         yield {
-            "case": f"{name}: {count} starts that failed",
+            "case": f"{name}: failures in {count} starts",
             "value": failed,
             "unit": "starts",
             "goal": "0",
             "holds": not failed,
         }
-        if took:
-            case = f"{name}: start to first answer, median (worst {max(took):.0f} ms)"
-            yield {"case": case, "value": round(statistics.median(took), 1), "unit": "ms"}
+        if times_ms:
+            case = f"{name}: median startup time (worst {max(times_ms):.0f} ms)"
+            yield {"case": case, "value": round(statistics.median(times_ms), 1), "unit": "ms"}

@@ -17,6 +17,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from heapq import heappop, heappush
+from typing import NamedTuple
 
 from labsupport import environment
 from labsupport.errors import LearnerError
@@ -34,7 +35,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 RAFTS = ROOT / "tests" / "sim" / "rafts"
 WRONG_RAFTS = sorted(path.stem for path in (RAFTS / "wrong").glob("*.py"))
 NAMES = [f"n{number}" for number in range(1, 6)]
-LOSS = 0.001  # a token that is lost is gone for good, so that more would end the ring
+LOSS = 0.001  # Lost tokens are never replaced, so a higher loss rate would stop the ring early.
 
 
 @message
@@ -55,7 +56,7 @@ class Answer:
 
 
 class Ring(Node):
-    """Passes tokens on: one message per event."""
+    """Forward each token to a peer, so that every event sends one message."""
 
     def on_start(self, ctx):
         for number in range(40):
@@ -65,8 +66,8 @@ class Ring(Node):
         ctx.send(ctx.peers[message.number % 4], Token(message.number + 1, ctx.me, message.path))
 
 
-class Asks(Node):
-    """Four workers per node, each awaiting one answer after the other."""
+class RpcWithAwait(Node):
+    """Run one coroutine per peer, each of which sends requests one after another with `await ctx.rpc`."""
 
     def on_start(self, ctx):
         for peer in ctx.peers:
@@ -85,8 +86,8 @@ class Asks(Node):
         ctx.reply(message, Answer(message.number))
 
 
-class AsksByHand(Node):
-    """The same without await: a timer per request and a handler for the answer."""
+class RpcWithHandlers(Node):
+    """Implement the same protocol without `await`, using a timer per request and a handler for the response."""
 
     def on_start(self, ctx):
         self.number = dict.fromkeys(ctx.peers, 0)
@@ -110,7 +111,7 @@ class AsksByHand(Node):
 
 
 class SimPyNetwork:
-    """The documented idiom: a process per message that waits out the delay and puts it into the receiver's store."""
+    """A network in SimPy's documented style: one process per message waits for the delay, then puts it in a `Store`."""
 
     def __init__(self, seed: int) -> None:
         self.env = simpy.Environment()
@@ -192,27 +193,27 @@ def _world(kind: type[Node]) -> Callable[[int], None]:
 
 
 def _rates(messages: int, rounds: int, *subjects: Callable[[int], None]) -> list[float]:
-    """Messages per CPU second of each subject, the best of some rounds in which they take turns."""
+    """Return each subject's best rate in messages per CPU second, over rounds in which the subjects take turns."""
     best = [0.0] * len(subjects)
     for _ in range(rounds):
-        for place, subject in enumerate(subjects):
+        for index, subject in enumerate(subjects):
             began = time.process_time()
             subject(messages)
-            best[place] = max(best[place], messages / (time.process_time() - began))
+            best[index] = max(best[index], messages / (time.process_time() - began))
     return best
 
 
 def _speed(quick: bool) -> Iterator[dict]:
     messages, rounds = (10_000, 2) if quick else (40_000, 5)
-    ours, theirs = _rates(messages, rounds, _world(Ring), _simpy_ring)
-    yield _row("messages with loss and JSON copies", ours, "messages/s", "SimPy", theirs, 3)
-    ours, theirs = _rates(messages, rounds, _world(Asks), _simpy_rpc)
-    yield _row("requests with a timeout", ours, "messages/s", "SimPy", theirs, 6)
-    awaited, by_hand = _rates(messages, rounds, _world(Asks), _world(AsksByHand))
-    yield _row("await ctx.rpc", awaited, "messages/s", "timers and handlers", by_hand, 1)
+    rate, simpy_rate = _rates(messages, rounds, _world(Ring), _simpy_ring)
+    yield _row("messages with loss and JSON copies", rate, "messages/s", "SimPy", simpy_rate, 3)
+    rate, simpy_rate = _rates(messages, rounds, _world(RpcWithAwait), _simpy_rpc)
+    yield _row("requests with a timeout", rate, "messages/s", "SimPy", simpy_rate, 6)
+    awaited, with_handlers = _rates(messages, rounds, _world(RpcWithAwait), _world(RpcWithHandlers))
+    yield _row("await ctx.rpc", awaited, "messages/s", "timers and handlers", with_handlers, 1)
 
 
-def _row(case: str, value: float, unit: str, baseline: str, baseline_value: float, least: float) -> dict:
+def _row(case: str, value: float, unit: str, baseline: str, baseline_value: float, minimum: float) -> dict:
     ratio = value / baseline_value
     return {
         "case": case,
@@ -221,17 +222,18 @@ def _row(case: str, value: float, unit: str, baseline: str, baseline_value: floa
         "baseline": baseline,
         "baseline_value": round(baseline_value),
         "ratio": round(ratio, 3),
-        "goal": f"ratio >= {least}",
-        "holds": ratio >= least,
+        "goal": f"ratio >= {minimum}",
+        "holds": ratio >= minimum,
     }
 
 
 # ------------------------------------------------------------------------------------------------ Raft
 
-# How fast the Raft is to be, and what a bare heap did on the machine for which that was said: machines differ by a
-# factor of two, and one machine by half of that from hour to hour.
-SCHEDULES_PER_MIN, BARE_HEAP = 10_000, 2_870_000
-SCHEDULE = Faults(loss=0.02, duplicate=0.02, crashes_per_s=1, partitions_per_s=1)
+# The goal is SCHEDULES_PER_MIN on a reference machine where `_bare_heap` processes REFERENCE_HEAP_RATE events per
+# second. Machines differ in speed, so the goal is also stated as a ratio to `_bare_heap` in the same run. A schedule is
+# one simulated run with its own seed.
+SCHEDULES_PER_MIN, REFERENCE_HEAP_RATE = 10_000, 2_870_000
+SCHEDULE_FAULTS = Faults(loss=0.02, duplicate=0.02, crashes_per_s=1, partitions_per_s=1)
 
 
 def _load(name: str):
@@ -250,30 +252,35 @@ def _scenario(kind: type[Node], nodes: tuple[int, ...] = (3, 5)) -> Scenario:
     return Scenario(kind, nodes, {"c1": right.Client, "c2": right.Client}, properties.ALL, ("leader",))
 
 
-def _schedules(first: int, count: int) -> float:
-    """Schedules of 1,000 events per CPU second."""
-    kept = _scenario(_load("right").Raft, (5,))
+def _schedules(first_seed: int, count: int) -> float:
+    """Run `count` schedules of 1,000 events, starting at the seed `first_seed`. Return the schedules per CPU second."""
+    scenario = _scenario(_load("right").Raft, (5,))
     began = time.process_time()
-    with watchdog.watching(kept.kinds):
-        for seed in range(first, first + count):
+    with watchdog.watching(scenario.kinds):
+        for seed in range(first_seed, first_seed + count):
             world = World(
-                kept.kind, nodes=5, seed=seed, faults=SCHEDULE, clients=kept.clients, properties=kept.properties
+                scenario.kind,
+                nodes=5,
+                seed=seed,
+                faults=SCHEDULE_FAULTS,
+                clients=scenario.clients,
+                properties=scenario.properties,
             )
             if world.advance(max_events=1000) is not None:
-                raise AssertionError(f"the right Raft is accused: seed {seed}: {world.violation}")
+                raise AssertionError(f"false alarm for the correct Raft with seed {seed}: {world.violation}")
             world.discard()
     return count / (time.process_time() - began)
 
 
 def _bare_heap(events: int) -> float:
-    """Events per CPU second of the least that a simulation can be: a heap of tuples, a random delay, a call."""
+    """Return the events per CPU second of a minimal simulator: a heap of tuples, a random delay and a function call."""
     heap = [(number, number, "n1", "n2", {}) for number in range(20)]
-    draw, turn = random.Random(1).random, 20
+    next_random, turn = random.Random(1).random, 20
 
     def deliver(now: int, dest: str, source: str, body: dict) -> None:
         nonlocal turn
         turn += 1
-        heappush(heap, (now + int(draw() * 1000), turn, source, dest, body))
+        heappush(heap, (now + int(next_random() * 1000), turn, source, dest, body))
 
     began = time.process_time()
     for _ in range(events):
@@ -290,68 +297,81 @@ def _raft_speed(quick: bool) -> Iterator[dict]:
             alone = max(alone, pool.apply(_schedules, (0, count)))
             bare = max(bare, pool.apply(_bare_heap, (1_000 * count,)))
             together = max(together, statistics.mean(pool.starmap(_schedules, [(0, count), (0, count)])))
-    case, part = "five-node async Raft, 1,000 events per schedule", SCHEDULES_PER_MIN * 1_000 / 60 / BARE_HEAP
-    goal = f"ratio >= {part:.3f}: {SCHEDULES_PER_MIN:,} a minute where a bare heap makes {BARE_HEAP:,} events/s"
-    yield {**_row(case, alone * 1_000, "events/s", "a bare heap of tuples", bare, part), "goal": goal}
-    minute = {"value": round(alone * 60), "unit": "schedules/min/core", "holds": alone * 60 >= SCHEDULES_PER_MIN}
-    yield {"case": "that is, on this machine", **minute, "goal": f">= {SCHEDULES_PER_MIN}"}
+    case = "five-node async Raft, 1,000 events per schedule"
+    min_ratio = SCHEDULES_PER_MIN * 1_000 / 60 / REFERENCE_HEAP_RATE
+    reference = f"{SCHEDULES_PER_MIN:,} per minute if a bare heap runs {REFERENCE_HEAP_RATE:,} events/s"
+    goal = f"ratio >= {min_ratio:.3f}: {reference}"
+    yield {**_row(case, alone * 1_000, "events/s", "a bare heap of tuples", bare, min_ratio), "goal": goal}
+    per_minute = {"value": round(alone * 60), "unit": "schedules/min/core", "holds": alone * 60 >= SCHEDULES_PER_MIN}
+    yield {"case": "the same in schedules per minute on this machine", **per_minute, "goal": f">= {SCHEDULES_PER_MIN}"}
     case = "the same on two cores at once, per core"
     yield _row(case, together * 60, "schedules/min/core", "one core alone", alone * 60, 0.9)
 
 
-def _find(name: str, first: int, cap_s: float) -> tuple[float, float, int, int, str]:
-    """CPU seconds to find and to shrink, events before and after, and what was violated."""
-    kept = _scenario(_load(f"wrong/{name}").Wrong)
+class SearchResult(NamedTuple):
+    """The outcome of one random search for a bug. Times are CPU seconds."""
+
+    find_s: float
+    shrink_s: float = 0.0
+    events: int = 0
+    shrunk_steps: int = 0
+    violated: str = ""  # This is the property's name, or empty if the search found nothing.
+
+
+def _find(name: str, first_seed: int, limit_s: float) -> SearchResult:
+    """Search the buggy Raft `name` for up to `limit_s`, starting at `first_seed`, and shrink the failing run."""
+    scenario = _scenario(_load(f"wrong/{name}").Wrong)
     began, tried = time.process_time(), Tried()
-    while tried.failed is None and time.process_time() - began < cap_s:
-        swarm.search(kept, range(first + tried.schedules, first + tried.schedules + 16), tried)
-    found = time.process_time() - began
+    while tried.failed is None and time.process_time() - began < limit_s:
+        swarm.search(scenario, range(first_seed + tried.schedules, first_seed + tried.schedules + 16), tried)
+    find_s = time.process_time() - began
     if tried.failed is None:
-        return found, 0.0, 0, 0, ""
+        return SearchResult(find_s)
     began = time.process_time()
-    short = explore.of_world(tried.failed)
-    return found, time.process_time() - began, tried.failed.events, len(short.steps), short.broken
+    shrunk = explore.of_world(tried.failed)
+    return SearchResult(find_s, time.process_time() - began, tried.failed.events, len(shrunk.steps), shrunk.broken)
 
 
 def _catalogue(quick: bool) -> Iterator[dict]:
     trials = 1 if quick else 5
     times, lengths = [], []
     for name in WRONG_RAFTS:
-        tried = [_find(name, 1_000_000 * trial, 20.0 if quick else 60.0) for trial in range(trials)]
-        times.append(statistics.median(one[0] for one in tried))
+        results = [_find(name, 1_000_000 * trial, 20.0 if quick else 60.0) for trial in range(trials)]
+        times.append(statistics.median(result.find_s for result in results))
         yield {
-            "case": f"finds {name} at random ({tried[0][4] or 'not found'}), the slowest of {trials}",
-            "value": round(max(one[0] for one in tried), 2),
+            "case": f"finds {name} at random ({results[0].violated or 'not found'}), the slowest of {trials}",
+            "value": round(max(result.find_s for result in results), 2),
             "unit": "s of CPU",
             "goal": "< 60 s",
-            "holds": all(one[4] and one[0] < 60 for one in tried),
+            "holds": all(result.violated and result.find_s < 60 for result in results),
         }
-        shrunk = [one for one in tried if one[3]]  # what is wrong only because nothing good happens depends on times
+        # A liveness violation depends on timing, so it cannot be shrunk and has no steps.
+        shrunk = [result for result in results if result.shrunk_steps]
         if shrunk:
-            lengths.append(statistics.median(one[3] for one in shrunk))
-            spent = max(one[1] for one in shrunk)
+            lengths.append(statistics.median(result.shrunk_steps for result in shrunk))
+            shrink_s = max(result.shrink_s for result in shrunk)
             yield {
-                "case": f"shrinks {name}, the longest of {len(shrunk)}; {spent:.1f} s at most",
-                "value": max(one[3] for one in shrunk),
+                "case": f"shrinks {name}, the longest of {len(shrunk)}; {shrink_s:.1f} s at most",
+                "value": max(result.shrunk_steps for result in shrunk),
                 "unit": "events",
-                "baseline": "found, median",
-                "baseline_value": statistics.median(one[2] for one in shrunk),
+                "baseline": "median before shrinking",
+                "baseline_value": statistics.median(result.events for result in shrunk),
                 "goal": "<= 60 in 2 s",
-                "holds": all(0 < one[3] <= 60 for one in shrunk) and spent <= 2,
+                "holds": all(0 < result.shrunk_steps <= 60 for result in shrunk) and shrink_s <= 2,
             }
-    for case, values, unit, most in (
-        ("finding, over the catalogue", times, "s of CPU, median", 5),
-        ("shrunk length, over the catalogue", lengths, "events, median", 20),
+    for case, values, unit, maximum in (
+        ("time to find a bug, over all buggy Rafts", times, "s of CPU, median", 5),
+        ("length after shrinking, over all buggy Rafts", lengths, "events, median", 20),
     ):
         value = round(statistics.median(values), 2)
-        yield {"case": case, "value": value, "unit": unit, "goal": f"<= {most}", "holds": value <= most}
+        yield {"case": case, "value": value, "unit": unit, "goal": f"<= {maximum}", "holds": value <= maximum}
 
 
 def _exhaustive() -> Iterator[dict]:
     for name in ("two_votes_in_a_term", "vote_not_saved", "votes_of_an_old_election"):
-        kept = _scenario(_load(f"wrong/{name}").Wrong)
+        scenario = _scenario(_load(f"wrong/{name}").Wrong)
         began = time.process_time()
-        done = exhaustive.climb(kept, states=20_000)
+        done = exhaustive.climb(scenario, states=20_000)
         yield {
             "case": f"{name} exhaustively, {done.states:,} states, {len(done.steps or [])} events",
             "value": round(time.process_time() - began, 2),
@@ -361,14 +381,15 @@ def _exhaustive() -> Iterator[dict]:
         }
 
 
-def _never_accused(quick: bool) -> Iterator[dict]:
+def _false_alarms(quick: bool) -> Iterator[dict]:
     runs = 100 if quick else 10_000
-    kept = _scenario(_load("right").Raft)
+    scenario = _scenario(_load("right").Raft)
     tried = Tried()
-    with watchdog.watching(kept.kinds):
-        swarm.search(kept, range(runs), tried)
+    with watchdog.watching(scenario.kinds):
+        swarm.search(scenario, range(runs), tried)
+    false_alarm = "" if tried.failed is None else f" (then: {tried.failed.violation})"
     yield {
-        "case": f"runs of the right Raft without a false alarm {tried.failed and tried.failed.violation}",
+        "case": f"runs of the correct Raft without a false alarm{false_alarm}",
         "value": tried.schedules,
         "unit": "runs",
         "goal": f"= {runs}",
@@ -415,7 +436,7 @@ PARTS = {
     "raft": _raft_speed,
     "exhaustive": lambda quick: _exhaustive(),
     "catalogue": _catalogue,
-    "false_alarms": _never_accused,
+    "false_alarms": _false_alarms,
     "determinism": _same_traces,
 }
 

@@ -1,8 +1,8 @@
-"""Systems started by hand: what `bench_services` compares the course's services with.
+"""Provide the baselines ("floors") of `bench_services` that start NATS, Redis, etcd and RabbitMQ directly.
 
-Each floor makes directories and configuration before its clock starts, then spawns the programs and repeats a round
-trip until it succeeds. It shares nothing with `labsupport.services` but the round trips of its `wire` package, the
-reaper that ends the programs of a killed benchmark, and, for RabbitMQ, the shortened boot.
+Each baseline creates its directories and configuration before the clock starts. It then spawns the programs and repeats
+a request until it succeeds. From labsupport it uses only the lookup of programs, the port allocation, the probes, the
+reaper that cleans up after a killed benchmark, and RabbitMQ's shortened boot sequence.
 """
 
 from __future__ import annotations
@@ -30,15 +30,19 @@ from labsupport.services.probes import NotYet, connect, http, patient, resp
 from labsupport.services.probes import nats as wire_nats
 
 PASSWORD = "floor"
-FLAGS = ["+W", "w", "+P", "65536", "+t", "1048576", "+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", "+B", "i"]
+ERLANG_FLAGS = [
+    "+W", "w", "+P", "65536", "+t", "1048576", "+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", "+B", "i",
+]  # fmt: skip
 
 
 class Bare:
-    """Programs started by hand: one directory, prepared first; then `run`, then `answers` until it does not raise.
+    """A group of server programs that run in one temporary directory, without a `Service`.
+
+    Call `prepare` and then `run` for each program, and `wait_for` to wait until it is ready.
 
     Attributes:
-        nodes: the ports of those that a client can ask, by name.
-        at_end: what else is to be undone.
+        nodes: The client port of each node, by name.
+        at_end: Additional cleanup callbacks, which `stop` runs.
     """
 
     password = PASSWORD
@@ -50,10 +54,10 @@ class Bare:
         self.nodes: dict[str, int] = {}
         self.at_end = contextlib.ExitStack()
 
-    def draw(self, count: int) -> list[int]:
-        drawn = ports.draw(count)
-        self.at_end.callback(ports.give_back, drawn)
-        return drawn
+    def reserve_ports(self, count: int) -> list[int]:
+        reserved = ports.draw(count)
+        self.at_end.callback(ports.give_back, reserved)
+        return reserved
 
     def prepare(self, name: str, argv: list[str], files: dict[str, str] | None = None, **variables: str) -> None:
         home = self.directory / name
@@ -70,9 +74,9 @@ class Bare:
             options = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, "start_new_session": True}
             self.processes[name] = subprocess.Popen(argv, cwd=home, env=orphans.env(environment), **options)
 
-    def answers(self, ask: Callable[[float], object]) -> None:
-        """Ask until it is answered; `ask` gets the `timeout_s` of the attempt."""
-        attempt, began = patient(ask), time.monotonic()
+    def wait_for(self, probe: Callable[[float], object]) -> None:
+        """Call `probe` with a timeout in seconds until it stops raising. Re-raise its error after 90 s."""
+        attempt, began = patient(probe), time.monotonic()
         while True:
             try:
                 attempt()
@@ -81,13 +85,14 @@ class Bare:
                 waited_s = time.monotonic() - began
                 if waited_s > 90:
                     raise
-                time.sleep(max(0.001, min(0.01 * waited_s, MAX_POLL_INTERVAL_S)))  # as a service of the course is asked
+                # Poll at the same intervals as a `Service`, so that the comparison is fair.
+                time.sleep(max(0.001, min(0.01 * waited_s, MAX_POLL_INTERVAL_S)))
 
     def pids(self) -> list[int]:
         return [process.pid for process in self.processes.values()]
 
     def kill(self, index: int) -> None:
-        """End the node with this number, in the order of `nodes`."""
+        """Kill the node at position `index` of `nodes`."""
         process = self.processes[list(self.nodes)[index]]
         os.killpg(process.pid, signal.SIGKILL)
         process.wait()
@@ -104,8 +109,8 @@ class Bare:
 
 @contextlib.contextmanager
 def amqp_channel(port: int, password: str) -> Iterator[Any]:
-    """A channel on which publishing waits for the confirm; what goes wrong is a `NotYet`."""
-    connect(port, 1.0).close()  # else pika complains until somebody listens
+    """Yield a channel with publisher confirms enabled. Convert any AMQP error to `NotYet`."""
+    connect(port, 1.0).close()  # Test the port first, because pika logs errors while nothing is listening.
     credentials = pika.PlainCredentials("lab", password)
     try:
         with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", port, credentials=credentials)) as client:
@@ -116,11 +121,11 @@ def amqp_channel(port: int, password: str) -> Iterator[Any]:
         raise NotYet(repr(error)) from None
 
 
-# ---- the floors: each returns the function to be timed
+# ---- Baselines. Each one prepares a system and returns the function to time.
 
 
 def bare_nats(bare: Bare, count: int) -> Callable[[], None]:
-    clients, routes, monitors = (bare.draw(count) for _ in range(3))
+    clients, routes, monitors = (bare.reserve_ports(count) for _ in range(3))
     bare.nodes = {f"n{index}": port for index, port in enumerate(clients)}
     for index in range(count):
         text = f'server_name: n{index}\nlisten: "127.0.0.1:{clients[index]}"\nhttp: "127.0.0.1:{monitors[index]}"\n'
@@ -134,16 +139,16 @@ def bare_nats(bare: Bare, count: int) -> Callable[[], None]:
             text += f'authorization {{ user: r, password: "{PASSWORD}" }} }}\n'
         bare.prepare(f"n{index}", [Nats.find_program().path, "-c", "nats.conf"], {"nats.conf": text})
 
-    def replicated(timeout_s: float) -> None:
+    def probe_replication(timeout_s: float) -> None:
         with wire_nats.NatsConnection(f"nats://lab:{PASSWORD}@127.0.0.1:{clients[0]}", timeout_s) as client:
             client.jetstream("INFO", timeout_s=timeout_s)
-            wanted = {"name": "x", "subjects": ["x"], "num_replicas": count, "storage": "memory"}
-            with contextlib.suppress(NotYet):  # it exists already
-                client.jetstream("STREAM.CREATE.x", wanted)
+            stream_config = {"name": "x", "subjects": ["x"], "num_replicas": count, "storage": "memory"}
+            with contextlib.suppress(NotYet):  # An earlier attempt may have created the stream.
+                client.jetstream("STREAM.CREATE.x", stream_config)
             client.jetstream("STREAM.MSG.GET.x", {"seq": json.loads(client.request("x", b"1"))["seq"]})
             client.jetstream("STREAM.DELETE.x")
 
-    def reached(port: int, timeout_s: float) -> None:
+    def probe_node(port: int, timeout_s: float) -> None:
         with wire_nats.NatsConnection(f"nats://lab:{PASSWORD}@127.0.0.1:{port}", timeout_s) as client:
             client.jetstream("INFO", timeout_s=timeout_s)
             client.echo()
@@ -152,23 +157,23 @@ def bare_nats(bare: Bare, count: int) -> Callable[[], None]:
         for index in range(count):
             bare.run(f"n{index}")
         if count > 1:
-            bare.answers(replicated)
+            bare.wait_for(probe_replication)
         for port in clients:
-            bare.answers(functools.partial(reached, port))
+            bare.wait_for(functools.partial(probe_node, port))
 
     return timed
 
 
 def bare_redis(bare: Bare, count: int) -> Callable[[], None]:
     program = Redis.find_program().path
-    servers, sentinels = bare.draw(count), bare.draw(3)
+    servers, sentinels = bare.reserve_ports(count), bare.reserve_ports(3)
     bare.nodes = {f"r{index}": port for index, port in enumerate(servers)}
-    everywhere = f"bind 127.0.0.1\ndaemonize no\nrequirepass {PASSWORD}\nmasterauth {PASSWORD}\n"
-    everywhere += 'save ""\nappendonly yes\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 0\n'
-    everywhere += "repl-ping-replica-period 1\nreplica-announce-ip 127.0.0.1\n"
-    everywhere += "repl-diskless-load on-empty-db\n" * ("valkey" in program)
+    common_config = f"bind 127.0.0.1\ndaemonize no\nrequirepass {PASSWORD}\nmasterauth {PASSWORD}\n"
+    common_config += 'save ""\nappendonly yes\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 0\n'
+    common_config += "repl-ping-replica-period 1\nreplica-announce-ip 127.0.0.1\n"
+    common_config += "repl-diskless-load on-empty-db\n" * ("valkey" in program)
     for index, port in enumerate(servers):
-        text = f"{everywhere}port {port}\n" + f"replicaof 127.0.0.1 {servers[0]}\n" * (index > 0)
+        text = f"{common_config}port {port}\n" + f"replicaof 127.0.0.1 {servers[0]}\n" * (index > 0)
         bare.prepare(f"r{index}", [program, "redis.conf"], {"redis.conf": text})
     identities = [secrets.token_hex(20) for _ in sentinels]
     for index, port in enumerate(sentinels):
@@ -183,17 +188,17 @@ def bare_redis(bare: Bare, count: int) -> Callable[[], None]:
         )
         bare.prepare(f"s{index}", [program, "sentinel.conf", "--sentinel"], {"sentinel.conf": text})
 
-    def written(timeout_s: float) -> None:
+    def probe_write(timeout_s: float) -> None:
         with resp.connected(servers[0], PASSWORD, timeout_s=timeout_s) as client:
             client.set("x", "1")
             client.getdel("x")
 
-    def online(timeout_s: float) -> None:
+    def probe_replicas(timeout_s: float) -> None:
         with resp.connected(servers[0], PASSWORD) as client:
             if str(client.info("replication")).count("online") < count - 1:
                 raise NotYet
 
-    def watched(port: int, timeout_s: float) -> None:
+    def probe_sentinel(port: int, timeout_s: float) -> None:
         with resp.connected(port, PASSWORD) as client:
             primary, replicas = client.sentinel_master("m"), client.sentinel_slaves("m")
             client.sentinel_ckquorum("m")
@@ -202,21 +207,21 @@ def bare_redis(bare: Bare, count: int) -> Callable[[], None]:
 
     def timed() -> None:
         bare.run("r0")
-        bare.answers(written)
+        bare.wait_for(probe_write)
         for index in range(1, count):
             bare.run(f"r{index}")
         if count > 1:
-            bare.answers(online)
+            bare.wait_for(probe_replicas)
             for index in range(3):
                 bare.run(f"s{index}")
             for port in sentinels:
-                bare.answers(functools.partial(watched, port))
+                bare.wait_for(functools.partial(probe_sentinel, port))
 
     return timed
 
 
 def bare_etcd(bare: Bare, count: int) -> Callable[[], None]:
-    clients, peers = bare.draw(count), bare.draw(count)
+    clients, peers = bare.reserve_ports(count), bare.reserve_ports(count)
     bare.nodes = {f"e{index}": port for index, port in enumerate(clients)}
     heartbeat, election = ("10", "100") if count == 1 else ("50", "500")
     cluster = ",".join(f"e{index}=http://127.0.0.1:{peer}" for index, peer in enumerate(peers))
@@ -232,11 +237,13 @@ def bare_etcd(bare: Bare, count: int) -> Callable[[], None]:
         for index in range(count):
             bare.run(f"e{index}")
             if index < count - 1:
-                bare.answers(lambda timeout_s, index=index: http.request(peers[index], "/version", timeout_s=timeout_s))
+                bare.wait_for(
+                    lambda timeout_s, index=index: http.request(peers[index], "/version", timeout_s=timeout_s)
+                )
         for port in clients:
-            bare.answers(functools.partial(linearizable, port))
+            bare.wait_for(functools.partial(probe_linearizable_read, port))
 
-    def linearizable(port: int, timeout_s: float) -> None:
+    def probe_linearizable_read(port: int, timeout_s: float) -> None:
         http.request(port, "/v3/kv/range", {"key": "eA=="}, timeout_s=timeout_s)
 
     return timed
@@ -244,16 +251,16 @@ def bare_etcd(bare: Bare, count: int) -> Callable[[], None]:
 
 def bare_rabbitmq(bare: Bare, count: int) -> Callable[[], None]:
     program = RabbitMQ.find_program()
-    found = erlang.find(os.environ["PATH"], program.path)
-    boot = erlang.prepare(erlang.rabbitmq_home(program.path), program.version, found, bare.directory)
+    erlang_bin = erlang.find(os.environ["PATH"], program.path)
+    boot = erlang.prepare(erlang.rabbitmq_home(program.path), program.version, erlang_bin, bare.directory)
     plugins = str(bare.directory / "plugins")
-    clients, distribution, mapper = bare.draw(count), bare.draw(count), bare.draw(1)[0]
+    clients, distribution, epmd_port = bare.reserve_ports(count), bare.reserve_ports(count), bare.reserve_ports(1)[0]
     bare.nodes = {f"r{index}": port for index, port in enumerate(clients)}
     names = [f"r{index}@localhost" for index in range(count)]
-    bare.prepare("epmd", [f"{found}/epmd", "-port", str(mapper), "-address", "127.0.0.1"])
+    bare.prepare("epmd", [f"{erlang_bin}/epmd", "-port", str(epmd_port), "-address", "127.0.0.1"])
     for index, name in enumerate(names):
-        argv = [f"{found}/erlexec", *boot, "-noinput", "-noshell", "-sname", name, "-start_epmd", "false"]
-        argv += FLAGS
+        argv = [f"{erlang_bin}/erlexec", *boot, "-noinput", "-noshell", "-sname", name, "-start_epmd", "false"]
+        argv += ERLANG_FLAGS
         argv += ["-kernel", "inet_dist_use_interface", "{127,0,0,1}", "inetrc", '"HOME/inetrc"']
         argv += ["prevent_overlapping_partitions", "false", "-syslog", "logger", "[]", "syslog_error_logger", "false"]
         argv += ["-os_mon", "start_disksup", "false", "start_memsup", "false", "start_cpu_sup", "false"]
@@ -272,8 +279,8 @@ def bare_rabbitmq(bare: Bare, count: int) -> Callable[[], None]:
             {**files, ".erlang.cookie": PASSWORD},
             **{f"RABBITMQ_{key}": f"{home}/{file}" for key, file in RABBITMQ_FILES.items()},
             **{
-                "ROOTDIR": os.path.dirname(os.path.dirname(found)),
-                "BINDIR": found,
+                "ROOTDIR": os.path.dirname(os.path.dirname(erlang_bin)),
+                "BINDIR": erlang_bin,
                 "EMU": "beam",
                 "PROGNAME": "erl",
                 "SYS_PREFIX": "",
@@ -283,33 +290,33 @@ def bare_rabbitmq(bare: Bare, count: int) -> Callable[[], None]:
             **{"RABBITMQ_NODENAME": name, "RABBITMQ_NODE_IP_ADDRESS": "127.0.0.1", "RABBITMQ_LOGS": "-"},
             **{"RABBITMQ_NODE_PORT": str(clients[index]), "RABBITMQ_DIST_PORT": str(distribution[index])},
             **{"RABBITMQ_DEFAULT_USER": "lab", "RABBITMQ_DEFAULT_PASS": PASSWORD, "ERL_EPMD_ADDRESS": "127.0.0.1"},
-            **{"ERL_EPMD_PORT": "1" if count == 1 else str(mapper)},
+            **{"ERL_EPMD_PORT": "1" if count == 1 else str(epmd_port)},
         )
 
-    def published(port: int, timeout_s: float) -> None:
+    def probe_publish(port: int, timeout_s: float) -> None:
         with amqp_channel(port, PASSWORD) as channel:
             channel.queue_declare("x", exclusive=True)
             channel.basic_publish("", "x", b"1", mandatory=True)
 
-    def replicated(timeout_s: float) -> None:
+    def probe_replication(timeout_s: float) -> None:
         with amqp_channel(clients[0], PASSWORD) as channel:
             channel.queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
             channel.basic_publish("", "q", b"1", mandatory=True)
             for port in clients[1:]:
-                with amqp_channel(port, PASSWORD) as elsewhere:
-                    elsewhere.queue_declare("q", passive=True)
+                with amqp_channel(port, PASSWORD) as other_channel:
+                    other_channel.queue_declare("q", passive=True)
             channel.queue_delete("q")
 
     def timed() -> None:
         if count > 1:
             bare.run("epmd")
-            bare.answers(lambda timeout_s: connect(mapper, 0.2).close())
+            bare.wait_for(lambda timeout_s: connect(epmd_port, 0.2).close())
         for index in range(count):
             bare.run(f"r{index}")
         for port in clients:
-            bare.answers(functools.partial(published, port))
+            bare.wait_for(functools.partial(probe_publish, port))
         if count > 1:
-            bare.answers(replicated)
+            bare.wait_for(probe_replication)
 
     return timed
 

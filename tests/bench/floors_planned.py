@@ -1,7 +1,8 @@
-"""The floors of `bench_services` for systems whose command lines are long: those written in Java, and workers.
+"""Provide the baselines ("floors") of `bench_services` for systems with long command lines, such as Java servers.
 
-Command lines and settings are those of the service, made before the clock starts; what is compared is everything else:
-finding Java and the JARs, making directories and settings, guarding the processes, and knowing when they answer.
+A baseline reuses the service's own command lines and settings, but prepares them before the clock starts. The
+comparison therefore shows the cost of everything else: finding Java and the JARs, creating directories and
+configuration files, registering the processes for cleanup, and detecting that they are ready.
 """
 
 from __future__ import annotations
@@ -18,8 +19,11 @@ from labsupport.services.probes import NotYet, connect, http, kafka
 
 
 def floor(service: Service, bare) -> Callable[[], None]:
-    """The nodes started at once, after what they need, then each asked until it answers."""
-    ask = ASKS[type(service)]
+    """Prepare a baseline, and return the function to time.
+
+    That function starts the helper processes, then starts all nodes, and polls each node until it responds.
+    """
+    probe = PROBES[type(service)]
     service.pin.bring()
     service._directory, service.program = bare.directory, service.find_program()
     if isinstance(service, JavaService):
@@ -39,51 +43,51 @@ def floor(service: Service, bare) -> Callable[[], None]:
     def timed() -> None:
         for other in service._others:
             bare.run(other.name)
-            bare.answers(lambda timeout_s: connect(other.port, timeout_s).close())  # noqa: B023
+            bare.wait_for(lambda timeout_s: connect(other.port, timeout_s).close())  # noqa: B023
         for node in nodes:
             bare.run(node.name)
         for node in nodes:
-            bare.answers(functools.partial(ask, service, node))
+            bare.wait_for(functools.partial(probe, service, node))
 
     return timed
 
 
-def ask_it(service: ZooKeeper | Cassandra, node: ServiceNode, timeout_s: float) -> None:
+def probe_as_the_service_does(service: ZooKeeper | Cassandra, node: ServiceNode, timeout_s: float) -> None:
     service._probe(node, timeout_s)
 
 
-def ask_kafka(service: Kafka, node: ServiceNode, timeout_s: float) -> None:
+def probe_kafka(service: Kafka, node: ServiceNode, timeout_s: float) -> None:
     if len(kafka.metadata(node.port, timeout_s=timeout_s)[0]) < service.size:
         raise NotYet
 
 
-def ask_dynamodb(_service: DynamoDB, node: ServiceNode, timeout_s: float) -> None:
+def probe_dynamodb(_service: DynamoDB, node: ServiceNode, timeout_s: float) -> None:
     from labsupport.services.dynamodb import LIST_TABLES
 
     http.request(node.port, "/", {}, timeout_s=1.0, headers=LIST_TABLES)
 
 
-def ask_gearman(service: Gearman, node: ServiceNode, timeout_s: float) -> None:
+def probe_gearman(service: Gearman, node: ServiceNode, timeout_s: float) -> None:
     service._ask(node, "ping_server", timeout_s)
 
 
-def ask_celery(service: CeleryWorkers, node: ServiceNode, timeout_s: float) -> None:
+def probe_celery(service: CeleryWorkers, node: ServiceNode, timeout_s: float) -> None:
     if not service._app.control.ping(destination=[service._name_of(node.name)], timeout=max(timeout_s, 0.2)):
         raise NotYet
 
 
-def ask_spark(service: Spark, node: ServiceNode, timeout_s: float) -> None:
+def probe_spark(service: Spark, node: ServiceNode, timeout_s: float) -> None:
     workers = http.request(service._page, "/json/", timeout_s=max(timeout_s, 0.2))["workers"]
     if not any(each["port"] == node.port and each["state"] == "ALIVE" for each in workers):
         raise NotYet
 
 
-ASKS = {
-    ZooKeeper: ask_it,
-    Kafka: ask_kafka,
-    Cassandra: ask_it,
-    DynamoDB: ask_dynamodb,
-    Gearman: ask_gearman,
-    CeleryWorkers: ask_celery,
-    Spark: ask_spark,
+PROBES = {
+    ZooKeeper: probe_as_the_service_does,
+    Kafka: probe_kafka,
+    Cassandra: probe_as_the_service_does,
+    DynamoDB: probe_dynamodb,
+    Gearman: probe_gearman,
+    CeleryWorkers: probe_celery,
+    Spark: probe_spark,
 }

@@ -1,15 +1,15 @@
-"""Benchmarks: find them, run them, show their rows as a table or as one JSON document: ``python3 -m labsupport bench``.
+"""Find and run benchmarks, and print their results as a table or as JSON: ``python3 -m labsupport bench``.
 
-A benchmark is a file ``tests/bench/bench_<name>.py`` with a function ``rows(quick: bool = False) -> list[dict]``, which
-may take a ``part`` as well (``bench name/part``); it may have a function ``picture(rows, path)`` beside it. A row has
-these keys; a row without a baseline or a goal leaves those out:
+A benchmark is a file ``tests/bench/bench_<name>.py`` with a function ``rows(quick: bool = False)`` that returns or
+yields dicts. The function may also take a ``part`` argument (``bench name/part``), and the file may define
+``picture(rows, path)`` to plot the results. A row has these keys, of which `case`, `value` and `unit` are required:
 
     case            what was measured
     value, unit     the result
-    baseline        what it is compared with, measured alternately with it in the same run
-    baseline_value  the baseline's result, same unit
+    baseline        the name of the baseline, which is measured in the same run
+    baseline_value  the baseline's result, in the same unit
     ratio           value / baseline_value
-    goal, holds     what we promise, in words, and whether this run kept it
+    goal, holds     the target as text, and whether this run met it
 """
 
 from __future__ import annotations
@@ -33,43 +33,44 @@ HOLDS = {True: "yes", False: "NO", None: ""}
 
 
 def main(arguments: argparse.Namespace) -> int:
-    """``bench``."""
-    # A benchmark removes its temporary files, also when it is politely killed.
+    """Run the ``bench`` command, and return its exit status."""
+    # Convert SIGTERM to SystemExit, so that a terminated benchmark still removes its temporary files.
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     return run(arguments.names, as_json=arguments.json, quick=arguments.quick, picture=arguments.picture)
 
 
 def names(folder: Path = FOLDER) -> list[str]:
-    """The benchmarks there are."""
+    """Return the names of the available benchmarks."""
     return sorted(path.stem.removeprefix("bench_") for path in folder.glob("bench_*.py"))
 
 
 def run(
     chosen: Sequence[str], *, as_json: bool, quick: bool = False, picture: Path | None = None, folder: Path = FOLDER
 ) -> int:
-    """Run benchmarks and show their rows; 1 if a row does not hold its goal, else 0.
+    """Run benchmarks and print their rows. Return 1 if any row misses its goal, and 0 otherwise.
 
     Args:
-        chosen: names of benchmarks, or "name/part"; none means all.
-        as_json: one JSON document on standard output instead of a table.
-        quick: fewer repetitions.
-        picture: where to draw the rows of the last benchmark, .svg or .png.
-        folder: where the benchmarks are.
+        chosen: The benchmarks to run, each as "name" or "name/part". An empty sequence runs all of them.
+        as_json: Whether to print one JSON document instead of a table.
+        quick: Whether to make fewer repetitions.
+        picture: A .svg or .png file in which to plot the rows of the last benchmark.
+        folder: The directory that contains the benchmarks.
     """
-    there = names(folder)
-    unknown = [name for name in chosen if name.partition("/")[0] not in there]
+    available = names(folder)
+    unknown = [name for name in chosen if name.partition("/")[0] not in available]
     if unknown:
         raise LearnerError(
-            f"There is no benchmark called {', '.join(unknown)}.", do=f"choose from: {', '.join(there) or 'none yet'}"
+            f"There is no benchmark called {', '.join(unknown)}.",
+            do=f"choose from: {', '.join(available) or 'none yet'}",
         )
     rows = []
-    for wanted in chosen or there:
-        name, _, part = wanted.partition("/")
-        print(f"measuring {wanted} ...", file=sys.stderr, flush=True)
+    for selection in chosen or available:
+        name, _, part = selection.partition("/")
+        print(f"measuring {selection} ...", file=sys.stderr, flush=True)
         benchmark = _load(name, folder)
         for row in benchmark.rows(quick=quick, **({"part": part} if part else {})):
             rows.append(_complete(name, row))
-            print(f"  {_said(rows[-1])}", file=sys.stderr, flush=True)
+            print(f"  {_progress_line(rows[-1])}", file=sys.stderr, flush=True)
     if as_json:
         print(json.dumps({"machine": machine(), "rows": rows}, indent=1, ensure_ascii=False))
     else:
@@ -80,7 +81,7 @@ def run(
 
 
 def machine() -> dict:
-    """What the numbers were measured on, without the machine's name."""
+    """Describe the machine that runs the benchmarks, without its host name."""
     return {
         "system": platform.system(),
         "release": platform.release(),
@@ -91,7 +92,7 @@ def machine() -> dict:
 
 
 def rows_of(name: str, folder: Path = FOLDER):
-    """The function that makes a benchmark's rows."""
+    """Import the benchmark `name`, and return its `rows` function."""
     return _load(name, folder).rows
 
 
@@ -99,14 +100,15 @@ def _load(name: str, folder: Path) -> ModuleType:
     path = folder / f"bench_{name}.py"
     spec = importlib.util.spec_from_file_location(f"labsupport_{path.stem}", path)
     module = importlib.util.module_from_spec(spec)
-    sys.modules[spec.name] = module  # so that what the benchmark defines can be pickled
+    sys.modules[spec.name] = module  # Pickle looks up the benchmark's classes and functions here.
     spec.loader.exec_module(module)
     return module
 
 
 def _complete(name: str, row: dict) -> dict:
-    strange = sorted(set(row) - set(KEYS))
-    if strange or not {"case", "value", "unit"} <= set(row):
+    """Validate a row, fill in its missing keys with None, and compute its ratio."""
+    unknown_keys = sorted(set(row) - set(KEYS))
+    if unknown_keys or not {"case", "value", "unit"} <= set(row):
         raise LabBug(f"A row of the benchmark {name} has {sorted(row)}.", do=f"use these keys: {', '.join(KEYS)}")
     full = {key: None for key in KEYS} | row | {"bench": name}
     if full["ratio"] is None and full["baseline_value"]:
@@ -114,8 +116,8 @@ def _complete(name: str, row: dict) -> dict:
     return full
 
 
-def _said(row: dict) -> str:
-    """A row as it is told when it has been measured, so that a run that is stopped has told what it found."""
+def _progress_line(row: dict) -> str:
+    """Format a row as a progress line. Each is printed immediately, so that an interrupted run still shows results."""
     ratio = f", ratio {_number(row['ratio'])}" if row["ratio"] else ""
     goal = f" ({row['goal']}: {HOLDS[row['holds']]})" if row["goal"] else ""
     return f"{row['case']}: {_number(row['value'], row['unit'])}{ratio}{goal}"

@@ -1,4 +1,4 @@
-"""A benchmark's rows become a table or one JSON document, and a goal that does not hold is exit status 1."""
+"""Test the benchmark runner: its table and JSON output, its exit status, and its errors."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def folder(tmp_path):
     return tmp_path
 
 
-def test_the_document_has_every_key_of_every_row_and_nothing_else_is_printed(folder, capsys):
+def test_json_output_is_one_document_with_every_key_in_every_row(folder, capsys):
     assert bench.run(["good"], as_json=True, quick=True, folder=folder) == 0
     document = json.loads(capsys.readouterr().out)
     assert set(document) == {"machine", "rows"}
@@ -49,14 +49,14 @@ def test_the_document_has_every_key_of_every_row_and_nothing_else_is_printed(fol
     assert [row["ratio"] for row in document["rows"]] == [None, 0.25]
 
 
-def test_a_goal_that_does_not_hold_is_status_1(folder, capsys):
+def test_a_missed_goal_gives_exit_status_1(folder, capsys):
     assert bench.run([], as_json=False, folder=folder) == 1
     shown = capsys.readouterr().out
     assert "NO" in shown
     assert "before: 8 ms" in shown
 
 
-def test_a_part_of_a_benchmark_is_measured_told_at_once_and_drawn(folder, capsys, tmp_path):
+def test_a_selected_part_is_measured_reported_as_progress_and_plotted(folder, capsys, tmp_path):
     (folder / "bench_parts.py").write_text(PARTS)
     assert bench.run(["parts/b"], as_json=True, picture=tmp_path / "picture", folder=folder) == 0
     shown = capsys.readouterr()
@@ -65,30 +65,32 @@ def test_a_part_of_a_benchmark_is_measured_told_at_once_and_drawn(folder, capsys
     assert (tmp_path / "picture").read_text() == "b"
 
 
-def test_an_unknown_benchmark_names_those_that_there_are(folder):
+def test_the_error_for_an_unknown_benchmark_lists_the_available_ones(folder):
     with pytest.raises(LearnerError) as caught:
         bench.run(["fast"], as_json=True, folder=folder)
     assert caught.value.do == "choose from: good, poor"
 
 
-def test_a_row_with_strange_keys_is_a_bug_of_the_course(folder):
+def test_a_row_with_unknown_keys_raises_lab_bug(folder):
     (folder / "bench_good.py").write_text("def rows(quick=False):\n    return [{'case': 'x', 'time': 1}]\n")
     with pytest.raises(LabBug):
         bench.run(["good"], as_json=True, folder=folder)
 
 
-def test_the_machine_is_described_without_its_name():
+def test_the_machine_description_omits_the_host_name():
     assert set(bench.machine()) == {"system", "release", "processor", "cores", "python"}
 
 
 @pytest.mark.parametrize("name", bench.names())
-def test_a_benchmark_can_be_the_first_command_in_a_fresh_copy(name):
-    """What it needs beside the course's own packages it brings itself, when it needs it."""
+def test_a_benchmark_loads_without_the_optional_packages(name):
+    """A fresh copy of the course has no optional packages, so a benchmark must not import them when it is loaded."""
     extras = environment.extras()
-    later = {re.split(r"[\[=]", wanted)[0] for extra in extras.keys() - {"dev"} for wanted in extras[extra]}
-    modules = [module for module, owners in packages_distributions().items() if later.issuperset(owners)]
+    optional = {
+        re.split(r"[\[=]", requirement)[0] for extra in extras.keys() - {"dev"} for requirement in extras[extra]
+    }
+    modules = [module for module, owners in packages_distributions().items() if optional.issuperset(owners)]
     assert {"boto3", "cassandra", "confluent_kafka", "pyspark"} <= set(modules)
-    hide = f"import sys; sys.modules.update(dict.fromkeys({modules!r}))"  # to import one of these fails
+    hide = f"import sys; sys.modules.update(dict.fromkeys({modules!r}))"  # A None entry makes the import fail.
     load = f"from tests.bench import run; assert run.rows_of({name!r})"
     done = subprocess.run([sys.executable, "-c", f"{hide}; {load}"], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr

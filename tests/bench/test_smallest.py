@@ -1,4 +1,4 @@
-"""Every benchmark runs to its end at its smallest size. Its results are not judged here."""
+"""Test that every benchmark runs to completion at its smallest size. The results are not compared with their goals."""
 
 import os
 import subprocess
