@@ -244,7 +244,8 @@ def test_delays_reorder_messages_and_duplicates_are_delivered():
 def test_link_delay_and_loss_do_not_affect_clients():
     with Cluster(Everything, nodes=2, faults=Faults(link=Link(delay_ms=100_000), loss=0.5)) as cluster:
         client = cluster.client()
-        assert [client.rpc("n1", {"type": "echo", "echo": str(n)}, LIMIT_S)["echo"] for n in range(20)]
+        texts = [str(number) for number in range(20)]
+        assert [client.rpc("n1", {"type": "echo", "echo": text}, LIMIT_S)["echo"] for text in texts] == texts
 
 
 def test_planned_faults_occur_and_none_is_early():
@@ -254,14 +255,17 @@ def test_planned_faults_occur_and_none_is_early():
         Partition([["n3"]], at_s=0.3, for_s=0.2),
     ]
     with Cluster(Everything, nodes=3, faults=Faults(plan=plan, link=Link(delay_ms=0))) as cluster:
-        until(lambda: cluster.trace().of_kind("heal"), "the end of the plan")
+        until(lambda: cluster.trace().of_kind("heal"), "the end of the partition")
+        until(lambda: cluster.trace().of_kind("resume"), "the end of the pause")
         until(lambda: cluster.state("n1") == "running", "the restart")
         found = [event for event in cluster.trace().of_kind("crash", "restart", "pause", "resume", "partition", "heal")]
     assert {(event.kind, event.node) for event in found} == {
         ("crash", "n1"), ("restart", "n1"), ("pause", "n2"), ("resume", "n2"), ("partition", ""), ("heal", ""),
     }  # fmt: skip
     at = {event.kind: event.at_s for event in found}
-    assert [at[kind] >= when for kind, when in (("crash", 0.1), ("restart", 0.3), ("resume", 0.4), ("heal", 0.5))]
+    planned = {"crash": 0.1, "pause": 0.2, "partition": 0.3, "restart": 0.3, "resume": 0.4, "heal": 0.5}
+    for kind, planned_s in planned.items():
+        assert at[kind] >= planned_s - 0.001, kind  # The margin allows for the rounding of event times.
 
 
 def test_a_planned_fault_can_target_the_leader():

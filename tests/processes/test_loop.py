@@ -43,7 +43,8 @@ def test_a_call_during_shutdown_completes_or_is_rejected():
         with ThreadPoolExecutor(4) as askers:
             answers = [askers.submit(ask) for _ in range(4)]
             thread.close()
-        assert all(answer.done() for answer in answers) and thread.closed
+        assert [answer.exception() for answer in answers] == [None] * 4
+        assert thread.closed
 
 
 def test_close_finishes_every_task_before_it_releases_resources():

@@ -19,6 +19,7 @@ from tests.services.owners import (
     SINGLES,
     WORKERS,
     Owner,
+    command_line,
     leftovers,
     processes_of,
     wait_until_nothing_is_left,
@@ -271,7 +272,9 @@ tell(p.pid); time.sleep(600)
         released_pid = owner.hear()
         owner.kill()
         wait_until_nothing_is_left(tmp_path)
-        os.kill(released_pid, signal.SIGKILL)  # This raises if the reaper has killed the process.
+        # A killed process accepts signals while it is a zombie, but it no longer has a command line.
+        assert command_line(released_pid) == ["sleep", "600"]
+        os.kill(released_pid, signal.SIGKILL)
 
 
 def test_stop_removes_the_process_and_the_directory_before_it_returns():

@@ -369,9 +369,17 @@ def test_the_diagram_of_a_counterexample_describes_its_events_and_its_violation(
     assert "earlier events are not shown" in drawn(found.trace, lines=5)
 
 
-def test_the_shrinker_rejects_a_run_with_a_different_violation(raft, scenario):
+def test_the_shrinker_rejects_a_run_without_a_violation(raft, scenario):
     setup = Scenario(raft("wrong/vote_not_saved").Wrong, (3, 5), scenario["clients"], scenario["properties"])
     every = exhaustive.climb(Scenario(raft("wrong/two_votes_in_a_term").Wrong, (3,), {}, scenario["properties"]))
     world = setup.steps(0, 3, clients=False)
     world.violation = every.failed.violation
     assert not TraceMinimizer(world).fails(every.steps)
+
+
+def test_the_shrinker_rejects_a_run_that_violates_a_different_property(raft, scenario):
+    found = exhaustive.climb(Scenario(raft("wrong/two_votes_in_a_term").Wrong, (3,), {}, scenario["properties"]))
+    world = found.failed
+    assert TraceMinimizer(world).fails(found.steps)
+    world.violation.name = "EqualEntries"
+    assert not TraceMinimizer(world).fails(found.steps)
