@@ -1,133 +1,224 @@
-// A page that the kernel writes. Whatever has the attribute data-do sends that word back when it is clicked, chosen or
-// moved; the kernel then writes the page anew, and only what differs is changed here, so that the keyboard keeps its place.
+// This is the anywidget front end of `Live` in live.py. The kernel renders the view as HTML in the model's `page`
+// attribute. When the user clicks or changes an element with a data-do attribute, this module sends that attribute's
+// value to the kernel as an action, and the kernel renders the view again.
+//
+// The second half of the file works around three problems in JupyterLab and anywidget.
 
-const PATIENCE_MS = 5000;
+// A view is marked as no longer live if an idle kernel does not acknowledge an action within this time.
+const ACK_TIMEOUT_MS = 5000;
+// An action in a data-auto attribute is sent this long after the page that contains it was displayed.
 const AUTO_STEP_MS = 600;
+// JupyterLab pauses for this long between two attempts to find a widget's model.
+const MODEL_LOOKUP_INTERVAL_MS = 100;
 
-const parsed = page => Object.assign(document.createElement("template"), { innerHTML: page }).content;
+// ---- Updating the DOM ----
 
-function become(old, fresh) {
-  if (old.nodeName !== fresh.nodeName || old.id !== fresh.id) return old.replaceWith(fresh.cloneNode(true));
-  if (old.nodeType !== Node.ELEMENT_NODE) {
-    if (old.data !== fresh.data) old.data = fresh.data;
-    return;
-  }
-  for (const { name } of [...old.attributes]) { // what somebody has unfolded stays open
-    if (name !== "open" && !fresh.hasAttribute(name)) old.removeAttribute(name);
-  }
-  for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
-  if ("checked" in old) old.checked = fresh.hasAttribute("checked");
-  if (old.type === "range" && old !== document.activeElement) old.value = fresh.getAttribute("value");
-  fill(old, fresh);
+function parseHtml(html) {
+  const template = document.createElement("template");
+  template.innerHTML = html;
+  return template.content;
 }
 
-function fill(place, wanted) {
-  const old = [...place.childNodes], fresh = [...wanted.childNodes];
-  fresh.forEach((one, at) => (old[at] ? become(old[at], one) : place.append(one.cloneNode(true))));
-  old.slice(fresh.length).forEach(one => one.remove());
+// Make the children of `current` match those of `desired`. Only the nodes that differ are changed, because replacing
+// the focused element would lose the keyboard focus.
+function patchChildren(current, desired) {
+  const currentChildren = [...current.childNodes];
+  const desiredChildren = [...desired.childNodes];
+  desiredChildren.forEach((desiredChild, index) => {
+    if (currentChildren[index]) patchNode(currentChildren[index], desiredChild);
+    else current.append(desiredChild.cloneNode(true));
+  });
+  for (const surplusChild of currentChildren.slice(desiredChildren.length)) surplusChild.remove();
 }
 
-function render({ model, el }) {
-  const page = document.createElement("div");
-  page.className = "lab-live";
-  page.dataset.lmSuppressShortcuts = "true"; // JupyterLab takes no key that is pressed in here
-  el.append(page);
+// Make `current` match `desired`, in place if both have the same tag and id.
+function patchNode(current, desired) {
+  if (current.nodeName !== desired.nodeName || current.id !== desired.id) {
+    current.replaceWith(desired.cloneNode(true));
+  } else if (current.nodeType === Node.ELEMENT_NODE) {
+    patchAttributes(current, desired);
+    patchChildren(current, desired);
+  } else if (current.data !== desired.data) {
+    current.data = desired.data;
+  }
+}
 
-  let waiting = null; // a kernel that was restarted hears nothing and says nothing
-  const silent = is => page.classList.toggle("lab-silent", is);
-  const giveUp = () => { // but one that is busy with a cell will hear it after that
+function patchAttributes(current, desired) {
+  for (const { name } of [...current.attributes]) {
+    // The `open` attribute is kept, so that a section that the user has expanded stays open.
+    if (name !== "open" && !desired.hasAttribute(name)) current.removeAttribute(name);
+  }
+  for (const { name, value } of desired.attributes) {
+    if (current.getAttribute(name) !== value) current.setAttribute(name, value);
+  }
+  // An input stops following its attributes once the user has changed it, so its properties must be set too. A slider
+  // that has the focus is left alone, because the user may still be moving it.
+  if ("checked" in current) current.checked = desired.hasAttribute("checked");
+  if (current.type === "range" && current !== document.activeElement) current.value = desired.getAttribute("value");
+}
+
+// ---- Rendering a view ----
+
+// Return a function that sends an action to the kernel, and that marks `page` as no longer live if no acknowledgement
+// arrives. A timeout is needed because a restarted kernel does not know the widget and never responds.
+function createActionSender(model, page) {
+  let ackTimer = null;
+  const setUnresponsive = unresponsive => page.classList.toggle("lab-silent", unresponsive);
+
+  function handleAckTimeout() {
+    // A kernel that is busy with a cell will handle the action afterward, so keep waiting for it.
     const cells = [...(model.widget_manager.context?.model.cells ?? [])];
-    if (cells.some(cell => cell.executionState === "running")) waiting = setTimeout(giveUp, PATIENCE_MS);
-    else silent(true);
-  };
-  const send = (event, value) => {
-    const found = event.target.closest("[data-do]");
-    if (found && !found.disabled) sendAction(found.dataset.do, value);
-  };
-  const sendAction = (action, value) => {
+    if (cells.some(cell => cell.executionState === "running")) ackTimer = setTimeout(handleAckTimeout, ACK_TIMEOUT_MS);
+    else setUnresponsive(true);
+  }
+
+  // The only custom message that the kernel sends is the acknowledgement of an action.
+  model.on("msg:custom", () => {
+    clearTimeout(ackTimer);
+    ackTimer = null;
+    setUnresponsive(false);
+  });
+
+  return (action, value) => {
     try {
       model.send({ do: action, value });
     } catch {
-      silent(true); // the connection went with the kernel
+      // The widget's connection was closed when its kernel stopped.
+      setUnresponsive(true);
     }
-    waiting ??= setTimeout(giveUp, PATIENCE_MS);
+    ackTimer ??= setTimeout(handleAckTimeout, ACK_TIMEOUT_MS);
   };
-  model.on("msg:custom", () => {
-    clearTimeout(waiting);
-    waiting = null;
-    silent(false);
+}
+
+// Send the action of each control in `page` that the user operates with the mouse or the keyboard.
+function listenForActions(page, sendAction) {
+  function sendActionOf(event, value) {
+    const control = event.target.closest("[data-do]");
+    if (control && !control.disabled) sendAction(control.dataset.do, value);
+  }
+
+  page.addEventListener("click", event => {
+    // A click on an input or its label is reported by the input event, which also has the value.
+    if (!event.target.closest("input, label")) sendActionOf(event);
   });
-  page.addEventListener("click", event => event.target.closest("input, label") || send(event));
-  page.addEventListener("input", event => send(event, event.target.value));
+  page.addEventListener("input", event => sendActionOf(event, event.target.value));
   page.addEventListener("keydown", event => {
-    if (event.key.startsWith("Arrow")) event.stopPropagation(); // a notebook would take them from a slider
-    if (event.target.closest("svg") && ["Enter", " "].includes(event.key)) { // a shape is no button for the browser
-      send(event);
+    // Otherwise the notebook would take the arrow keys away from a slider.
+    if (event.key.startsWith("Arrow")) event.stopPropagation();
+    // The browser does not treat an SVG shape as a button, so it does not turn Enter or Space into a click.
+    if (event.target.closest("svg") && ["Enter", " "].includes(event.key)) {
+      sendActionOf(event);
       event.preventDefault();
     }
   });
-  // The focus follows an element whose data-focus attribute changes. An action in data-auto is sent without a click.
-  const focusTarget = () => page.querySelector("[data-focus]");
-  let autoTimer = null;
-  const show = () => {
-    const hadFocus = page.contains(document.activeElement), before = focusTarget()?.dataset.focus;
-    fill(page, parsed(model.get("page")));
-    const target = focusTarget();
-    if (hadFocus && target && target.dataset.focus !== before) (target.querySelector("button") ?? target).focus();
-    clearTimeout(autoTimer);
-    const action = page.querySelector("[data-auto]")?.dataset.auto;
-    if (action) autoTimer = setTimeout(() => page.isConnected && sendAction(action), AUTO_STEP_MS);
-  };
-  model.on("change:page", show);
-  show();
 }
 
-// JupyterLab saves what widgets show only while their kernel runs. Those that an earlier kernel has left in the notebook are
-// to stay as well, so they count as alive for that moment. JupyterLab has no public way to do this: where it is built in
-// another way, all is as it was.
+// Display `html` in `page`. If the view has the keyboard focus and the value of its data-focus attribute changes, move
+// the focus to the first button in the element with that attribute, or else to the element itself.
+function updatePage(page, html) {
+  const hadFocus = page.contains(document.activeElement);
+  const previousFocusValue = page.querySelector("[data-focus]")?.dataset.focus;
+  patchChildren(page, parseHtml(html));
+  const focusTarget = page.querySelector("[data-focus]");
+  if (hadFocus && focusTarget && focusTarget.dataset.focus !== previousFocusValue) {
+    (focusTarget.querySelector("button") ?? focusTarget).focus();
+  }
+}
+
+// Display a view in the element `el`. anywidget calls this function for each output that shows the widget.
+function render({ model, el }) {
+  const page = document.createElement("div");
+  page.className = "lab-live";
+  // This attribute stops JupyterLab from handling the keys that are pressed inside the view as its own shortcuts.
+  page.dataset.lmSuppressShortcuts = "true";
+  el.append(page);
+
+  const sendAction = createActionSender(model, page);
+  listenForActions(page, sendAction);
+
+  // A view plays by itself by naming an action in a data-auto attribute, which is sent without a click.
+  let autoStepTimer = null;
+  function scheduleAutoStep() {
+    clearTimeout(autoStepTimer);
+    const action = page.querySelector("[data-auto]")?.dataset.auto;
+    if (!action) return;
+    autoStepTimer = setTimeout(() => {
+      if (page.isConnected) sendAction(action);
+    }, AUTO_STEP_MS);
+  }
+
+  function refresh() {
+    updatePage(page, model.get("page"));
+    scheduleAutoStep();
+  }
+  model.on("change:page", refresh);
+  refresh();
+}
+
+// ---- Workarounds for JupyterLab and anywidget ----
+//
+// JupyterLab has no public API for any of this, so these functions use private members of its widget manager. In a
+// front end that lacks those members, they change nothing.
+
+// Install the workarounds. anywidget calls this function once for each widget model.
 function initialize({ model }) {
-  const manager = model.widget_manager, save = manager.get_state_sync;
-  hear(manager, model.get("_anywidget_id"));
-  if (!save || Object.hasOwn(manager, "get_state_sync")) return;
-  setTimeout(showAgain, PAUSE_MS, manager);
+  const manager = model.widget_manager;
+  reconnectToKernel(manager, model.get("_anywidget_id"));
+
+  // The other two workarounds are installed once per manager. `keepStaleWidgetsOnSave` gives the manager its own
+  // `get_state_sync` property, which shows that this has been done.
+  if (!manager.get_state_sync || Object.hasOwn(manager, "get_state_sync")) return;
+  setTimeout(rerenderFailedOutputs, MODEL_LOOKUP_INTERVAL_MS, manager);
+  keepStaleWidgetsOnSave(manager);
+}
+
+// anywidget gives a widget two seconds to initialize. A widget that takes longer is still displayed, but anywidget
+// discards every message from its kernel. This module has loaded by now, so make each of its widgets bypass anywidget's
+// message handler, and request the state that the widget may have missed.
+function reconnectToKernel(manager, anywidgetId) {
+  for (const model of manager._modelsSync?.values() ?? []) {
+    if (model.get("_anywidget_id") !== anywidgetId || !model.comm || model.labReconnected) continue;
+    // The model's class is anywidget's. Its base class has the standard handler that all Jupyter widgets use.
+    const basePrototype = Object.getPrototypeOf(Object.getPrototypeOf(model));
+    const handleMessage = basePrototype._handle_comm_msg;
+    model.labReconnected = true;
+    model.comm.on_msg(message => handleMessage.call(model, message));
+    model.comm.send({ method: "request_state" });
+  }
+}
+
+// JupyterLab polls for a widget's model for two seconds. It then displays "model not found", even if the model arrived
+// during the last pause between two attempts. This function runs one such pause after our model has arrived. If an
+// output shows that error, it reloads the outputs of all cells, which makes JupyterLab render them again.
+function rerenderFailedOutputs(manager) {
+  const widgets = [...document.querySelectorAll(".jupyter-widgets")];
+  if (!widgets.some(widget => widget.textContent.endsWith("model not found"))) return;
+  for (const { outputs } of manager.context?.model.cells ?? []) outputs?.fromJSON(outputs.toJSON());
+}
+
+// JupyterLab saves a widget's state only while the widget's kernel is running. The views that an earlier kernel left in
+// the notebook must be saved too, so mark them as live for the duration of each save.
+function keepStaleWidgetsOnSave(manager) {
+  const originalGetState = manager.get_state_sync;
   manager.get_state_sync = function (options) {
-    const left = leftOver(this);
-    for (const one of left) one._comm_live = true;
+    const staleModels = findStaleModels(this);
+    for (const model of staleModels) model._comm_live = true;
     try {
-      return save.call(this, options);
+      return originalGetState.call(this, options);
     } finally {
-      for (const one of left) one._comm_live = false;
+      for (const model of staleModels) model._comm_live = false;
     }
   };
 }
 
-// anywidget gives a widget two seconds to begin. One that needs longer is shown, but whatever its kernel says is thrown away.
-// This one has begun: from now on it hears everything, and it asks for what it has missed.
-function hear(manager, kind) {
-  for (const one of manager._modelsSync?.values() ?? []) {
-    if (one.get("_anywidget_id") !== kind || !one.comm || one.hears) continue;
-    const { _handle_comm_msg: take } = Object.getPrototypeOf(Object.getPrototypeOf(one)); // that of all widgets
-    one.hears = true;
-    one.comm.on_msg(message => take.call(one, message));
-    one.comm.send({ method: "request_state" });
-  }
-}
-
-// JupyterLab looks for a widget for two seconds, with pauses, and then says that there is none, even if it came in the last
-// pause. When ours is there and that pause is over, what has given up is shown anew.
-const PAUSE_MS = 100;
-
-function showAgain(manager) {
-  const gaveUp = [...document.querySelectorAll(".jupyter-widgets")].some(one => one.textContent.endsWith("model not found"));
-  for (const { outputs } of (gaveUp && manager.context?.model.cells) || []) outputs?.fromJSON(outputs.toJSON());
-}
-
-function leftOver(manager) {
+// Return the models that have no kernel but that a cell's output still displays, including their layout models.
+function findStaleModels(manager) {
   try {
-    const cells = JSON.stringify(manager.context.model.toJSON().cells);
-    const shown = [...manager._modelsSync.values()].filter(one => cells.includes(one.model_id));
-    return shown.flatMap(one => [one, one.get("layout")]).filter(one => one && !one.comm_live);
+    const cellsJson = JSON.stringify(manager.context.model.toJSON().cells);
+    const displayed = [...manager._modelsSync.values()].filter(model => cellsJson.includes(model.model_id));
+    return displayed.flatMap(model => [model, model.get("layout")]).filter(model => model && !model.comm_live);
   } catch {
+    // This front end's manager is built differently, so let it save in its usual way.
     return [];
   }
 }

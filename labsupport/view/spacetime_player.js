@@ -1,418 +1,886 @@
-// A space-time diagram that moves: zoom, pan, scrub, step, filter, and the causal past and future of an event.
-// It needs no kernel and no network. What there is to draw comes from spacetime_facts.py, how it looks from LOOK in
-// spacetime_svg.py. Only what lies in the window is in the page, so that the length of a trace does not matter.
-(figure => {
-  const read = name => JSON.parse(figure.querySelector(`script.${name}`).textContent);
-  const data = read("lab-st-data"), look = read("lab-st-look");
-  const AT = 0, KIND = 1, LANE = 2, LABEL = 3, WORDS = 4, BODY = 5;
-  const events = data.events, lanes = data.lanes;
-  const flights = data.flights.map(([sent, ended, fate, source, dest, label]) => ({ sent, ended, fate, source, dest, label }));
-  const spans = data.spans.map(([what, lane, begin, end, label]) => ({ what, lane, begin, end, label }));
-  const [NARROWEST, WIDEST, USUAL, READABLE] = [3, 90, 28, 14];
-  const TOP = 40, BOTTOM = 38, gap = Math.max(24, Math.min(62, 560 / lanes.length));
-  const LEFT = 24 + 7.4 * Math.max(0, ...lanes.map(name => name.length));
-  const height = TOP + gap * (lanes.length - 1) + BOTTOM;
-  const carries = ["send", "deliver", "lose"];
-  const isWrong = event => ["violation", "error"].includes(event[KIND]);
-  const causes = new Map(flights.filter(f => f.sent !== null && f.ended !== null).map(f => [f.ended, f.sent]));
-  const labelOf = new Map(flights.flatMap(f => [[f.sent, f.label], [f.ended, f.label]]));
-  const kindOf = place => carries.includes(events[place][KIND]) ? labelOf.get(place) : events[place][KIND];
-  const hidden = { types: new Set(), lanes: new Set() };
-  let step = USUAL, offset = 0, chosen = null, hovered = null, due = false;
-  let shown = [], column = new Float64Array(events.length), width = 800;
+// This script makes a space-time diagram interactive. The user can zoom, pan, step through the events, hide nodes and
+// message types, and see the causal past and future of an event. It needs no kernel and no network.
+//
+// The content comes from spacetime_facts.py, and the visual style from LOOK in spacetime_svg.py. Only the part of the
+// diagram that is in the viewport is put into the DOM, so that the page stays small however long the trace is.
+//
+// Terms:
+// - A lane is the horizontal line of one node. An event of the network itself, such as a partition, has the lane -1.
+// - A flight is the arrow of one message, and its fate says whether it was delivered, lost, duplicated and so on.
+// - A span is an interval: a node's downtime or pause, a partition, or a client operation.
+// - A column is the unit of horizontal position. Zooming changes the width of a column.
+// - An index is an event's position in `events`.
+//
+// Lengths are in pixels, and times are in seconds.
+//
+// Every diagram embeds this file, so spacetime_picture.py removes its indentation and whole-line comments. A string
+// literal must therefore not span several lines.
+(() => {
+  // The script is normally inside its figure. Some editors, such as VS Code, insert the HTML and then run a copy of the
+  // script, which they append after the whole output.
+  const script = document.currentScript;
+  const figure = script.closest("figure") ?? script.parentNode.querySelector("figure.lab-st");
 
-  // ---------------------------------------------------------------------------------------------- the parts of the page
+  // ---- Input data ----
 
-  const make = (name, properties = {}, ...kids) => {
-    const { dataset = {}, ...rest } = properties, node = Object.assign(document.createElement(name), rest);
-    Object.assign(node.dataset, dataset);
-    node.append(...kids);
-    return node;
-  };
-  const escape = text => String(text).replace(/[&<>"]/g, sign => `&#${sign.charCodeAt(0)};`);
-  const button = (text, title, act) => make("button", { type: "button", textContent: text, title, onclick: act });
-  const stage = make("div", { className: "lab-st-stage", tabIndex: 0 });
-  stage.setAttribute("role", "application");
-  stage.setAttribute("aria-label", `${figure.querySelector("svg").getAttribute("aria-label")} `
-    + "The left and right arrow keys step through the events, Enter follows a message, and plus and minus zoom.");
-  const map = make("canvas", { className: "lab-st-map" });
-  const frame = make("div", { className: "lab-st-frame" }), overview = make("div", { className: "lab-st-overview" }, map, frame);
-  overview.setAttribute("aria-hidden", "true");
-  const scrub = make("input", { type: "range", className: "lab-st-scrub", min: 0, value: 0 });
-  scrub.setAttribute("aria-label", "position in the run");
-  const told = make("output", { className: "lab-st-told" });
-  told.setAttribute("aria-live", "polite");
-  const HINT = told.value = "Hover over an event, or step through the events with the arrow keys.";
-  const bar = make("div", { className: "lab-st-bar" },
-    button("First", "the first event (Home)", () => choose(shown[0])),
-    button("Back", "the previous event (left arrow)", () => walk(-1)),
-    button("Next", "the next event (right arrow)", () => walk(1)),
-    button("Last", "the last event (End)", () => choose(shown.at(-1))),
-    button("Zoom in", "wider columns (+)", () => zoom(1.4)),
-    button("Zoom out", "narrower columns (-)", () => zoom(1 / 1.4)),
-    make("details", {}, make("summary", { textContent: "Show" }),
-      choices("nodes", lanes.map((name, lane) => [name, lane]), hidden.lanes),
-      choices("messages and events", [...new Set(events.map((_, place) => kindOf(place)))].sort().map(one => [one, one]), hidden.types)));
+  const readJson = className => JSON.parse(figure.querySelector(`script.${className}`).textContent);
+  const data = readJson("lab-st-data");
+  const look = readJson("lab-st-look");
+  const lanes = data.lanes;
+  const events = data.events.map(
+    ([time, kind, lane, label, description, body]) => ({ time, kind, lane, label, description, body }),
+  );
+  // `sent` and `ended` are event indexes. Each is null if that event lies outside the diagram.
+  const flights = data.flights.map(
+    ([sent, ended, fate, source, dest, label]) => ({ sent, ended, fate, source, dest, label }),
+  );
+  // `begin` and `end` are event indexes. `end` is null if the span lasts until the end of the run.
+  const spans = data.spans.map(([kind, lane, begin, end, label]) => ({ kind, lane, begin, end, label }));
+  // Only a diagram from logs.py has this SVG, which shows the nodes' replicated logs beside the lanes.
+  const logPanel = data.logs && figure.querySelector(".lab-st-logs");
+  // Each change says that, from the event at `index` on, a node's log is drawn as `picture` and its next timer expires
+  // at `deadline`. A picture is a list of SVG fragments, which are stored once in `data.logs.parts`.
+  const logChanges = (data.logs?.changes ?? []).map(
+    ([index, lane, picture, deadline]) => ({ index, lane, picture, deadline }),
+  );
 
-  // The logs of the nodes beside it, where there are some, and the events that change what is in them: see logs.py.
-  const logs = data.logs && figure.querySelector(".lab-st-logs"), turns = [];
-  if (logs) {
-    const last = [];
-    for (const [place, lane, picture] of data.logs.changes) {
-      if (last[lane] !== picture && place !== turns.at(-1)) turns.push(place);
-      last[lane] = picture;
-    }
-    bar.append(button("Previous change", "the previous change to a log or a role (up arrow)", () => turn(-1)),
-      button("Next change", "the next change to a log or a role (down arrow)", () => turn(1)));
+  // ---- Constants ----
+
+  const MIN_COLUMN_WIDTH = 3;
+  const MAX_COLUMN_WIDTH = 90;
+  const DEFAULT_COLUMN_WIDTH = 28;
+  // Narrower columns leave no room for labels.
+  const READABLE_COLUMN_WIDTH = 14;
+  const ZOOM_FACTOR = 1.4;
+  const WHEEL_ZOOM_FACTOR = 1.2;
+  // PageUp and PageDown scroll by this fraction of the viewport.
+  const PAGE_FRACTION = 0.8;
+  // A press counts as a click unless the pointer moves farther than this.
+  const DRAG_THRESHOLD = 4;
+
+  const DEFAULT_WIDTH = 800;
+  const MIN_WIDTH = 300;
+  // logs.py uses the same top margin, so that each log is level with its node's lane.
+  const TOP_MARGIN = 40;
+  const BOTTOM_MARGIN = 38;
+  // The left margin holds the node names.
+  const LEFT_MARGIN = 24 + 7.4 * Math.max(0, ...lanes.map(name => name.length));
+  // The scrolling part of the diagram starts slightly inside the left margin.
+  const PLOT_OVERHANG = 6;
+  const PLOT_LEFT = LEFT_MARGIN - PLOT_OVERHANG;
+  const LANE_GAP = Math.max(24, Math.min(62, 560 / lanes.length));
+  const HEIGHT = TOP_MARGIN + LANE_GAP * (lanes.length - 1) + BOTTOM_MARGIN;
+  // Partitions and failures are drawn as shaded bands across all lanes.
+  const BAND_TOP = 18;
+  const BAND_HEIGHT = HEIGHT - 34;
+  const MINIMAP_HEIGHT = 40;
+  const MINIMAP_PADDING = 3;
+
+  // These are the approximate dimensions of a label's characters.
+  const CHAR_WIDTH = 6.4;
+  const LINE_HEIGHT = 12;
+  // Text is centered on a line if its baseline is this far below the line.
+  const BASELINE_OFFSET = 4;
+  const MAX_LABEL_CHARS = 28;
+  const TIME_LABEL_WIDTH = 76;
+  const MARKER_RADIUS = 7;
+  const TRANSPARENT = "#0000";
+
+  // These are the causal relations that an event can have to the focused event. CONCURRENT must be 0, because that is
+  // the initial value in a typed array.
+  const CONCURRENT = 0;
+  const PAST = 1;
+  const FUTURE = 2;
+  const SELF = 3;
+
+  const MESSAGE_KINDS = ["send", "deliver", "lose"];
+  const HINT = "Hover over an event, or step through the events with the arrow keys.";
+  const KEYBOARD_HELP = "The left and right arrow keys step through the events, Enter follows a message, "
+    + "and plus and minus zoom.";
+
+  // ---- State ----
+
+  const hiddenTypes = new Set();
+  const hiddenLanes = new Set();
+  // These are the indexes of the events that pass the filters, in ascending order.
+  let visibleEvents = [];
+  // This holds each event's column. A hidden event shares the column of the visible event before it.
+  const columns = new Float64Array(events.length);
+  let columnWidth = DEFAULT_COLUMN_WIDTH;
+  let scrollOffset = 0;
+  let width = DEFAULT_WIDTH;
+  // Each of these is an event index or null. The focused event is the hovered one, or else the selected one.
+  let selected = null;
+  let hovered = null;
+  let redrawPending = false;
+
+  // ---- Properties of events ----
+
+  const clamp = (value, min, max) => Math.max(min, Math.min(max, value));
+  const isFailure = event => ["violation", "error"].includes(event.kind);
+  const nodeName = event => lanes[event.lane] ?? "network";
+  const focusedEvent = () => hovered ?? selected;
+
+  // This maps the index of a delivery or loss to the index of the message's send event.
+  const sendIndexOf = new Map();
+  // This maps the index of a send, delivery or loss to the message's type.
+  const messageTypeOf = new Map();
+  for (const { sent, ended, label } of flights) {
+    if (sent !== null && ended !== null) sendIndexOf.set(ended, sent);
+    messageTypeOf.set(sent, label);
+    messageTypeOf.set(ended, label);
   }
-  const turn = by => choose(by > 0 ? turns.find(place => place > (chosen ?? -1)) : turns.findLast(place => place < chosen));
 
-  // A run with logs opens at the first event after which a log has an entry, because empty logs show nothing.
-  function firstEntry() {
-    const hasEntry = picture => data.logs.pictures[picture].some(part => data.logs.parts[part].startsWith("<g><title>"));
-    return data.logs.changes.find(([, , picture]) => hasEntry(picture))?.[0] ?? 0;
+  // Return the name under which the filter menu lists an event: its message's type, or else its kind.
+  function filterTypeOf(index) {
+    const { kind } = events[index];
+    return MESSAGE_KINDS.includes(kind) ? messageTypeOf.get(index) : kind;
   }
 
-  function paintLogs(place) {
-    logs.querySelectorAll(":scope > g").forEach((row, lane) => {
-      const [, , picture, due] = data.logs.changes.findLast(change => change[1] === lane && change[0] <= place);
-      const left = Math.max(0, due - events[place][AT]);
-      const drawn = data.logs.pictures[picture].map(part => data.logs.parts[part]).join("");
-      row.innerHTML = drawn.replaceAll("{left}", left.toFixed(2));
-    });
+  // Return the median time between consecutive events, ignoring events that happen at the same time.
+  function findMedianWait() {
+    const waits = events
+      .slice(1)
+      .map((event, previousIndex) => event.time - events[previousIndex].time)
+      .filter(wait => wait > 0)
+      .sort((a, b) => a - b);
+    return waits[Math.floor(waits.length / 2)] ?? 1;
   }
+  const medianWait = findMedianWait();
 
-  function choices(title, options, set) {
-    const boxes = options.map(([text, value]) => {
-      const box = make("input", { type: "checkbox", checked: true });
-      box.onchange = () => { set[box.checked ? "delete" : "add"](value); arrange(); };
-      return make("label", {}, box, ` ${text}`);
-    });
-    return make("fieldset", {}, make("legend", { textContent: title }), ...boxes);
-  }
+  // ---- Layout ----
 
-  // ---------------------------------------------------------------------------------------------- what is where
-
-  const waits = events.slice(1).map((event, before) => event[AT] - events[before][AT]).filter(wait => wait > 0).sort((a, b) => a - b);
-  const usual = waits[waits.length >> 1] ?? 1;
-
-  function arrange() { // as `columns` in spacetime_svg.py, of what is shown
-    shown = [];
-    let last = 0, before = null;
-    events.forEach((event, place) => {
-      const visible = !hidden.types.has(kindOf(place)) && !hidden.lanes.has(event[LANE]);
-      if (visible) {
-        const together = !before || (event[KIND] === "start" && before[KIND] === "start");
-        last += together ? 0 : 1 + Math.min((event[AT] - before[AT]) / usual, look.longest_wait);
-        before = event;
-        shown.push(place);
+  // Apply the filters, and assign a column to each event in the same way as `columns` in spacetime_svg.py.
+  function layOutEvents() {
+    visibleEvents = [];
+    let column = 0;
+    let previous = null;
+    events.forEach((event, index) => {
+      if (!hiddenTypes.has(filterTypeOf(index)) && !hiddenLanes.has(event.lane)) {
+        const sharesColumn = !previous || (event.kind === "start" && previous.kind === "start");
+        if (!sharesColumn) column += 1 + Math.min((event.time - previous.time) / medianWait, look.longest_wait);
+        previous = event;
+        visibleEvents.push(index);
       }
-      column[place] = visible ? last : -1 - last; // negative: hidden, and where it would stand
+      columns[index] = column;
     });
-    scrub.max = last;
-    move(offset);
-    paintMap();
-  }
-  const columnOf = place => column[place] >= 0 ? column[place] : -1 - column[place];
-  const x = place => LEFT + 14 + step * (place === null ? columnOf(events.length - 1) + 1.2 : columnOf(place)) - offset;
-  const y = lane => TOP + gap * lane;
-  const room = () => Math.max(0, step * (columnOf(events.length - 1) + 2) + LEFT + 90 - width);
-  const move = to => { offset = Math.max(0, Math.min(room(), to)); draw(); };
-  const centre = place => move(columnOf(place) * step - (width - LEFT) / 2);
-
-  const survey = () => { overview.hidden = scrub.hidden = room() === 0; }; // of what is all in sight
-  function zoom(factor, at = (width + LEFT) / 2) {
-    const before = (offset + at - LEFT) / step;
-    step = Math.max(NARROWEST, Math.min(WIDEST, step * factor));
-    survey();
-    move(before * step - at + LEFT);
+    slider.max = column;
+    scrollTo(scrollOffset);
+    drawMinimap();
   }
 
-  function choose(place) {
-    if (place === undefined) return;
-    chosen = place;
-    hovered = null;
-    if (x(place) < LEFT + 20 || x(place) > width - 40) centre(place); else draw();
-    tell(place);
+  const lastColumn = () => columns[events.length - 1];
+  const laneY = lane => TOP_MARGIN + LANE_GAP * lane;
+  const plotWidth = () => width - LEFT_MARGIN;
+  const maxScrollOffset = () => Math.max(0, columnWidth * (lastColumn() + 2) + LEFT_MARGIN + 90 - width);
+
+  // Return an event's x coordinate in the viewport. The index null stands for the end of the run.
+  function eventX(index) {
+    const column = index === null ? lastColumn() + 1.2 : columns[index];
+    return LEFT_MARGIN + 14 + columnWidth * column - scrollOffset;
   }
 
-  function walk(by) {
-    const here = chosen === null ? (by > 0 ? -1 : shown.length) : shown.findIndex(place => place >= chosen);
-    choose(shown[Math.max(0, Math.min(shown.length - 1, here + by))]);
-  }
-
-  function along() { // from a sending to its arrival, and back
-    const flight = flights.find(one => one.sent === chosen && one.ended !== null) ?? flights.find(one => one.ended === chosen);
-    const other = flight && (flight.sent === chosen ? flight.ended : flight.sent);
-    if (other !== null && other !== undefined) choose(other);
-  }
-
-  // ---------------------------------------------------------------------------------------------- causes and effects
-
-  function relations(place) { // for each event: 1 happened before, 2 can be influenced, 3 the event itself, 0 neither
-    const found = new Uint8Array(events.length), reached = new Set([place]), lanesBack = new Set(), lanesOn = new Set();
-    const counts = at => events[at][LANE] >= 0 && events[at][KIND] !== "lose";
-    for (let at = place; at >= 0; at--) {
-      if (!reached.has(at) && !(counts(at) && lanesBack.has(events[at][LANE]))) continue;
-      found[at] = 1;
-      if (counts(at)) lanesBack.add(events[at][LANE]);
-      if (causes.has(at)) reached.add(causes.get(at));
-    }
-    for (let at = place; at < events.length; at++) {
-      const caused = causes.has(at) && found[causes.get(at)] >= 2;
-      if (at !== place && !caused && !(counts(at) && lanesOn.has(events[at][LANE]))) continue;
-      found[at] = 2;
-      if (counts(at)) lanesOn.add(events[at][LANE]);
-    }
-    found[place] = 3;
-    return found;
-  }
-
-  let known = { place: null, found: null };
-  const related = place => known.place === place ? known.found : (known = { place, found: relations(place) }).found;
-
-  function tell(place) {
-    const event = events[place], found = related(place), count = kind => found.reduce((sum, one) => sum + (one === kind), 0);
-    const saved = events.findLastIndex((one, at) => at <= place && one[KIND] === "save" && one[LANE] === event[LANE]);
-    told.value = `${(place + 1).toLocaleString("en")} of ${events.length.toLocaleString("en")} · ${event[AT].toFixed(4)} s · `
-      + `${lanes[event[LANE]] ?? "network"} ${event[WORDS]}`
-      + (event[BODY] ? `\n${JSON.stringify(event[BODY])}` : "")
-      + (saved >= 0 && saved !== place ? `\nlast saved on this node: ${events[saved][WORDS].replace(/^saves /, "")}` : "")
-      + (logs ? "" : `\n‹ ${count(1)} happened before this event, › ${count(2)} happened after it, ${count(0)} are concurrent with it`);
-  }
-
-  // ---------------------------------------------------------------------------------------------- drawing
-
-  function draw() {
-    if (due) return;
-    due = true;
-    requestAnimationFrame(() => { due = false; paint(); });
-  }
-
-  function firstAt(wanted) { // the place in `shown` of the first event in a column not before this one
-    let [low, high] = [0, shown.length];
+  // Return the position in `visibleEvents` of the first event in or after `column`, by binary search.
+  function firstVisibleFrom(column) {
+    let low = 0;
+    let high = visibleEvents.length;
     while (low < high) {
-      const middle = (low + high) >> 1;
-      if (column[shown[middle]] < wanted) low = middle + 1; else high = middle;
+      const middle = Math.floor((low + high) / 2);
+      if (columns[visibleEvents[middle]] < column) low = middle + 1;
+      else high = middle;
     }
     return low;
   }
 
-  // One picture while it is drawn: `back`, `front` and `marks` lie over one another in this order.
-  function begin() {
-    const focus = hovered ?? chosen, seen = shown.slice(firstAt(offset / step - 0.4), firstAt((offset + width - LEFT) / step + 1));
-    const taken = seen.filter(place => events[place][LANE] >= 0).map(place => [x(place) - 7, x(place) + 7, y(events[place][LANE]) + 4]);
-    return { focus, found: focus === null || logs ? null : related(focus), seen, taken, back: [], front: [], marks: [] };
+  // ---- Scrolling and zooming ----
+
+  function scrollTo(offset) {
+    scrollOffset = clamp(offset, 0, maxScrollOffset());
+    requestRedraw();
   }
 
-  const inside = (a, b = a) => b >= LEFT - step && a <= width + step;
-  const titled = (title, inner, more = "") => `<g ${more}><title>${escape(title)}</title>${inner}</g>`;
-  const text = (a, b, words, more = "") => `<text x="${a}" y="${b}" fill="currentColor" ${more}>${escape(words)}</text>`;
-  const stroke = (path, colour, wide, more = "") => `<path d="${path}" stroke="${colour}" stroke-width="${wide}" ${more}/>`;
+  // Scroll so that the point at `offset` from the start of the run is in the middle of the viewport.
+  const centerOn = offset => scrollTo(offset - plotWidth() / 2);
+  const centerOnEvent = index => centerOn(columns[index] * columnWidth);
 
-  function label(sheet, a, b, words) { // if nothing stands there; tooltips have what has no room
-    const short = words.length > 28 ? `${words.slice(0, 25)}...` : words, right = a + 6.4 * (short.length + 1);
-    const hit = sheet.taken.some(([left, end, base]) => a < end && left < right && Math.abs(b - base) < 12);
-    const onLane = lanes.some((_, lane) => Math.abs(b - 4 - y(lane)) < look.lane_clearance);
-    if (step < READABLE || a < LEFT || hit || onLane) return "";
-    sheet.taken.push([a, right, b]);
-    return text(a, b, short, 'class="lab-st-label"');
+  // Hide the overview and the slider if the whole run fits into the viewport.
+  function updateScrollControls() {
+    const everythingFits = maxScrollOffset() === 0;
+    slider.hidden = everythingFits;
+    overview.hidden = everythingFits;
   }
 
-  function relation(found, ...places) {
-    if (!found) return "";
-    const kinds = places.filter(place => place !== null).map(place => found[place]);
-    if (kinds.includes(3) && kinds.every(kind => kind)) return "is-chosen";
-    return kinds.every(kind => kind === 1) ? "is-past" : kinds.every(kind => kind === 2) ? "is-future" : "is-other";
+  // Scale the columns by `factor`, and keep the point at `anchorX` where it is.
+  function zoom(factor, anchorX = (width + LEFT_MARGIN) / 2) {
+    const anchorColumn = (scrollOffset + anchorX - LEFT_MARGIN) / columnWidth;
+    columnWidth = clamp(columnWidth * factor, MIN_COLUMN_WIDTH, MAX_COLUMN_WIDTH);
+    updateScrollControls();
+    scrollTo(anchorColumn * columnWidth - anchorX + LEFT_MARGIN);
   }
 
-  function paintSpan(sheet, span) {
-    const a = Math.max(LEFT - 6, x(span.begin)), b = x(span.end);
-    if (!inside(a, b) || hidden.lanes.has(span.lane)) return;
-    if (span.what === "partition") {
-      const box = `<rect x="${a}" y="18" width="${Math.max(1, b - a)}" height="${height - 34}" fill="currentColor" fill-opacity=".07"`
-        + ' stroke="currentColor" stroke-opacity=".5" stroke-dasharray="6 3"/>';
-      const next = spans.find(one => one.what === "partition" && one.begin > span.begin), words = `partition: ${span.label}`;
-      const room = next ? Math.max(3, (x(next.begin) - a) / 6.4) : Infinity; // in letters
-      sheet.back.push(titled(words, box + text(a + 4, 13, words.length > room ? `${words.slice(0, room - 3)}...` : words)));
-    } else if (span.what === "operation" && !hidden.types.has("call")) {
-      const h = y(span.lane), ends = `M${x(span.begin)} ${h - 7}v14${span.end === null ? "" : `M${b} ${h - 7}v14`}`;
-      const bar = stroke(`M${a} ${h}H${b}`, look.operation, 6, 'stroke-opacity=".35"');
-      sheet.front.push(titled(span.label, stroke(ends, look.operation, 2) + bar), label(sheet, a + 3, h - 10, span.label));
+  const zoomIn = () => zoom(ZOOM_FACTOR);
+  const zoomOut = () => zoom(1 / ZOOM_FACTOR);
+
+  // ---- Selection ----
+
+  // Select an event, scroll to it if it is near or beyond an edge, and describe it. Do nothing if `index` is undefined,
+  // so that callers can pass the result of a search that found nothing.
+  function select(index) {
+    if (index === undefined) return;
+    selected = index;
+    hovered = null;
+    const x = eventX(index);
+    if (x < LEFT_MARGIN + 20 || x > width - 40) centerOnEvent(index);
+    else requestRedraw();
+    showCaption(index);
+  }
+
+  // Select the next visible event if `direction` is 1, or the previous one if it is -1.
+  function moveSelection(direction) {
+    let position = direction > 0 ? -1 : visibleEvents.length;
+    if (selected !== null) position = visibleEvents.findIndex(index => index >= selected);
+    select(visibleEvents[clamp(position + direction, 0, visibleEvents.length - 1)]);
+  }
+
+  const selectFirst = () => select(visibleEvents[0]);
+  const selectPrevious = () => moveSelection(-1);
+  const selectNext = () => moveSelection(1);
+  const selectLast = () => select(visibleEvents.at(-1));
+
+  // Move the selection from a message's send event to its delivery or loss, or the other way around.
+  function followMessage() {
+    const flight = flights.find(({ sent, ended }) => sent === selected && ended !== null)
+      ?? flights.find(({ ended }) => ended === selected);
+    if (!flight) return;
+    const otherEnd = flight.sent === selected ? flight.ended : flight.sent;
+    if (otherEnd !== null) select(otherEnd);
+  }
+
+  function clearSelection() {
+    selected = null;
+    hovered = null;
+    caption.value = HINT;
+    requestRedraw();
+  }
+
+  // ---- Causality ----
+
+  // Return whether an event is part of a node's own history. A loss is drawn on the receiver's lane, but the receiver
+  // never observes it.
+  const happensOnNode = event => event.lane >= 0 && event.kind !== "lose";
+
+  // Return an array with each event's relation to the event at `origin`, according to Lamport's happened-before order.
+  function computeRelations(origin) {
+    const relations = new Uint8Array(events.length);
+
+    // Scan backward. An event is in the past if it sent a message that arrived in the past, or if a later event on its
+    // node is in the past.
+    const pastSends = new Set();
+    const pastLanes = new Set();
+    for (let index = origin; index >= 0; index--) {
+      const event = events[index];
+      const onPastLane = happensOnNode(event) && pastLanes.has(event.lane);
+      if (index !== origin && !pastSends.has(index) && !onPastLane) continue;
+      relations[index] = PAST;
+      if (happensOnNode(event)) pastLanes.add(event.lane);
+      if (sendIndexOf.has(index)) pastSends.add(sendIndexOf.get(index));
     }
+
+    // Scan forward. An event is in the future if its message was sent in the future, or if an earlier event on its node
+    // is in the future. The origin counts as part of its own future until the scan ends.
+    const futureLanes = new Set();
+    for (let index = origin; index < events.length; index++) {
+      const event = events[index];
+      const sentInFuture = sendIndexOf.has(index) && relations[sendIndexOf.get(index)] === FUTURE;
+      const onFutureLane = happensOnNode(event) && futureLanes.has(event.lane);
+      if (index !== origin && !sentInFuture && !onFutureLane) continue;
+      relations[index] = FUTURE;
+      if (happensOnNode(event)) futureLanes.add(event.lane);
+    }
+
+    relations[origin] = SELF;
+    return relations;
   }
 
-  function paintLane(sheet, lane) {
-    const line = (a, b, dashes) => stroke(`M${Math.max(LEFT - 6, a)} ${y(lane)}H${Math.min(width, Math.max(LEFT - 6, b))}`,
-      "currentColor", 1, `stroke-opacity=".55" stroke-dasharray="${dashes}"`);
-    let from = LEFT - 6;
-    for (const span of spans) {
-      if (span.lane !== lane || !look.lanes[span.what]) continue;
-      sheet.back.push(line(from, x(span.begin), ""), line(x(span.begin), x(span.end), look.lanes[span.what]));
-      from = x(span.end);
-    }
-    sheet.back.push(line(from, x(null), ""));
+  // Every redraw needs the relations of the focused event, so the latest result is cached.
+  let cache = { origin: null, relations: null };
+
+  function relationsTo(origin) {
+    if (cache.origin !== origin) cache = { origin, relations: computeRelations(origin) };
+    return cache.relations;
   }
 
-  function paintMark(sheet, place) {
-    const event = events[place], [at, kind, lane, name, words] = event, a = x(place), h = lane < 0 ? height - 24 : y(lane);
-    if (isWrong(event)) {
-      sheet.back.push(`<rect x="${a - 14}" y="18" width="28" height="${height - 34}" fill="${look.wrong}" fill-opacity=".18" stroke="${look.wrong}"/>`,
-        text(a + 17, height - 20, kind.toUpperCase(), 'font-weight="700"'));
-    }
-    if (!look.marks[kind]) return;
-    const [path, colour, filled] = look.marks[kind], how = relation(sheet.found, place);
-    const sign = { "is-past": "‹", "is-future": "›" }[how];
-    const shape = stroke(path, colour, 2, `fill="${filled ? colour : "none"}" transform="translate(${a} ${h}) scale(${Math.min(1, step / 12)})"`);
-    const ring = place === sheet.focus ? `<circle cx="${a}" cy="${h}" r="11" stroke="currentColor" stroke-width="2"/>` : "";
-    sheet.marks.push(titled(`${at.toFixed(4)} s ${lanes[lane] ?? "network"} ${words}`,
-      shape + `<circle cx="${a}" cy="${h}" r="9" fill="#0000"/>` + ring + (sign && step > 8 ? text(a - 3, h + 17, sign) : ""), `class="${how}" data-event="${place}"`));
-    if (look.named.includes(kind)) sheet.marks.push(label(sheet, a + 6, h - 9, name));
+  // Return the CSS class that highlights a marker (one index) or an arrow (the indexes of both ends).
+  function relationClass(relations, ...indexes) {
+    if (!relations) return "";
+    const ends = indexes.filter(index => index !== null).map(index => relations[index]);
+    if (ends.includes(SELF) && !ends.includes(CONCURRENT)) return "is-chosen";
+    if (ends.every(relation => relation === PAST)) return "is-past";
+    if (ends.every(relation => relation === FUTURE)) return "is-future";
+    return "is-other";
   }
 
-  function paintFlight(sheet, flight) {
-    const { sent, ended, fate, source, dest } = flight, own = source === dest;
-    if (hidden.types.has(flight.label) || hidden.lanes.has(source) || hidden.lanes.has(dest)) return;
-    let x1 = sent === null ? LEFT - 6 : x(sent), y1 = y(source), x2 = x(ended), y2 = y(dest);
-    if (!inside(x1, x2)) return;
-    if (["lost", "under way"].includes(fate)) {
-      const part = ended === null ? Math.min(look.lost_after, look.sent_off * step / (x2 - x1)) : look.lost_after;
-      x2 = x1 + part * (x2 - x1);
-      y2 = y1 + part * (y2 - y1);
+  // Describe an event in the caption below the diagram.
+  function showCaption(index) {
+    const event = events[index];
+    const position = `${(index + 1).toLocaleString("en")} of ${events.length.toLocaleString("en")}`;
+    const lines = [`${position} · ${event.time.toFixed(4)} s · ${nodeName(event)} ${event.description}`];
+    if (event.body) lines.push(JSON.stringify(event.body));
+
+    const lastSave = events.slice(0, index + 1).findLast(({ kind, lane }) => kind === "save" && lane === event.lane);
+    if (lastSave && lastSave !== event) {
+      lines.push(`last saved on this node: ${lastSave.description.replace(/^saves /, "")}`);
     }
-    const [dashes, colour, thick, tip, filled] = look.fates[fate], first = events[sent ?? ended];
-    const angle = own ? 55 : Math.atan2(y2 - y1, x2 - x1) * 180 / Math.PI;
-    const path = `M${x1} ${y1}${own ? `Q${(x1 + x2) / 2} ${y1 - 34} ${x2} ${y2}` : `L${x2} ${y2}`}`;
-    sheet.front.push(titled(`${fate}: ${lanes[first[LANE]]} ${first[WORDS]}`,
-      stroke(path, colour, thick, `stroke-dasharray="${dashes}"`) + stroke(path, "#0000", 9) // the second for the pointer
-      + stroke(tip, colour, 1.5, `fill="${filled ? colour : "none"}" transform="translate(${x2} ${y2}) rotate(${angle})"`),
-      `class="${relation(sheet.found, ...[sent, ended].filter(place => place !== null))}" data-event="${sent ?? ended}"`));
-    if (logs && !own && sent !== null && sent <= sheet.focus && sheet.focus < ended) {
-      const way = Math.min(1, (x(sheet.focus) - x1) / (x2 - x1)); // so far it has come at this step
-      sheet.marks.push(`<circle cx="${x1 + way * (x2 - x1)}" cy="${y1 + way * (y2 - y1)}" r="5" fill="${colour}" stroke="currentColor"/>`);
+
+    if (!logPanel) {
+      const count = wanted => relationsTo(index).filter(relation => relation === wanted).length;
+      lines.push(`‹ ${count(PAST)} happened before this event, › ${count(FUTURE)} happened after it, `
+        + `${count(CONCURRENT)} are concurrent with it`);
     }
-    for (const part of look.label_places) {
-      const words = flight.label + (look.said[fate] ?? "");
-      const one = label(sheet, x1 + part * (x2 - x1) + 5, y1 + part * (y2 - y1) + (own ? -20 : 4), words);
-      if (one) return void sheet.marks.push(one); // Labels lie above all arrows.
-    }
+    caption.value = lines.join("\n");
   }
+
+  // ---- Replicated logs ----
+
+  // Return the indexes of the events after which some node's log is drawn differently.
+  function findLogChangeEvents() {
+    const indexes = [];
+    const pictureByLane = [];
+    for (const { index, lane, picture } of logChanges) {
+      if (pictureByLane[lane] !== picture && index !== indexes.at(-1)) indexes.push(index);
+      pictureByLane[lane] = picture;
+    }
+    return indexes;
+  }
+  const logChangeEvents = findLogChangeEvents();
+
+  const selectPreviousChange = () => select(logChangeEvents.findLast(index => index < (selected ?? 0)));
+  const selectNextChange = () => select(logChangeEvents.find(index => index > (selected ?? -1)));
+  const fragmentsOf = picture => data.logs.pictures[picture].map(part => data.logs.parts[part]);
+
+  // Return the index of the first event after which a log has an entry, or 0 if all logs stay empty.
+  function findFirstLogEntry() {
+    // Only the box of a log entry has a tooltip: see `_box` in logs.py.
+    const isEntry = fragment => fragment.startsWith("<g><title>");
+    return logChanges.find(({ picture }) => fragmentsOf(picture).some(isEntry))?.index ?? 0;
+  }
+
+  // Draw each node's log as it was just after the event at `index`.
+  function drawLogs(index) {
+    logPanel.querySelectorAll(":scope > g").forEach((row, lane) => {
+      const { picture, deadline } = logChanges.findLast(change => change.lane === lane && change.index <= index);
+      const secondsLeft = Math.max(0, deadline - events[index].time);
+      row.innerHTML = fragmentsOf(picture).join("").replaceAll("{left}", secondsLeft.toFixed(2));
+    });
+  }
+
+  // ---- SVG markup ----
+
+  const escapeHtml = text => String(text).replace(/[&<>"]/g, char => `&#${char.charCodeAt(0)};`);
+
+  function svgGroup(tooltip, content, attributes = "") {
+    return `<g ${attributes}><title>${escapeHtml(tooltip)}</title>${content}</g>`;
+  }
+
+  function svgText(x, y, text, attributes = "") {
+    return `<text x="${x}" y="${y}" fill="currentColor" ${attributes}>${escapeHtml(text)}</text>`;
+  }
+
+  function svgPath(path, color, lineWidth, attributes = "") {
+    return `<path d="${path}" stroke="${color}" stroke-width="${lineWidth}" ${attributes}/>`;
+  }
+
+  const svgCircle = (x, y, radius, attributes) => `<circle cx="${x}" cy="${y}" r="${radius}" ${attributes}/>`;
+
+  function svgBand(x, bandWidth, attributes) {
+    return `<rect x="${x}" y="${BAND_TOP}" width="${bandWidth}" height="${BAND_HEIGHT}" ${attributes}/>`;
+  }
+
+  const truncate = (text, maxChars) => (text.length > maxChars ? `${text.slice(0, maxChars - 3)}...` : text);
 
   // Format a time for the axis, to the millisecond or better.
-  function timeLabel(seconds) {
-    return `${Number(seconds < 1 ? seconds.toPrecision(4) : seconds.toFixed(3))} s`;
+  const formatTime = seconds => `${Number(seconds < 1 ? seconds.toPrecision(4) : seconds.toFixed(3))} s`;
+
+  // ---- Drawing ----
+
+  // Redraw in the next animation frame, however many changes happen before it.
+  function requestRedraw() {
+    if (redrawPending) return;
+    redrawPending = true;
+    requestAnimationFrame(() => {
+      redrawPending = false;
+      redraw();
+    });
   }
 
-  function paint() {
-    const sheet = begin();
-    spans.forEach(span => paintSpan(sheet, span));
-    lanes.forEach((_, lane) => hidden.lanes.has(lane) || paintLane(sheet, lane));
-    sheet.seen.forEach(place => paintMark(sheet, place)); // before the messages: their labels matter more
-    flights.forEach(flight => paintFlight(sheet, flight));
-    if (logs && sheet.focus !== null) sheet.back.push(stroke(`M${x(sheet.focus)} 14V${height - 18}`, "currentColor", 1));
-    let free = LEFT;
+  // Return the object in which the drawing functions collect the markup of one redraw.
+  function createScene() {
+    const focus = focusedEvent();
+    const start = firstVisibleFrom(scrollOffset / columnWidth - 0.4);
+    const end = firstVisibleFrom((scrollOffset + width - LEFT_MARGIN) / columnWidth + 1);
+    const eventsInView = visibleEvents.slice(start, end);
+    const markerArea = index => ({
+      left: eventX(index) - MARKER_RADIUS,
+      right: eventX(index) + MARKER_RADIUS,
+      baseline: laneY(events[index].lane) + BASELINE_OFFSET,
+    });
+    return {
+      focus,
+      eventsInView,
+      // A diagram with logs does not highlight causality.
+      relations: focus === null || logPanel ? null : relationsTo(focus),
+      // New labels must avoid these areas, which markers and earlier labels occupy.
+      occupied: eventsInView.filter(index => events[index].lane >= 0).map(markerArea),
+      // These three layers of markup are stacked in this order, from bottom to top.
+      background: [],
+      arrows: [],
+      foreground: [],
+    };
+  }
+
+  const overlapsViewport = (left, right) => right >= LEFT_MARGIN - columnWidth && left <= width + columnWidth;
+
+  // Reserve the area for a label and return its markup, or return "" if there is no room. The text of an omitted label
+  // is still available as a tooltip.
+  function tryLabel(scene, x, y, text) {
+    const shortText = truncate(text, MAX_LABEL_CHARS);
+    const right = x + CHAR_WIDTH * (shortText.length + 1);
+    const collides = scene.occupied.some(
+      area => x < area.right && area.left < right && Math.abs(y - area.baseline) < LINE_HEIGHT,
+    );
+    const coversLane = lanes.some((_, lane) => Math.abs(y - BASELINE_OFFSET - laneY(lane)) < look.lane_clearance);
+    if (columnWidth < READABLE_COLUMN_WIDTH || x < LEFT_MARGIN || collides || coversLane) return "";
+    scene.occupied.push({ left: x, right, baseline: y });
+    return svgText(x, y, shortText, 'class="lab-st-label"');
+  }
+
+  // Draw a partition or a client operation. `drawLane` draws the other kinds of span.
+  function drawSpan(scene, span) {
+    const left = Math.max(PLOT_LEFT, eventX(span.begin));
+    const right = eventX(span.end);
+    if (!overlapsViewport(left, right) || hiddenLanes.has(span.lane)) return;
+    if (span.kind === "partition") drawPartition(scene, span, left, right);
+    else if (span.kind === "operation" && !hiddenTypes.has("call")) drawOperation(scene, span, left, right);
+  }
+
+  function drawPartition(scene, span, left, right) {
+    const style = 'fill="currentColor" fill-opacity=".07" stroke="currentColor" stroke-opacity=".5" '
+      + 'stroke-dasharray="6 3"';
+    const band = svgBand(left, Math.max(1, right - left), style);
+    const title = `partition: ${span.label}`;
+    // The title must end before the title of the next partition begins.
+    const next = spans.find(({ kind, begin }) => kind === "partition" && begin > span.begin);
+    const maxChars = next ? Math.max(3, (eventX(next.begin) - left) / CHAR_WIDTH) : Infinity;
+    scene.background.push(svgGroup(title, band + svgText(left + 4, 13, truncate(title, maxChars))));
+  }
+
+  // Draw an operation as a bar on the client's lane, with a tick at its call and another at its return.
+  function drawOperation(scene, span, left, right) {
+    const y = laneY(span.lane);
+    const tickAt = x => `M${x} ${y - 7}v14`;
+    const ticks = svgPath(tickAt(eventX(span.begin)) + (span.end === null ? "" : tickAt(right)), look.operation, 2);
+    const bar = svgPath(`M${left} ${y}H${right}`, look.operation, 6, 'stroke-opacity=".35"');
+    scene.arrows.push(svgGroup(span.label, ticks + bar), tryLabel(scene, left + 3, y - 10, span.label));
+  }
+
+  // Draw a node's line, which is dashed while the node is down or paused.
+  function drawLane(scene, lane) {
+    const drawSegment = (left, right, dashes = "") => {
+      const path = `M${Math.max(PLOT_LEFT, left)} ${laneY(lane)}H${Math.min(width, Math.max(PLOT_LEFT, right))}`;
+      scene.background.push(svgPath(path, "currentColor", 1, `stroke-opacity=".55" stroke-dasharray="${dashes}"`));
+    };
+    let solidFrom = PLOT_LEFT;
+    for (const span of spans) {
+      const dashes = look.lanes[span.kind];
+      if (span.lane !== lane || !dashes) continue;
+      drawSegment(solidFrom, eventX(span.begin));
+      drawSegment(eventX(span.begin), eventX(span.end), dashes);
+      solidFrom = eventX(span.end);
+    }
+    drawSegment(solidFrom, eventX(null));
+  }
+
+  function drawEvent(scene, index) {
+    const event = events[index];
+    const x = eventX(index);
+    const y = event.lane < 0 ? HEIGHT - 24 : laneY(event.lane);
+    if (isFailure(event)) {
+      scene.background.push(
+        svgBand(x - 14, 28, `fill="${look.wrong}" fill-opacity=".18" stroke="${look.wrong}"`),
+        svgText(x + 17, HEIGHT - 20, event.kind.toUpperCase(), 'font-weight="700"'),
+      );
+    }
+    if (!look.marks[event.kind]) return;
+
+    const [path, color, filled] = look.marks[event.kind];
+    // Markers shrink when the columns become too narrow for them.
+    const transform = `translate(${x} ${y}) scale(${Math.min(1, columnWidth / 12)})`;
+    let marker = svgPath(path, color, 2, `fill="${filled ? color : "none"}" transform="${transform}"`);
+    // This invisible circle makes the marker easier to hit with the pointer.
+    marker += svgCircle(x, y, 9, `fill="${TRANSPARENT}"`);
+    if (index === scene.focus) marker += svgCircle(x, y, 11, 'stroke="currentColor" stroke-width="2"');
+    const className = relationClass(scene.relations, index);
+    const relationSign = { "is-past": "‹", "is-future": "›" }[className];
+    if (relationSign && columnWidth > 8) marker += svgText(x - 3, y + 17, relationSign);
+
+    const tooltip = `${event.time.toFixed(4)} s ${nodeName(event)} ${event.description}`;
+    scene.foreground.push(svgGroup(tooltip, marker, `class="${className}" data-event="${index}"`));
+    if (look.named.includes(event.kind)) scene.foreground.push(tryLabel(scene, x + 6, y - 9, event.label));
+  }
+
+  // Return the point at `fraction` of the way from `start` to `end`.
+  function interpolate(start, end, fraction) {
+    return { x: start.x + fraction * (end.x - start.x), y: start.y + fraction * (end.y - start.y) };
+  }
+
+  function drawFlight(scene, flight) {
+    const { sent, ended, fate, source, dest } = flight;
+    if (hiddenTypes.has(flight.label) || hiddenLanes.has(source) || hiddenLanes.has(dest)) return;
+    const start = { x: sent === null ? PLOT_LEFT : eventX(sent), y: laneY(source) };
+    let end = { x: eventX(ended), y: laneY(dest) };
+    if (!overlapsViewport(start.x, end.x)) return;
+
+    // The arrow of a message that was not delivered stops short of the receiver's lane.
+    if (fate === "lost" || fate === "under way") {
+      const maxFraction = ended === null ? look.sent_off * columnWidth / (end.x - start.x) : Infinity;
+      end = interpolate(start, end, Math.min(look.lost_after, maxFraction));
+    }
+    drawArrow(scene, flight, start, end);
+
+    // In a diagram with logs, a dot shows how far the message has traveled at the time of the focused event.
+    if (logPanel && source !== dest && sent !== null && sent <= scene.focus && scene.focus < ended) {
+      const progress = Math.min(1, (eventX(scene.focus) - start.x) / (end.x - start.x));
+      const { x, y } = interpolate(start, end, progress);
+      const [, color] = look.fates[fate];
+      scene.foreground.push(svgCircle(x, y, 5, `fill="${color}" stroke="currentColor"`));
+    }
+    drawArrowLabel(scene, flight, start, end);
+  }
+
+  function drawArrow(scene, { sent, ended, fate, source, dest }, start, end) {
+    const [dashes, color, lineWidth, tipPath, tipFilled] = look.fates[fate];
+    // A message that a node sends to itself is drawn as an arc above the lane.
+    const isLoop = source === dest;
+    const command = isLoop ? `Q${(start.x + end.x) / 2} ${start.y - 34} ` : "L";
+    const path = `M${start.x} ${start.y}${command}${end.x} ${end.y}`;
+    const line = svgPath(path, color, lineWidth, `stroke-dasharray="${dashes}"`);
+    // This wide, invisible line makes the arrow easier to hit with the pointer.
+    const hitArea = svgPath(path, TRANSPARENT, 9);
+    const degrees = isLoop ? 55 : Math.atan2(end.y - start.y, end.x - start.x) * 180 / Math.PI;
+    const transform = `translate(${end.x} ${end.y}) rotate(${degrees})`;
+    const tip = svgPath(tipPath, color, 1.5, `fill="${tipFilled ? color : "none"}" transform="${transform}"`);
+
+    const index = sent ?? ended;
+    const tooltip = `${fate}: ${lanes[events[index].lane]} ${events[index].description}`;
+    const attributes = `class="${relationClass(scene.relations, sent, ended)}" data-event="${index}"`;
+    scene.arrows.push(svgGroup(tooltip, line + hitArea + tip, attributes));
+  }
+
+  // Label an arrow at the first candidate position that has room.
+  function drawArrowLabel(scene, flight, start, end) {
+    const text = flight.label + (look.said[flight.fate] ?? "");
+    const offsetY = flight.source === flight.dest ? -20 : BASELINE_OFFSET;
+    for (const fraction of look.label_places) {
+      const { x, y } = interpolate(start, end, fraction);
+      const label = tryLabel(scene, x + 5, y + offsetY, text);
+      if (label) {
+        // Labels go into the foreground, so that no arrow crosses one.
+        scene.foreground.push(label);
+        return;
+      }
+    }
+  }
+
+  function drawTimeAxis(scene) {
+    let nextFreeX = LEFT_MARGIN;
     let previousLabel = "";
-    for (const place of sheet.seen) {
-      if (x(place) < free || events[place][AT] < 0) continue; // real nodes start before the time does
-      const label = timeLabel(events[place][AT]);
+    for (const index of scene.eventsInView) {
+      const x = eventX(index);
+      const { time } = events[index];
+      // Negative times get no label. They occur because the nodes of a real cluster start before the run's clock does.
+      if (x < nextFreeX || time < 0) continue;
+      const label = formatTime(time);
       if (label === previousLabel) continue;
       previousLabel = label;
-      free = x(place) + 76;
-      sheet.marks.push(text(x(place) - 3, height - 5, label));
-    }
-    const names = lanes.map((name, lane) => hidden.lanes.has(lane) ? "" : text(8, y(lane) + 4, name, 'font-weight="600"'));
-    const window_ = `x="${LEFT - 6}" width="${width - LEFT + 6}" height="${height}" viewBox="${LEFT - 6} 0 ${width - LEFT + 6} ${height}"`;
-    stage.innerHTML = `<svg height="${height}" viewBox="0 0 ${width} ${height}" font-family="system-ui,sans-serif" font-size="11"`
-      + ` fill="none" aria-hidden="true">${names.join("")}<svg ${window_}>${[...sheet.back, ...sheet.front, ...sheet.marks].join("")}</svg></svg>`;
-    scrub.value = Math.round((offset + (width - LEFT) / 2) / step);
-    paintFrame();
-    if (logs) paintLogs(sheet.focus ?? 0);
-  }
-
-  function paintMap() {
-    const ratio = window.devicePixelRatio || 1, pen = map.getContext("2d");
-    map.width = width * ratio;
-    map.height = 40 * ratio;
-    pen.scale(ratio, ratio);
-    pen.fillStyle = getComputedStyle(figure).color;
-    const total = columnOf(events.length - 1) + 1, tall = Math.max(1, 34 / lanes.length - 1);
-    for (const place of shown) {
-      const [, kind, lane] = events[place], wrong = isWrong(events[place]);
-      pen.globalAlpha = wrong || kind === "crash" ? 1 : 0.45;
-      pen.fillRect(columnOf(place) / total * width, wrong ? 0 : 3 + Math.max(0, lane) / lanes.length * 34, wrong ? 3 : 1.2, wrong ? 40 : tall);
+      nextFreeX = x + TIME_LABEL_WIDTH;
+      scene.foreground.push(svgText(x - 3, HEIGHT - 5, label));
     }
   }
 
-  function paintFrame() { // what part of the run is in the window
-    const whole = step * (columnOf(events.length - 1) + 1);
-    frame.style.left = `${Math.min(100, 100 * offset / whole)}%`;
-    frame.style.width = `${Math.min(100, 100 * (width - LEFT) / whole)}%`;
+  function redraw() {
+    const scene = createScene();
+    for (const span of spans) drawSpan(scene, span);
+    let nodeNames = "";
+    lanes.forEach((name, lane) => {
+      if (hiddenLanes.has(lane)) return;
+      drawLane(scene, lane);
+      nodeNames += svgText(8, laneY(lane) + BASELINE_OFFSET, name, 'font-weight="600"');
+    });
+    // Events are drawn before messages, because their labels are more important and the first label gets the room.
+    for (const index of scene.eventsInView) drawEvent(scene, index);
+    for (const flight of flights) drawFlight(scene, flight);
+    // A vertical line marks the moment that the logs show.
+    if (logPanel && scene.focus !== null) {
+      scene.background.push(svgPath(`M${eventX(scene.focus)} 14V${HEIGHT - 18}`, "currentColor", 1));
+    }
+    drawTimeAxis(scene);
+
+    // The nested SVG clips the scrolling content, so that it does not cover the node names.
+    const clipWidth = plotWidth() + PLOT_OVERHANG;
+    const content = [...scene.background, ...scene.arrows, ...scene.foreground].join("");
+    const plot = `<svg x="${PLOT_LEFT}" width="${clipWidth}" height="${HEIGHT}" `
+      + `viewBox="${PLOT_LEFT} 0 ${clipWidth} ${HEIGHT}">${content}</svg>`;
+    stage.innerHTML = `<svg height="${HEIGHT}" viewBox="0 0 ${width} ${HEIGHT}" font-family="system-ui,sans-serif" `
+      + `font-size="11" fill="none" aria-hidden="true">${nodeNames}${plot}</svg>`;
+
+    slider.value = Math.round((scrollOffset + plotWidth() / 2) / columnWidth);
+    updateViewportFrame();
+    if (logPanel) drawLogs(scene.focus ?? 0);
   }
 
-  // ---------------------------------------------------------------------------------------------- hands and keys
+  // Draw the whole run in miniature, with a tick for each visible event and a full-height bar for each failure.
+  function drawMinimap() {
+    const pixelRatio = window.devicePixelRatio || 1;
+    const context = minimap.getContext("2d");
+    minimap.width = width * pixelRatio;
+    minimap.height = MINIMAP_HEIGHT * pixelRatio;
+    context.scale(pixelRatio, pixelRatio);
+    context.fillStyle = getComputedStyle(figure).color;
+    const innerHeight = MINIMAP_HEIGHT - 2 * MINIMAP_PADDING;
+    const tickHeight = Math.max(1, innerHeight / lanes.length - 1);
+    for (const index of visibleEvents) {
+      const event = events[index];
+      const x = columns[index] / (lastColumn() + 1) * width;
+      const y = MINIMAP_PADDING + Math.max(0, event.lane) / lanes.length * innerHeight;
+      context.globalAlpha = isFailure(event) || event.kind === "crash" ? 1 : 0.45;
+      if (isFailure(event)) context.fillRect(x, 0, 3, MINIMAP_HEIGHT);
+      else context.fillRect(x, y, 1.2, tickHeight);
+    }
+  }
 
-  const KEYS = {
-    ArrowRight: () => walk(1), ArrowLeft: () => walk(-1), Home: () => choose(shown[0]), End: () => choose(shown.at(-1)),
-    PageDown: () => move(offset + width * 0.8), PageUp: () => move(offset - width * 0.8), Enter: along,
-    ...logs && { ArrowDown: () => turn(1), ArrowUp: () => turn(-1) },
-    "+": () => zoom(1.4), "=": () => zoom(1.4), "-": () => zoom(1 / 1.4),
-    Escape: () => { chosen = hovered = null; told.value = HINT; draw(); },
+  // Move the frame on the minimap to the part of the run that is in the viewport.
+  function updateViewportFrame() {
+    const runWidth = columnWidth * (lastColumn() + 1);
+    viewportFrame.style.left = `${Math.min(100, 100 * scrollOffset / runWidth)}%`;
+    viewportFrame.style.width = `${Math.min(100, 100 * plotWidth() / runWidth)}%`;
+  }
+
+  // ---- DOM elements ----
+
+  function createElement(tag, properties, ...children) {
+    const element = Object.assign(document.createElement(tag), properties);
+    element.append(...children);
+    return element;
+  }
+
+  function createButton(text, title, onclick) {
+    return createElement("button", { type: "button", textContent: text, title, onclick });
+  }
+
+  // Return a checkbox for each [text, value] pair in `options`. Clearing a checkbox adds its value to `hiddenValues`.
+  function createFilter(title, options, hiddenValues) {
+    const labels = options.map(([text, value]) => {
+      const checkbox = createElement("input", { type: "checkbox", checked: true });
+      checkbox.onchange = () => {
+        if (checkbox.checked) hiddenValues.delete(value);
+        else hiddenValues.add(value);
+        layOutEvents();
+      };
+      return createElement("label", {}, checkbox, ` ${text}`);
+    });
+    return createElement("fieldset", {}, createElement("legend", { textContent: title }), ...labels);
+  }
+
+  function createFilterMenu() {
+    const types = [...new Set(events.map((_, index) => filterTypeOf(index)))].sort();
+    return createElement(
+      "details",
+      {},
+      createElement("summary", { textContent: "Show" }),
+      createFilter("nodes", lanes.map((name, lane) => [name, lane]), hiddenLanes),
+      createFilter("messages and events", types.map(type => [type, type]), hiddenTypes),
+    );
+  }
+
+  const toolbar = createElement(
+    "div",
+    { className: "lab-st-bar" },
+    createButton("First", "the first event (Home)", selectFirst),
+    createButton("Back", "the previous event (left arrow)", selectPrevious),
+    createButton("Next", "the next event (right arrow)", selectNext),
+    createButton("Last", "the last event (End)", selectLast),
+    createButton("Zoom in", "wider columns (+)", zoomIn),
+    createButton("Zoom out", "narrower columns (-)", zoomOut),
+    createFilterMenu(),
+  );
+  if (logPanel) {
+    toolbar.append(
+      createButton("Previous change", "the previous change to a log or a role (up arrow)", selectPreviousChange),
+      createButton("Next change", "the next change to a log or a role (down arrow)", selectNextChange),
+    );
+  }
+
+  // The stage is the viewport, which contains the diagram's SVG.
+  const stage = createElement("div", { className: "lab-st-stage", tabIndex: 0 });
+  const summary = figure.querySelector("svg").getAttribute("aria-label");
+  stage.setAttribute("role", "application");
+  stage.setAttribute("aria-label", `${summary} ${KEYBOARD_HELP}`);
+
+  const minimap = createElement("canvas", { className: "lab-st-map" });
+  const viewportFrame = createElement("div", { className: "lab-st-frame" });
+  const overview = createElement("div", { className: "lab-st-overview" }, minimap, viewportFrame);
+  overview.setAttribute("aria-hidden", "true");
+
+  const slider = createElement("input", { type: "range", className: "lab-st-scrub", min: 0, value: 0 });
+  slider.setAttribute("aria-label", "position in the run");
+
+  const caption = createElement("output", { className: "lab-st-told" });
+  caption.setAttribute("aria-live", "polite");
+  caption.value = HINT;
+
+  // ---- Keyboard input ----
+
+  const keyActions = {
+    ArrowRight: selectNext,
+    ArrowLeft: selectPrevious,
+    Home: selectFirst,
+    End: selectLast,
+    PageDown: () => scrollTo(scrollOffset + width * PAGE_FRACTION),
+    PageUp: () => scrollTo(scrollOffset - width * PAGE_FRACTION),
+    Enter: followMessage,
+    Escape: clearSelection,
+    "+": zoomIn,
+    "=": zoomIn,
+    "-": zoomOut,
   };
-  figure.dataset.lmSuppressShortcuts = "true"; // or JupyterLab takes the arrow keys for itself
-  figure.addEventListener("keydown", pressed => {
-    if (!KEYS[pressed.key] || pressed.ctrlKey || pressed.metaKey || pressed.altKey) return;
-    if (pressed.target.closest("input, summary, pre") || (pressed.key === "Enter" && pressed.target !== stage)) return;
-    KEYS[pressed.key]();
-    pressed.preventDefault();
-    pressed.stopPropagation();
+  if (logPanel) {
+    keyActions.ArrowDown = selectNextChange;
+    keyActions.ArrowUp = selectPreviousChange;
+  }
+
+  // Without this attribute, JupyterLab handles the arrow keys as its own shortcuts.
+  figure.dataset.lmSuppressShortcuts = "true";
+  figure.addEventListener("keydown", keyEvent => {
+    const { key, target } = keyEvent;
+    if (!keyActions[key] || keyEvent.ctrlKey || keyEvent.metaKey || keyEvent.altKey) return;
+    // Inputs, disclosure triangles and the text version need their own keys, and Enter must still press a button.
+    if (target.closest("input, summary, pre") || (key === "Enter" && target !== stage)) return;
+    keyActions[key]();
+    keyEvent.preventDefault();
+    keyEvent.stopPropagation();
   });
-  let held = null;
-  const under = moved => { const found = moved.target.closest?.("[data-event]"); return found ? +found.dataset.event : null; };
-  stage.addEventListener("pointerdown", pressed => { held = { x: pressed.clientX, offset, place: under(pressed), moved: false }; });
-  stage.addEventListener("pointermove", moved => {
-    if (held && moved.buttons) {
-      held.moved ||= Math.abs(moved.clientX - held.x) > 4;
-      if (held.moved) { stage.setPointerCapture(moved.pointerId); move(held.offset - (moved.clientX - held.x)); }
-    } else if (under(moved) !== hovered) {
-      hovered = under(moved);
-      if ((hovered ?? chosen) !== null) tell(hovered ?? chosen); // the first event has the place 0
-      draw();
+
+  // ---- Pointer input ----
+
+  // While a button is held down, this records where the press began. A press ends as either a click or a drag.
+  let press = null;
+
+  // Return the index of the event whose marker or arrow is under the pointer, or null.
+  function indexUnder(pointerEvent) {
+    const group = pointerEvent.target.closest?.("[data-event]");
+    return group ? Number(group.dataset.event) : null;
+  }
+
+  function drag(pointerEvent) {
+    const distance = pointerEvent.clientX - press.clientX;
+    press.isDrag ||= Math.abs(distance) > DRAG_THRESHOLD;
+    if (!press.isDrag) return;
+    stage.setPointerCapture(pointerEvent.pointerId);
+    scrollTo(press.scrollOffset - distance);
+  }
+
+  // Focus the event at `index`, or return the focus to the selected event if `index` is null.
+  function hover(index) {
+    if (index === hovered) return;
+    hovered = index;
+    // The comparison with null is needed because the first event has the index 0.
+    if (focusedEvent() !== null) showCaption(focusedEvent());
+    requestRedraw();
+  }
+
+  stage.addEventListener("pointerdown", pointerEvent => {
+    press = { clientX: pointerEvent.clientX, scrollOffset, index: indexUnder(pointerEvent), isDrag: false };
+  });
+  stage.addEventListener("pointermove", pointerEvent => {
+    if (press && pointerEvent.buttons) drag(pointerEvent);
+    else hover(indexUnder(pointerEvent));
+  });
+  stage.addEventListener("pointerup", () => {
+    if (press && !press.isDrag && press.index !== null) select(press.index);
+    press = null;
+  });
+  stage.addEventListener("pointerleave", () => hover(null));
+
+  function handleWheel(wheelEvent) {
+    const { deltaX, deltaY } = wheelEvent;
+    if (wheelEvent.ctrlKey || wheelEvent.altKey) {
+      zoom(deltaY < 0 ? WHEEL_ZOOM_FACTOR : 1 / WHEEL_ZOOM_FACTOR, wheelEvent.offsetX);
+    } else if (wheelEvent.shiftKey || Math.abs(deltaX) > Math.abs(deltaY)) {
+      scrollTo(scrollOffset + deltaX + deltaY);
+    } else {
+      // Plain vertical scrolling is left to the page.
+      return;
     }
+    wheelEvent.preventDefault();
+  }
+  stage.addEventListener("wheel", handleWheel, { passive: false });
+
+  slider.addEventListener("input", () => centerOn(slider.value * columnWidth));
+  minimap.addEventListener("pointerdown", ({ offsetX }) => {
+    centerOn(offsetX / width * columnWidth * (lastColumn() + 1));
   });
-  stage.addEventListener("pointerup", () => { if (held && !held.moved && held.place !== null) choose(held.place); held = null; });
-  stage.addEventListener("pointerleave", () => { if (hovered !== null) { hovered = null; draw(); if (chosen !== null) tell(chosen); } });
-  stage.addEventListener("wheel", turned => {
-    if (turned.ctrlKey || turned.altKey) zoom(turned.deltaY < 0 ? 1.2 : 1 / 1.2, turned.offsetX);
-    else if (turned.shiftKey || Math.abs(turned.deltaX) > Math.abs(turned.deltaY)) move(offset + turned.deltaX + turned.deltaY);
-    else return; // the page scrolls
-    turned.preventDefault();
-  }, { passive: false });
-  scrub.addEventListener("input", () => move(scrub.value * step - (width - LEFT) / 2));
-  map.addEventListener("pointerdown", pressed => move(pressed.offsetX / width * step * (columnOf(events.length - 1) + 1) - (width - LEFT) / 2));
 
-  // ---------------------------------------------------------------------------------------------- the beginning
+  // ---- Startup ----
 
-  const view = figure.querySelector(".lab-st-view");
-  view.style.overflow = "visible";
-  view.replaceChildren(bar, logs ? make("div", { className: "lab-st-both" }, stage, logs) : stage, overview, scrub, told);
-  figure.dataset.live = "true";
-  figure.querySelector(".lab-st-left-out")?.remove();
-  const wrong = events.findLastIndex(isWrong);
-  const fit = () => {
-    width = Math.max(300, stage.clientWidth || 800);
-    arrange();
-    survey();
-  };
-  fit();
-  step = Math.max(READABLE, Math.min(USUAL, (width - LEFT - 110) / Math.max(1, columnOf(events.length - 1) + 2)));
-  survey();
-  if (wrong >= 0) { chosen = wrong; centre(wrong); tell(wrong); } else if (logs) choose(firstEntry()); else move(0);
-  paint();
-  new ResizeObserver(() => {
+  function replaceStaticDiagram() {
+    const view = figure.querySelector(".lab-st-view");
+    const diagram = logPanel ? createElement("div", { className: "lab-st-both" }, stage, logPanel) : stage;
+    view.style.overflow = "visible";
+    view.replaceChildren(toolbar, diagram, overview, slider, caption);
+    figure.dataset.live = "true";
+    // This note says that the static image shows only the latest events, which is not true of the player.
+    figure.querySelector(".lab-st-left-out")?.remove();
+  }
+
+  function fitToStage() {
+    // The stage has no width while it is hidden or detached.
+    width = Math.max(MIN_WIDTH, stage.clientWidth || DEFAULT_WIDTH);
+    layOutEvents();
+    updateScrollControls();
+  }
+
+  // Narrow the columns so that the whole run fits, but not so far that the labels disappear.
+  function setInitialZoom() {
+    const fittingWidth = (plotWidth() - 110) / Math.max(1, lastColumn() + 2);
+    columnWidth = clamp(fittingWidth, READABLE_COLUMN_WIDTH, DEFAULT_COLUMN_WIDTH);
+    updateScrollControls();
+  }
+
+  function setInitialPosition() {
+    const lastFailure = events.findLastIndex(isFailure);
+    if (lastFailure >= 0) {
+      select(lastFailure);
+      centerOnEvent(lastFailure);
+    } else if (logPanel) {
+      // Empty logs show nothing, so skip ahead to the first entry.
+      select(findFirstLogEntry());
+    } else {
+      scrollTo(0);
+    }
+  }
+
+  function handleResize() {
     if (Math.abs(stage.clientWidth - width) <= 1 || !stage.clientWidth) return;
-    const seen = chosen !== null && x(chosen) >= LEFT && x(chosen) <= width;
-    fit();
-    if (seen) centre(chosen); // what one looks at stays in sight
-  }).observe(stage);
-  // Where a copy of the script is run, as in VS Code, it stands after all that was shown, not in the figure.
-})((script => script.closest("figure") ?? script.parentNode.querySelector("figure.lab-st"))(document.currentScript));
+    // If the user can see the selected event now, it must still be in view afterward.
+    const selectionInView = selected !== null && eventX(selected) >= LEFT_MARGIN && eventX(selected) <= width;
+    fitToStage();
+    if (selectionInView) centerOnEvent(selected);
+  }
+
+  replaceStaticDiagram();
+  fitToStage();
+  setInitialZoom();
+  setInitialPosition();
+  redraw();
+  new ResizeObserver(handleResize).observe(stage);
+})();
