@@ -552,7 +552,8 @@
       const progress = Math.min(1, (eventX(scene.focus) - start.x) / (end.x - start.x));
       const { x, y } = interpolate(start, end, progress);
       const [, color] = look.fates[fate];
-      scene.foreground.push(svgCircle(x, y, 5, `fill="${color}" stroke="currentColor"`));
+      // The dot starts on top of the send event, so clicks must pass through it.
+      scene.foreground.push(svgCircle(x, y, 5, `fill="${color}" stroke="currentColor" pointer-events="none"`));
     }
     drawArrowLabel(scene, flight, start, end);
   }
@@ -571,7 +572,7 @@
     const tip = svgPath(tipPath, color, 1.5, `fill="${tipFilled ? color : "none"}" transform="${transform}"`);
 
     const index = sent ?? ended;
-    const tooltip = `${fate}: ${lanes[events[index].lane]} ${events[index].description}`;
+    const tooltip = `${look.fate_names[fate] ?? fate}: ${lanes[events[index].lane]} ${events[index].description}`;
     const attributes = `class="${relationClass(scene.relations, sent, ended)}" data-event="${index}"`;
     scene.arrows.push(svgGroup(tooltip, line + hitArea + tip, attributes));
   }

@@ -33,6 +33,8 @@ _DOT, _DIAMOND, _SQUARE = "M-3 0a3 3 0 1 0 6 0a3 3 0 1 0-6 0z", "M0-6L6 0L0 6L-6
 _CROSS, _PLAY, _BARS = "M-7-7L7 7M-7 7L7-7", "M-5-6L6 0L-5 6z", "M-3-6V6M3-6V6"
 _STAR = "M0-11L3-4L11-3L5 2L7 10L0 6L-7 10L-5 2L-11-3L-3-4z"
 
+LEGEND_NAMES = {"arrives": "delivered", "again": "duplicate", "late": "reordered", "under way": "in flight"}
+
 # This is the diagram's visual style, which spacetime_player.js also uses. Each entry of "marks" describes the marker
 # for one kind of event: (SVG path centered on the origin, color, whether it is filled).
 LOOK: dict[str, Any] = {
@@ -60,6 +62,7 @@ LOOK: dict[str, Any] = {
         "late": ["12 3 3 3", GREEN, 2, "M0 0L-8 4L-8-4zM-8 0L-16 4L-16-4z", True],
         "under way": ["1 5", NEUTRAL, 1.5, "M-3 0a3 3 0 1 0 6 0a3 3 0 1 0-6 0z", False],
     },
+    "fate_names": LEGEND_NAMES,
     "longest_wait": LONGEST,
     "lost_after": 0.7,  # A lost message's arrow ends after this fraction of its length.
     "sent_off": 4,  # The arrow of a message that is still in flight spans at most this many columns.
@@ -259,9 +262,6 @@ def _time_label(at_s: float) -> str:
     """Format a time for the axis, to the millisecond or better. The player in spacetime_player.js does the same."""
     digits = f"{at_s:.4g}" if at_s < 1 else f"{at_s:.3f}".rstrip("0").rstrip(".")
     return f"{digits} s"
-
-
-LEGEND_NAMES = {"arrives": "delivered", "again": "duplicate", "late": "reordered", "under way": "in flight"}
 
 
 def legend(facts: Facts) -> str:

@@ -34,6 +34,10 @@ def test_stepping_through_the_diagram_updates_the_log_view(open_notebook, screen
     page.keyboard.press("ArrowRight")
     page.keyboard.press("ArrowRight")
     expect(stage.locator("circle[r='5']")).to_have_count(2)  # Its two vote requests are in flight.
+    # A dot starts on top of its send event, and must not take the clicks that are meant for that event.
+    expect(stage.locator("circle[r='5']").first).to_have_css("pointer-events", "none")
+    tooltips = stage.locator("g > title").all_text_contents()
+    assert any(tooltip.startswith("delivered: ") for tooltip in tooltips)
     while logs.get_by_text("★ leader").count() == 0:
         page.get_by_role("button", name="Next change").click()
         settled(page)  # The view is redrawn in the next frame.
