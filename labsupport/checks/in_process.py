@@ -119,7 +119,10 @@ class InProcessChild(contextlib.AbstractContextManager["InProcessChild"]):
 
     @contextlib.contextmanager
     def active(self) -> Iterator[None]:
-        """Within the `with` block, give the learner's code this child's message classes and output stream."""
+        """Within the `with` block, capture printed output, and use a separate registry of message classes.
+
+        A real child process would have its own of both, so the learner's classes must not mix with the check's.
+        """
         outer = KNOWN.maps[0], sys.stdout, sys.stderr
         KNOWN.maps[0], sys.stdout, sys.stderr = self._messages, self._output, self._output
         try:

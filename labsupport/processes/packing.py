@@ -152,7 +152,11 @@ def _counted(numbers: Any) -> tuple:
 
 @contextlib.contextmanager
 def by_value(made_of: Iterable[Any]) -> Iterator[None]:
-    """Within the `with` block, make cloudpickle include the code of the learner's modules that define `made_of`."""
+    """Within the `with` block, make cloudpickle include the code of the learner's own modules.
+
+    Args:
+        made_of: The learner's classes and functions. The modules that they come from are included.
+    """
     import cloudpickle
 
     before = cloudpickle.list_registry_pickle_by_value()

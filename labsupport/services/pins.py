@@ -180,7 +180,7 @@ class Pin(programs.SystemPackage):
         return found
 
     def needs_download(self) -> bool:
-        """Return whether the program will be downloaded, if possible, the next time that the system starts."""
+        """Return whether starting this service would first try to download its program."""
         if _preferred(self):
             return False
         if _fallback(self):

@@ -123,7 +123,7 @@ class Send(NamedTuple):
 
 
 class Rpc(NamedTuple):
-    """A handler awaits `ctx.rpc`. `token` identifies this wait among those of the node."""
+    """A report that a handler awaits `ctx.rpc`. The judge quotes `token` when it sends the response or a timeout."""
 
     token: int
     dest: str
@@ -133,7 +133,7 @@ class Rpc(NamedTuple):
 
 
 class Sleep(NamedTuple):
-    """A handler awaits `ctx.sleep`. `token` identifies this wait among those of the node."""
+    """A report that a handler awaits `ctx.sleep`. The judge quotes `token` when it reports the end of the sleep."""
 
     token: int
     seconds: int | float

@@ -67,14 +67,14 @@ class Adjustments:
     """The instructor's manual changes to marks, as read from changes.csv.
 
     Args:
-        found: The changes. Each key is the learner's name as written in the table, and a lesson number, an exercise ID
-            or "" for all lessons.
+        found: Maps a pair (learner, scope) to its change. The learner's name is as written in the table. The scope is
+            a lesson number, an exercise ID, or "" for all lessons.
         file_name: The table's name in messages.
         adds_up: Whether a line for all lessons applies in addition to a line for one lesson. Otherwise the line for one
             lesson replaces it.
 
     Attributes:
-        assigned: For the name on a submission, the learner that it belongs to.
+        assigned: Maps the name on a submission to the learner who submitted it.
         warnings: The columns of the table that were ignored.
         unresolved: The ignored columns that may hold points.
     """
