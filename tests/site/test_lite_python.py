@@ -3,8 +3,9 @@
 import nbformat
 import pytest
 
+from labsupport.checks.in_process import NEEDS_PROCESSES
 from labsupport.lessons import catalogue
-from tests.judging import answer_files, misconception
+from tests.judging import TESTS, answer_files, misconception
 from tests.rotation import current_turn
 from tests.site.bare_pyodide import bare_pyodide
 
@@ -50,9 +51,19 @@ def test_the_reference_solutions_pass_in_their_notebooks(in_browser, number):
 def test_a_wrong_answer_gets_its_diagnosis(in_browser, exercise):
     """The answer changes with each commit to the package. `bench browser/answers` judges all of them."""
     paths = [path for path in answer_files(exercise.id) if misconception(path)]
-    path = paths[current_turn() % len(paths)]
-    verdict = in_browser("judge", exercise.id, path.read_text("utf-8"), SEED)
+    first = current_turn() % len(paths)
+    for path in paths[first:] + paths[:first]:
+        verdict = in_browser("judge", exercise.id, path.read_text("utf-8"), SEED)
+        # The browser declines to judge nodes that share state, so the next answer takes the turn of such an answer.
+        if verdict["summary"] != NEEDS_PROCESSES:
+            break
     assert (verdict["outcome"], verdict["misconception"]) == ("fail", misconception(path)), path.name
+
+
+def test_nodes_that_share_state_outside_of_messages_are_not_checked(in_browser):
+    path = TESTS / "wrong_answers" / "01.2" / "no_node_id-counts_in_the_message.py"
+    verdict = in_browser("judge", "01.2", path.read_text("utf-8"), SEED)
+    assert (verdict["outcome"], verdict["summary"]) == ("unknown", NEEDS_PROCESSES)
 
 
 @pytest.mark.parametrize(
