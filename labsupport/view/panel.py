@@ -65,7 +65,7 @@ class Panel(Live):
         self._commands: queue.Queue[tuple[str, str]] = queue.Queue()
         self._closed = False
         if self._target.is_threadsafe:
-            threading.Thread(target=self._watch, daemon=True).start()
+            threading.Thread(target=self._watch, name="panel", daemon=True).start()
 
     # State
 

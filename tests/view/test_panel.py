@@ -33,7 +33,9 @@ def etcd():
 
 @pytest.fixture
 def panel(etcd):
-    yield shown(Panel(etcd))
+    panel = shown(Panel(etcd))
+    yield panel
+    panel.close()
     etcd.heal()
 
 
@@ -139,11 +141,13 @@ def test_the_panel_stops_with_its_service_and_keeps_the_last_node_states():
     before = set(threading.enumerate())
     servers = Servers("leader")
     panel = shown(Panel(servers))
+    # Other panels may be polling their services in new threads too, so the panel's thread is identified by its name.
+    [thread] = [thread for thread in set(threading.enumerate()) - before if thread.name == "panel"]
     says(panel, "n1: running")
     servers.nodes = []
     says(panel, "has been stopped")
     assert "● running" in page(panel) and "data-do" not in page(panel)
-    until(lambda: set(threading.enumerate()) <= before, "its thread to end")
+    until(lambda: not thread.is_alive(), "its thread to end")
     assert "text/plain" in panel._repr_mimebundle_()
 
 
