@@ -103,6 +103,18 @@ def test_a_project_file_may_import_modules_from_its_folder(project):
     assert check_file("50.1", project / "src" / FILE)
 
 
+@pytest.mark.parametrize("has_init", [True, False], ids=["regular package", "namespace package"])
+def test_a_project_file_may_import_a_package_through_another_module(project, has_init):
+    package = project / "src" / "protocol"
+    package.mkdir(parents=True)
+    if has_init:
+        (package / "__init__.py").touch()
+    (package / "messages.py").write_text(SETUP)
+    (project / "src" / "common.py").write_text("from protocol.messages import *")
+    (project / "src" / FILE).write_text(f"from common import *\n{SOLUTION}")
+    assert check_file("50.1", project / "src" / FILE)
+
+
 def test_only_the_modules_that_a_file_imports_are_read(tmp_path, monkeypatch):
     sources = {"main.py": b"import first, binary", "first.py": b"import second", "second.py": b"", "unrelated.py": b""}
     for name, source in (sources | {"binary.py": b"\xff\xfe"}).items():

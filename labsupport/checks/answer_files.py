@@ -65,7 +65,7 @@ def read_needed(code: str, paths: Collection[str], read: Callable[[str], str | N
     while unread:
         text = unread.pop()
         wanted = [(path, path) for path in paths if not path.endswith(".py") and path in text]
-        for name in _imported(text) - seen:
+        for name in imported_names(text) - seen:
             seen.add(name)
             wanted += [(place, path) for path in paths if (place := _as_module(name, path))]
         more = {}
@@ -77,7 +77,7 @@ def read_needed(code: str, paths: Collection[str], read: Callable[[str], str | N
     return found
 
 
-def _imported(code: str) -> set[str]:
+def imported_names(code: str) -> set[str]:
     """Return the names of the top-level modules that `code` may import or run as scripts."""
     return {name for match in IMPORT.finditer(code) for name in re.findall(r"(?<![\w.])\w+", match[1] or match[2])}
 

@@ -19,8 +19,8 @@ import pathlib
 import sys
 import tempfile
 import traceback
-from collections.abc import Callable, Iterator, Sequence
-from types import FrameType, SimpleNamespace
+from collections.abc import Callable, Collection, Iterator, Sequence
+from types import FrameType, ModuleType, SimpleNamespace
 from typing import Any, NoReturn
 
 from labsupport.checks.answer import Answer
@@ -300,7 +300,7 @@ def _own_modules(files: Any) -> Iterator[None]:
         yield
         return
     names = {pathlib.PurePath(name).parts[0].removesuffix(".py") for name in files}
-    hidden = {name: sys.modules.pop(name) for name in names & sys.modules.keys()}
+    hidden = _unload(names)
     with tempfile.TemporaryDirectory() as folder:
         write_files(files, pathlib.Path(folder))
         try:
@@ -308,6 +308,11 @@ def _own_modules(files: Any) -> Iterator[None]:
         finally:
             sys.path.remove(folder)
             importlib.invalidate_caches()
-            for name in names:
-                sys.modules.pop(name, None)
+            _unload(names)
             sys.modules.update(hidden)
+
+
+def _unload(names: Collection[str]) -> dict[str, ModuleType]:
+    """Remove these top-level modules and all their submodules from `sys.modules`, and return the removed ones."""
+    loaded = [name for name in sys.modules if name.partition(".")[0] in names]
+    return {name: sys.modules.pop(name) for name in loaded}

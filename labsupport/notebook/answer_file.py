@@ -7,7 +7,7 @@ import importlib
 import importlib.util
 import os
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -31,9 +31,18 @@ class AnswerFile:
         self.source = _read(self.path)
         stem = self.path.stem
         self.module = stem if stem.isidentifier() and stem not in EVERYWHERE else "answer"
-        # The imported modules are found as the grader finds them, so that both run the same code.
-        imported = answer_files.read_needed(self.source, _modules_in(self.path.parent), self._read_module)
-        self.files = imported | {f"{self.module}.py": self.source}
+        self.files = self._read_imported_modules() | {f"{self.module}.py": self.source}
+
+    def _read_imported_modules(self) -> dict[str, str]:
+        """Find the modules that the file imports as the grader finds them, so that both run the same code."""
+        names = answer_files.imported_names(self.source)
+        while True:
+            modules = answer_files.read_needed(self.source, _modules_in(self.path.parent, names), self._read_module)
+            # These modules may import further subfolders, whose files have not been considered yet.
+            more = answer_files.imported_names("\n".join(modules.values())) - names
+            if not more:
+                return modules
+            names |= more
 
     def _read_module(self, name: str) -> str | None:
         """Return the source of the module with the relative path `name`, or None if it cannot be read."""
@@ -97,15 +106,19 @@ def _read(path: Path) -> str:
     return source
 
 
-def _modules_in(folder: Path) -> list[str]:
-    """Return the relative paths of the Python files in and just below `folder`. The nearest come last."""
+def _modules_in(folder: Path, imported: Collection[str]) -> list[str]:
+    """Return the relative paths of the Python files in and just below `folder`. The nearest come last.
+
+    A subfolder counts only if it is a package: it has an ``__init__.py``, or its name is among the `imported` names.
+    """
     found = []
     for pattern in ("[!.]*/*/*.py", "[!.]*/*.py", "*.py"):
         for path in sorted(folder.glob(pattern)):
             name = path.relative_to(folder).as_posix()
-            # A file in a subfolder counts only if that is a package, because Python could not import it otherwise.
             top = folder / name.partition("/")[0]
-            if answer_files.is_module(name) and (top == path or (top / "__init__.py").is_file()):
+            if answer_files.is_module(name) and (
+                top == path or top.name in imported or (top / "__init__.py").is_file()
+            ):
                 found.append(name)
     return found
 

@@ -4,6 +4,7 @@ import contextlib
 import io
 import json
 import pathlib
+import re
 import sys
 import time
 import traceback
@@ -33,10 +34,20 @@ def write_files(files):
 def judge(exercise_id, source, seed):
     """Check an answer as `check` does in the browser edition. Return the verdict and the seconds that it took."""
     exercise = catalogue.find(exercise_id)
-    answer = InProcessAnswer(exercise.takes, "source", source.encode())
+    answer = InProcessAnswer(exercise.takes, "source", source.encode(), files=_modules_with_messages(source))
     began = time.perf_counter()
     verdict = run_check(exercise, InProcessAnswer.like(answer), seed=seed, interactive=True)
     return verdict.as_json() | {"trace": None, "seconds": time.perf_counter() - began}
+
+
+def _modules_with_messages(source):
+    """Return the stored answers that `source` imports and that define messages, to pass as the learner's own files.
+
+    Each copy of the answer must import such a module again, because it has its own registry of message classes.
+    """
+    paths = [f"{name.replace('.', '/')}.py" for name in re.findall(r"tests\.right_answers\.\d+\.\w+", source)]
+    texts = {path: pathlib.Path(path).read_text("utf-8") for path in paths}
+    return {path: text for path, text in texts.items() if "@message" in text}
 
 
 def _run_cell(shell, source):

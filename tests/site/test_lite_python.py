@@ -137,3 +137,13 @@ def test_an_edit_to_an_imported_module_changes_the_verdict(in_browser):
     texts = in_browser("run_cells", [*cells, f"%%writefile impl.py\n{wrong}", call])["texts"]
     assert "PASS 00.1" in texts[2]
     assert "FAIL 00.1" in texts[4]
+
+
+def test_an_edit_to_a_module_in_an_imported_package_changes_the_verdict(in_browser):
+    right, *_, wrong = (path.read_text("utf-8") for path in answer_files("00.1"))
+    call = 'from labsupport import check_file\ncheck_file("00.1", "entry.py")'
+    cells = ["import os\nos.makedirs('parts', exist_ok=True)", "%%writefile entry.py\nfrom parts.echo import Echoer"]
+    cells += [f"%%writefile parts/echo.py\n{right}", call, f"%%writefile parts/echo.py\n{wrong}", call]
+    texts = in_browser("run_cells", cells)["texts"]
+    assert "PASS 00.1" in texts[3]
+    assert "FAIL 00.1" in texts[5] and "LearnerError" not in texts[5]
