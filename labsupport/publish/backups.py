@@ -12,7 +12,14 @@ from pathlib import Path
 from labsupport.errors import SetupError
 from labsupport.publish.versions import source_of
 
-FOLDER = "backups"  # The `update` command keeps its copies in the same folder.
+FOLDER = "backups"
+
+
+def new_directory(root: Path) -> str:
+    """Return an unused directory for the copies of one ``release`` or ``update``, as a path relative to `root`."""
+    stamp = f"{FOLDER}/{time.strftime('%Y-%m-%d_%H%M%S')}"
+    candidates = itertools.chain([stamp], (f"{stamp}-{number}" for number in itertools.count(2)))
+    return next(name for name in candidates if not (root / name).exists())
 
 
 def back_up_work(changes: Mapping[Path, str | None], root: Path, generate: Callable[[str], str]) -> dict[Path, Path]:
@@ -26,9 +33,7 @@ def back_up_work(changes: Mapping[Path, str | None], root: Path, generate: Calla
     Raises:
         SetupError: A copy cannot be written.
     """
-    stamp = time.strftime("%Y-%m-%d_%H%M%S")
-    names = itertools.chain([stamp], (f"{stamp}-{number}" for number in itertools.count(2)))
-    folder = next(root / FOLDER / name for name in names if not (root / FOLDER / name).exists())
+    folder = root / new_directory(root)
     copies = {}
     for path, new_text in changes.items():
         if path.suffix != ".ipynb" or not path.exists():

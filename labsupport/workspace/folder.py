@@ -10,20 +10,16 @@ import contextlib
 import dataclasses
 import fcntl
 import functools
-import itertools
 import json
 import os
 import shutil
-import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path, PurePosixPath
 
 from labsupport import formats, locations
 from labsupport.errors import DISK_ERRORS, LearnerError, SetupError
-from labsupport.publish import versions
+from labsupport.publish import backups, versions
 from labsupport.workspace import merge
-
-BACKUPS = "backups"
 
 
 @dataclasses.dataclass
@@ -218,9 +214,7 @@ class Folder:
 
     @functools.cached_property
     def _backup_directory(self) -> str:
-        stamp = f"{BACKUPS}/{time.strftime('%Y-%m-%d_%H%M%S')}"
-        candidates = itertools.chain([stamp], (f"{stamp}-{number}" for number in itertools.count(2)))
-        return next(name for name in candidates if not (self.path / name).exists())
+        return backups.new_directory(self.path)
 
 
 def with_label(name: str, label: str) -> str:
