@@ -36,13 +36,14 @@ class AnswerFile:
     def _read_imported_modules(self) -> dict[str, str]:
         """Find the modules that the file imports as the grader finds them, so that both run the same code."""
         names = answer_files.imported_names(self.source)
-        while True:
-            modules = answer_files.read_needed(self.source, _modules_in(self.path.parent, names), self._read_module)
-            # These modules may import further subfolders, whose files have not been considered yet.
-            more = answer_files.imported_names("\n".join(modules.values())) - names
-            if not more:
-                return modules
-            names |= more
+        paths: list[str] = []
+        modules: dict[str, str] = {}
+        # A module may import a further subfolder. The search is repeated only if that adds files to consider.
+        while (found := _modules_in(self.path.parent, names)) != paths:
+            paths = found
+            modules = answer_files.read_needed(self.source, paths, self._read_module)
+            names |= answer_files.imported_names("\n".join(modules.values()))
+        return modules
 
     def _read_module(self, name: str) -> str | None:
         """Return the source of the module with the relative path `name`, or None if it cannot be read."""
