@@ -306,6 +306,13 @@ class Stage:
         """Return extra lines of text to show in a failing verdict, such as the current contents of a database."""
         return []
 
+    def diagnose_timeout(self, actor: Child) -> Named:
+        """Return the misconception that explains why `until` timed out waiting for `actor`. The default names none.
+
+        Override this method if a mistake can make the learner's code hang in any test case, depending on timing.
+        """
+        return ""
+
     # ---------------------------------------------------------------- waiting
 
     def happens(self, condition: Callable[[], T], silence_s: float = 0.0, by: Child | None = None) -> T | None:
@@ -360,7 +367,7 @@ class Stage:
         if not value:
             self.must(
                 False,
-                misconception="",
+                misconception=self.diagnose_timeout(actor),
                 sentence=f"the check timed out waiting for {what}",
                 expected=what,
                 evidence=actor.where(),

@@ -94,6 +94,12 @@ def test_dies_at_sigterm_is_diagnosed_even_if_the_worker_exits_before_the_next_p
     assert verdict.misconception == "dies_at_sigterm", VerdictCard(verdict).text()
 
 
+@pytest.mark.xdist_group("09.3")
+def test_a_missed_deletion_is_diagnosed_even_if_it_occurs_before_the_case_that_provokes_it(judge):
+    verdict = verdict_on(TESTS / "wrong_answers" / "09.3" / "waits_for_who_is_gone-slow_to_set_its_watch.py", judge)
+    assert is_right(verdict, "waits_for_who_is_gone"), VerdictCard(verdict).text()
+
+
 @pytest.mark.xdist_group("04.3")
 def test_an_early_redelivery_on_a_busy_machine_does_not_fail_a_right_answer(monkeypatch, judge):
     give_back, delays_s = Streams.give_back, iter([0])  # The first delayed redelivery happens immediately.

@@ -286,6 +286,23 @@ def test_an_http_reply_is_shown_with_its_status_first() -> None:
     assert str(reply) == "store -> worker: 200 OK {}"
 
 
+@pytest.mark.parametrize(
+    ("opcode", "error_code", "shown"),
+    [
+        (3, 0, "exists /a"),
+        (3, -101, "exists /a NONODE"),
+        (1, -110, "create /a NODEEXISTS"),
+        (2, -7, "delete /a error -7"),
+    ],
+)
+def test_a_zookeeper_response_is_shown_with_its_error(opcode: int, error_code: int, shown: str) -> None:
+    handshake = [(CLIENT, sized(bytes(44))), (SERVER, sized(bytes(36)))]
+    request = sized(struct.pack(">ii", 1, opcode) + sized(b"/a"))
+    response = sized(struct.pack(">iqi", 1, 7, error_code))
+    *_, reply = decode("zookeeper", [*handshake, (CLIENT, request), (SERVER, response)]).events
+    assert str(reply) == f"store -> worker: response to {shown}"
+
+
 @pytest.mark.parametrize("body", [b"not JSON", b'{"key": "not base64!"}', b'{"key": 7}', b"[" * 5000], ids=range(4))
 def test_an_unexpected_http_body_is_decoded_unchanged_and_left_to_the_server(body: bytes) -> None:
     (request,) = decode("http", [(CLIENT, http_message(b"POST /v3/kv/put HTTP/1.1", body))]).events

@@ -22,6 +22,9 @@ OPERATIONS = {
     19: "create",
 }
 NOTIFICATION_XID = -1  # A watch notification has this request ID (xid), because it answers no request.
+NO_NODE = "NONODE"
+# This maps the common error codes in a response header to their names in ZooKeeper's `KeeperException.Code`.
+ERRORS = {-101: NO_NODE, -103: "BADVERSION", -110: "NODEEXISTS", -111: "NOTEMPTY", -112: "SESSIONEXPIRED"}
 
 
 class ZooKeeperDecoder(Decoder):
@@ -51,9 +54,14 @@ class ZooKeeperDecoder(Decoder):
         if xid == NOTIFICATION_XID:
             return size, [WireEvent(self.who, "reply", False, "changed", ("changed", self._text(data, 28)))]
         words = self.pending.pop(xid, ())
-        if words and words[0] == "create" and size > 20:
-            words = ("create", self._text(data, 20))
-        return size, [WireEvent(self.who, "reply", False, words[0], words)] if words else []
+        if not words:
+            return size, []
+        (error_code,) = struct.unpack_from(">i", data, 16)
+        if error_code:
+            words = (*words, ERRORS.get(error_code, f"error {error_code}"))
+        elif words[0] == "create":
+            words = ("create", self._text(data, 20))  # The response has the full path, with any sequence number.
+        return size, [WireEvent(self.who, "reply", False, words[0], words)]
 
     @staticmethod
     def _text(data: bytes, at: int) -> str:

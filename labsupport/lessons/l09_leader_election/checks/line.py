@@ -17,6 +17,7 @@ from labsupport.checks.child import Child, Tell
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage, starts_lane
 from labsupport.checks.wiretap import WireEvent
+from labsupport.checks.wiretap.zookeeper import NO_NODE
 from labsupport.services import Proxy, ZooKeeper
 
 QUEUE_PATH = "/line"
@@ -72,6 +73,21 @@ class ElectionQueueCheck(Stage):
 
     def facts(self) -> list[str]:
         return [f"ZooKeeper: {QUEUE_PATH} has {', '.join(self.znodes()) or 'no children'}"]
+
+    def diagnose_timeout(self, actor: Child) -> str:
+        """Detect a candidate that has been silent since `exists` reported that another candidate's znode is gone.
+
+        The last test case provokes this race, but it can also occur by chance whenever a leader resigns.
+        """
+        name = self._names[actor]
+        messages = [event for event in self.wire.events if event.who == name and event.kind in ("command", "reply")]
+        if not messages or messages[-1].name != "exists" or messages[-1].words[-1] != NO_NODE:
+            return ""
+        missing_path = messages[-1].words[1]
+        created_by_another = any(
+            event.words == ("create", missing_path) and event.who != name for event in self.wire.events
+        )
+        return "waits_for_who_is_gone" if created_by_another else ""
 
     def elect_cid(self) -> None:
         """Prepare the second lane: Cid reconnects while waiting and then succeeds Ann, with Dot next in the queue."""
