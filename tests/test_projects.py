@@ -96,6 +96,20 @@ def test_the_replay_call_of_a_failure_works_and_reads_the_file_again(project):
     assert eval(call, {"replay": replay}).violation is None
 
 
+@pytest.mark.parametrize("has_init", [True, False], ids=["regular package", "namespace package"])
+def test_a_replay_reads_an_edited_module_of_a_package_again(tmp_path, has_init):
+    """The edit keeps the file's size and modification time, so Python's bytecode cache does not notice it."""
+    package = tmp_path / "edited_settings"
+    package.mkdir()
+    if has_init:
+        (package / "__init__.py").touch()
+    (tmp_path / "edited_node.py").write_text("from edited_settings import limits\nRETRIES = limits.RETRIES")
+    for retries in (1, 2):
+        (package / "limits.py").write_text(f"RETRIES = {retries}")
+        os.utime(package / "limits.py", (1_000_000, 1_000_000))
+        assert AnswerFile(tmp_path / "edited_node.py").objects(["RETRIES"]) == [retries]
+
+
 def test_a_project_file_may_import_modules_from_its_folder(project):
     (project / "src").mkdir()
     (project / "src" / "token_messages.py").write_text(SETUP)

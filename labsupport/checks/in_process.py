@@ -19,15 +19,15 @@ import pathlib
 import sys
 import tempfile
 import traceback
-from collections.abc import Callable, Collection, Iterator, Sequence
-from types import FrameType, ModuleType, SimpleNamespace
+from collections.abc import Callable, Iterator, Sequence
+from types import FrameType, SimpleNamespace
 from typing import Any, NoReturn
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import node_protocol as protocol
 from labsupport.checks.child import reports
 from labsupport.checks.child.failures import MAX_OUTPUT_BYTES, ChildEnded, Failure, Gone, Stuck
-from labsupport.checks.child.main import load, write_files
+from labsupport.checks.child.main import load, unload_files, write_files
 from labsupport.checks.child.nodes import NodeServer, side_effects_forbidden
 from labsupport.checks.child.reporting import Tell
 from labsupport.checks.node_judge import HANDLER_S, LOAD_TIMEOUT_S, BaseSession, Perform
@@ -299,8 +299,7 @@ def _own_modules(files: Any) -> Iterator[None]:
     if not files:
         yield
         return
-    names = {pathlib.PurePath(name).parts[0].removesuffix(".py") for name in files}
-    hidden = _unload(names)
+    hidden = unload_files(files)
     with tempfile.TemporaryDirectory() as folder:
         write_files(files, pathlib.Path(folder))
         try:
@@ -308,11 +307,5 @@ def _own_modules(files: Any) -> Iterator[None]:
         finally:
             sys.path.remove(folder)
             importlib.invalidate_caches()
-            _unload(names)
+            unload_files(files)
             sys.modules.update(hidden)
-
-
-def _unload(names: Collection[str]) -> dict[str, ModuleType]:
-    """Remove these top-level modules and all their submodules from `sys.modules`, and return the removed ones."""
-    loaded = [name for name in sys.modules if name.partition(".")[0] in names]
-    return {name: sys.modules.pop(name) for name in loaded}

@@ -13,6 +13,7 @@ from typing import Any
 
 from labsupport.checks import answer_files
 from labsupport.checks.answer import Answer
+from labsupport.checks.child.main import unload_files
 from labsupport.errors import LearnerError
 from labsupport.processes.packing import EVERYWHERE
 
@@ -64,14 +65,14 @@ class AnswerFile:
             LearnerError: The file does not define one of them.
         """
         folder = self.path.resolve().parent
-        for name in self.files:  # Forget earlier imports, because the files may have been edited since.
-            sys.modules.pop(name.removesuffix(".py").removesuffix("/__init__").replace("/", "."), None)
+        unload_files(self.files)  # The files may have been edited since an earlier import.
+        for name in self.files:
+            _discard_bytecode(folder / name)
         spec = importlib.util.spec_from_loader(self.module, loader=None)
         assert spec is not None
         module = importlib.util.module_from_spec(spec)
         module.__file__ = str(folder / self.path.name)
         sys.modules[self.module] = module
-        # The source is compiled here, because Python's bytecode cache misses an edit made within the same second.
         with _importing_from(folder):
             exec(compile(self.source, module.__file__, "exec"), vars(module))
         absent = [name for name in names if not hasattr(module, name)]
@@ -122,6 +123,12 @@ def _modules_in(folder: Path, imported: Collection[str]) -> list[str]:
             ):
                 found.append(name)
     return found
+
+
+def _discard_bytecode(source: Path) -> None:
+    """Delete a module's cached bytecode, which Python would reuse after an edit of equal size in the same second."""
+    with contextlib.suppress(OSError):
+        os.unlink(importlib.util.cache_from_source(str(source)))
 
 
 @contextlib.contextmanager

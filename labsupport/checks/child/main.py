@@ -114,6 +114,16 @@ def write_files(files: Mapping[str, str], folder: pathlib.Path) -> None:
         importlib.invalidate_caches()
 
 
+def unload_files(paths: Iterable[str]) -> dict[str, types.ModuleType]:
+    """Remove the learner's modules with these relative paths from `sys.modules`, and return the removed modules.
+
+    A package is removed as a whole, because it would otherwise keep a reference to each of its old submodules.
+    """
+    top_level = {pathlib.PurePath(path).parts[0].removesuffix(".py") for path in paths}
+    loaded = [name for name in list(sys.modules) if name.partition(".")[0] in top_level]
+    return {name: sys.modules.pop(name) for name in loaded}
+
+
 def main(report: int) -> int:
     """Run the learner's code as the `StartRequest` on standard input specifies, and return the exit status.
 
