@@ -151,6 +151,14 @@ def test_the_commands_check_and_progress_find_the_exercise(course, tmp_path, mon
     assert "✓ 50.1" in labsupport("progress", "--extra", course).stdout
 
 
+def test_the_check_command_finds_a_lesson_with_any_free_number(tmp_path, monkeypatch):
+    monkeypatch.setenv("LAB_PROGRESS_FILE", str(tmp_path / "progress.jsonl"))
+    write_course(tmp_path, lesson=LESSON.replace("50_", "40_").replace("50.1", "40.1"), name="l40_tokens")
+    (tmp_path / "right.py").write_text(f"{SETUP}\n{SOLUTION}")
+    passed = labsupport("check", "40.1", "right.py", cwd=tmp_path)
+    assert passed.returncode == 0, passed.stdout + passed.stderr
+
+
 def test_the_grader_shows_the_exception_of_a_broken_check(course, tmp_path):
     broken = write_course(tmp_path / "course", check=CHECK.replace("self.random.randint", "self.random.rand_int"))
     shutil.copyfile(course / "lessons" / NOTEBOOK, broken / "lessons" / NOTEBOOK)

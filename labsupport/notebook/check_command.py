@@ -21,9 +21,10 @@ from labsupport.view.cards import VerdictCard
 def main(arguments: argparse.Namespace) -> int:
     """Check one exercise or all of a lesson. Return 0 if all pass, 1 if one does not, and 2 if a result is unknown."""
     number, _, position = arguments.exercise.partition(".")
-    if number in catalogue.INSTRUCTORS_NUMBERS:
+    number = number.zfill(2)
+    if number not in {lesson.number for lesson in catalogue.lessons()}:
         catalogue.add_lessons_beside_notebook()
-    lesson = catalogue.lesson(number.zfill(2))
+    lesson = catalogue.lesson(number)
     exercises = [catalogue.find(f"{lesson.number}.{position}")] if position else lesson.exercises
     path = arguments.file or _project_file(lesson)
     if arguments.starter:
