@@ -156,6 +156,9 @@ def test_printed_output_has_no_color_codes(monkeypatch, tmp_path):
         "import threading\ndef work():\n    one = threading.Thread(target=int, args='x')\n    one.start(), one.join()\n"
     )
     assert "ValueError: invalid literal" in from_source(tmp_path, source).printed
+    # Only Python 3.13 and later color their tracebacks, so older versions test the setting that turns this off.
+    source = "import os\ndef work():\n    return os.environ.get('PYTHON_COLORS')\n"
+    assert from_source(tmp_path, source).summary == "returned 0"
 
 
 def test_a_flood_of_short_events_does_not_fill_the_memory_of_the_check(tmp_path):
