@@ -128,7 +128,18 @@ def _find_user_packages() -> None:
         importlib.import_module("labsupport.processes.user_packages").activate()
 
 
+def _disable_grpc_fork_handlers() -> None:
+    """Keep gRPC from restarting its threads in a forked child, unless the user has configured this.
+
+    `subprocess` forks to start a server as another user, and on macOS to start any server. It then closes the child's
+    file descriptors, so gRPC's threads can crash the child before the server's program runs. gRPC reads this variable
+    when it is imported.
+    """
+    os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "false")
+
+
 _moved_modules.install()
+_disable_grpc_fork_handlers()
 _proxies.bypass_for_loopback(system_settings="ipykernel" in sys.modules)
 _find_user_packages()
 _show_pictures()

@@ -32,6 +32,27 @@ for host in ("127.0.0.1", "localhost"):
 server.stop(None)
 """
 
+# This program uses gRPC, and then counts the threads of a forked child.
+FORK_AFTER_GRPC = """
+import os, time
+from concurrent.futures import ThreadPoolExecutor
+import labsupport
+import grpc
+
+server = grpc.server(ThreadPoolExecutor())
+port = server.add_insecure_port("127.0.0.1:0")
+server.start()
+channel = grpc.insecure_channel(f"127.0.0.1:{port}")
+grpc.channel_ready_future(channel).result(timeout=60)
+server.stop(None).wait()
+for _ in range(5):  # gRPC skips its fork handlers while another thread is calling it.
+    time.sleep(0.1)
+    child = os.fork()
+    if child == 0:
+        os._exit(len(os.listdir("/proc/self/task")))
+    print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+"""
+
 # This program hides the client libraries until their extra is installed, and loads every exercise's check.
 MISSING_CLIENTS = """
 import sys
@@ -92,6 +113,16 @@ def test_the_environment_is_unchanged_without_a_proxy(monkeypatch):
     monkeypatch.setattr(os, "environ", {"PATH": "/bin"})
     proxies.bypass_for_loopback()
     assert os.environ == {"PATH": "/bin"}
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the program counts threads in /proc")
+def test_grpc_starts_no_threads_in_a_forked_child():
+    """Such threads can crash the child before it has executed a server's program."""
+    variables = {name: value for name, value in os.environ.items() if name != "GRPC_ENABLE_FORK_SUPPORT"}
+    done = subprocess.run(
+        [sys.executable, "-c", FORK_AFTER_GRPC], cwd=ROOT, env=variables, capture_output=True, text=True, timeout=120
+    )
+    assert done.stdout.split() == ["1"] * 5, done.stderr
 
 
 def test_a_check_installs_the_client_that_it_imports():
