@@ -19,7 +19,8 @@ from labsupport.services import Gearman
 MAX_ATTEMPTS = 3
 ENDLESS_ATTEMPTS = 10  # More attempts than this indicate an endless loop rather than a counting error.
 EARLY_RETURN_S = 2.5  # A client that does not wait for the result returns within this time.
-DOWNTIME_S = 1.0  # The server stays down for this long.
+FAILURE_DELIVERY_S = 1.0  # The client has this long to receive a job's failure before the server is killed.
+DOWNTIME_S = 1.5  # The exercise states that the server restarts "a second or two later".
 NAMES = ("Zoë", "Jürgen", "Łukasz", "Tomáš", "Siân", "Renée", "Jiří", "Åsa", "Inês", "Björn")
 
 # The town on a label determines how one worker's attempts fail. Any attempt beyond the listed ones succeeds.
@@ -161,7 +162,7 @@ class Labels(Stage):
             by=client,
         )
         self.wait_until_queued(client)
-        self.sleep(DOWNTIME_S)  # This gives the client time to receive the first failure.
+        self.sleep(FAILURE_DELIVERY_S)
         self.wire.note("check: the job server is killed and restarts with an empty queue")
         self.server.nodes[0].kill()
         self.sleep(DOWNTIME_S)  # A client that retries only once gives up during this time.
