@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import threading
 import time
 
 import pika
@@ -79,6 +80,7 @@ def test_line_labels_do_not_overlap():
 
 
 def test_a_chart_of_a_real_queue_shows_its_jobs_and_stops_with_the_broker():
+    before = set(threading.enumerate())
     with RabbitMQ() as rabbit, pika.BlockingConnection(pika.URLParameters(rabbit.url)) as connection:
         channel = connection.channel()
         channel.queue_declare("jobs")
@@ -86,4 +88,5 @@ def test_a_chart_of_a_real_queue_shows_its_jobs_and_stops_with_the_broker():
         chart = LiveChart(rabbit, "jobs")
         until(lambda: chart.changes and chart.changes[-1][1] == {"ready": 1, "unacked": 0, "redelivered": 0}, "the job")
     until(lambda: not chart._thread.is_alive(), "the chart to notice the end")
+    until(lambda: set(threading.enumerate()) <= before, "its threads to end")
     assert re.search(r"^RabbitMQ · jobs after \d+\.\d s: ", chart.summary)
