@@ -25,6 +25,7 @@ from typing import Any
 from labsupport.cluster import SERVICES, TOLD, TRACE, refusal
 from labsupport.cluster.local_events import LocalEvent
 from labsupport.errors import LearnerError
+from labsupport.files import write_atomically
 from labsupport.node import contract
 from labsupport.node.codec import from_body, packed_body
 from labsupport.node.contract import Node
@@ -58,9 +59,7 @@ class Disk(dict):
         """Save JSON-compatible values atomically."""
         super().update(values)
         if self._path is not None:
-            fresh = self._path.with_suffix(".new")
-            fresh.write_text(json.dumps(self))
-            fresh.replace(self._path)
+            write_atomically(self._path, json.dumps(self), durable=False)
 
 
 class ProcessRunner(Runner):

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import ast
 import contextlib
-import fcntl
 import importlib.util
 import os
 import re
@@ -31,6 +30,7 @@ from labsupport import locations
 from labsupport.environment import installing, pip_settings
 from labsupport.environment.failures import failure
 from labsupport.errors import SetupError
+from labsupport.files import locked
 from labsupport.processes import orphans, proxies, user_packages
 
 ROOT = locations.COURSE
@@ -340,15 +340,8 @@ def _installation_lock() -> Iterator[None]:
         if locations.INSTALLED:  # The users of a shared environment must not wait for each other.
             lock_file = _marker_directory() / "labsupport.lock"
             lock_file.parent.mkdir(parents=True, exist_ok=True)
-            lock_file.touch()
-        with open(lock_file, "rb") as file:
-            with contextlib.suppress(OSError):  # Some network file systems have no locks.
-                try:
-                    fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                except BlockingIOError:
-                    with installing.StatusLine("Course environment") as line:
-                        line.phase("waiting for another command that is installing it")
-                        fcntl.flock(file, fcntl.LOCK_EX)
+        waiting = "Course environment: waiting for another command that is installing it"
+        with locked(lock_file, on_busy=lambda: print(waiting, file=sys.stderr, flush=True)):
             yield
     except OSError as error:
         raise _failure(str(error)) from error

@@ -8,16 +8,16 @@ process at a time installs, and it first removes whatever an interrupted install
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import os
 import shutil
 import stat
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
 from labsupport.environment.installing import StatusLine
+from labsupport.files import locked
 from labsupport.processes import orphans
 
 DIRECTORY_VARIABLE = "LAB_PROGRAMS_DIR"
@@ -131,14 +131,7 @@ def _make_readable(prefix: Path) -> None:
             path.chmod(0o755 if mode & stat.S_IXUSR else 0o644)
 
 
-@contextlib.contextmanager
-def _lock(source: Source, line: StatusLine) -> Iterator[None]:
-    """Exclude other threads and processes. The operating system releases the lock if its holder is killed."""
-    with open(directory() / f"{source.name}.lock", "ab") as file:
-        with contextlib.suppress(OSError):  # Some network file systems have no locks.
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                line.phase("waiting for another process that is installing it")
-                fcntl.flock(file, fcntl.LOCK_EX)
-        yield
+def _lock(source: Source, line: StatusLine) -> contextlib.AbstractContextManager[None]:
+    """Exclude other threads and processes that install the same program."""
+    waiting = "waiting for another process that is installing it"
+    return locked(directory() / f"{source.name}.lock", on_busy=lambda: line.phase(waiting))

@@ -16,10 +16,8 @@ import collections
 import contextlib
 import csv
 import dataclasses
-import fcntl
 import io
 import json
-import os
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -27,6 +25,7 @@ from typing import Any
 
 from labsupport import formats
 from labsupport.errors import LearnerError, disk_errors_explained
+from labsupport.files import locked, write_atomically
 from labsupport.grading import journal
 from labsupport.grading.intake import instructor
 from labsupport.grading.reports import pages, tables
@@ -132,21 +131,11 @@ def _names(learner: Learner, paper: Paper) -> set[str]:
     return {learner.name, *(file.submitted_as for file in paper.files)}
 
 
-@contextlib.contextmanager
-def _locked(folder: Path) -> Iterator[None]:
-    fd = os.open(folder, os.O_RDONLY)
-    try:
-        try:
-            fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise LearnerError(
-                f"Another grader is using {folder}.", do="wait until it has finished, or stop it"
-            ) from None
-        except OSError:
-            pass  # Some network file systems cannot lock a folder, which is no reason not to grade.
-        yield
-    finally:
-        os.close(fd)
+def _locked(folder: Path) -> contextlib.AbstractContextManager[None]:
+    def refuse() -> None:
+        raise LearnerError(f"Another grader is using {folder}.", do="wait until it has finished, or stop it") from None
+
+    return locked(folder, on_busy=refuse)
 
 
 def _format_of(folder: Path) -> int:
@@ -186,7 +175,7 @@ def _migrate(folder: Path, found: int) -> None:
     for digest, exercise, reason in unanswered:
         verdict = Verdict(exercise, Outcome.NOT_STARTED, reason, seed=seed)
         entries.setdefault(journal.verdict_key(digest, exercise, seed), {"verdict": verdict.as_json()})
-    tables.write_atomically(folder / journal.FILE_NAME, "".join(json.dumps(entry) + "\n" for entry in entries.items()))
+    write_atomically(folder / journal.FILE_NAME, "".join(json.dumps(entry) + "\n" for entry in entries.items()))
 
 
 def _converted(line: Any) -> tuple[str, Any]:
@@ -250,7 +239,7 @@ def _recover_changes(folder: Path) -> None:
             comment = lesson.get("comment", "")
             if adjustment or comment or lesson.get("late"):
                 writer.writerow([name, lesson["lesson"], adjustment, "yes" if lesson.get("late") else "no", comment])
-    tables.write_atomically(folder / instructor.CHANGES, instructor.HEADER + text.getvalue())
+    write_atomically(folder / instructor.CHANGES, instructor.HEADER + text.getvalue())
 
 
 def _grades(folder: Path) -> dict[str, Any]:

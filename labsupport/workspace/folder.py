@@ -8,16 +8,15 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import fcntl
 import functools
 import json
-import os
-import shutil
+import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path, PurePosixPath
 
 from labsupport import formats, locations
 from labsupport.errors import DISK_ERRORS, LearnerError, SetupError
+from labsupport.files import locked, write_atomically
 from labsupport.publish import backups, versions
 from labsupport.workspace import merge
 
@@ -157,17 +156,7 @@ class Folder:
         """Create or replace a file atomically and durably."""
         path = (self.path / name).resolve()
         path.parent.mkdir(parents=True, exist_ok=True)
-        partial = path.with_name(f".{path.name}.partial")
-        try:
-            with open(partial, "wb") as file:
-                file.write(data)
-                file.flush()
-                os.fsync(file.fileno())
-            if path.exists():
-                shutil.copymode(path, partial)
-            os.replace(partial, path)
-        finally:
-            partial.unlink(missing_ok=True)
+        write_atomically(path, data)
 
     def save_record(self) -> None:
         """Write the record if it has changed."""
@@ -232,13 +221,8 @@ def opened(path: Path) -> Iterator[Folder]:
     """
     try:
         path.mkdir(parents=True, exist_ok=True)
-        descriptor = os.open(path, os.O_RDONLY)
-        try:
-            with contextlib.suppress(OSError):  # Some network file systems have no locks.
-                fcntl.flock(descriptor, fcntl.LOCK_EX)
+        with locked(path, on_busy=lambda: print(f"Waiting for another update of {path}.", file=sys.stderr)):
             yield Folder(path)
-        finally:
-            os.close(descriptor)
     except OSError as error:
         raise SetupError(
             f"The files in {path} could not be written: {error}.",

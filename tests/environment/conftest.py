@@ -27,6 +27,7 @@ PARTS = (
     "compat",
     "environment",
     "errors.py",
+    "files.py",
     "formats.py",
     "locations.py",
     "processes",

@@ -5,12 +5,12 @@ from __future__ import annotations
 import csv
 import io
 import json
-import os
 import re
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
+from labsupport.files import write_atomically
 from labsupport.grading.intake import advice
 from labsupport.grading.results import Learner, Paper, Results, file_names
 
@@ -34,16 +34,6 @@ def write(results: Results, folder: Path) -> None:
     write_atomically(folder / JSON_FILE, _json(results.as_json()))
 
 
-def write_atomically(path: Path, text: str) -> None:
-    """Replace a file atomically, so that a crash leaves either its old or its new contents."""
-    partial = path.with_name(f".{path.name}.partial")
-    with partial.open("w", encoding="utf-8") as file:
-        file.write(text)
-        file.flush()
-        os.fsync(file.fileno())
-    partial.replace(path)
-
-
 def _json(document: object) -> str:
     return json.dumps(document, indent=1, ensure_ascii=False) + "\n"
 
@@ -52,7 +42,7 @@ def write_csv(path: Path, rows: Iterable[Sequence[Any]]) -> None:
     """Write rows to a CSV file in UTF-8, without changing any cell."""
     text = io.StringIO()
     csv.writer(text).writerows(rows)
-    path.write_text(text.getvalue(), "utf-8")
+    write_atomically(path, text.getvalue())
 
 
 def as_text(cell: Any) -> Any:

@@ -26,6 +26,7 @@ from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernel
 from labsupport import formats, locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LabError, SetupError, disk_errors_explained
+from labsupport.files import locked, write_atomically
 from labsupport.lessons import catalogue
 from labsupport.processes import orphans
 from labsupport.publish import release
@@ -109,9 +110,8 @@ def _store(path: Path, outputs: Outputs) -> None:
     """Write a cache file atomically, because several builds may share one cache."""
     with disk_errors_explained("saving a recording", path):
         path.parent.mkdir(parents=True, exist_ok=True)
-        partial = path.with_suffix(f".{os.getpid()}.partial")
-        partial.write_text(json.dumps(outputs), "utf-8")
-        partial.replace(path)
+        with locked(path.parent):
+            write_atomically(path, json.dumps(outputs))
 
 
 def _run(lesson: Lesson, solved: nbformat.NotebookNode) -> Outputs:
