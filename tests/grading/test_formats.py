@@ -118,7 +118,7 @@ def test_old_exports_that_are_not_written_again_are_removed(tmp_path):
     assert "format-1/moodle_12.csv" in left
 
 
-@pytest.mark.parametrize("step", ["shutil.copy2", "pathlib.Path.rename", "os.fsync", "pathlib.Path.replace"])
+@pytest.mark.parametrize("step", ["shutil.copy2", "pathlib.Path.rename", "os.fsync", "os.replace"])
 def test_an_interrupted_migration_loses_nothing(step, tmp_path, monkeypatch):
     before = old_folder(1, tmp_path)
     files = contents(tmp_path / "out")
