@@ -15,7 +15,7 @@ from labsupport.notebook import record
 
 FOLDER = pathlib.Path(__file__).parent
 # Each file was written by the same actions: 00.1 failed, took two hints and passed, 00.2 failed, and one prediction.
-STORED = {1: FOLDER / "6e69fdb" / "progress.jsonl", 2: FOLDER / "progress_format_2.jsonl"}
+STORED = {1: FOLDER / "6e69fdb" / "progress.jsonl", 2: FOLDER / "aa70063" / "progress.jsonl"}
 NEWER = json.dumps({"format": formats.PROGRESS.current + 1, "kind": "hint", "exercise": "00.1", "rung": 3}) + "\n"
 
 
