@@ -1,0 +1,85 @@
+"""The solved notebooks of releases 998f4f2 and aa70063 still run against the current package and keep their marks.
+
+The files in the folders of those names are copies from the releases. Never edit them: they stand for learners' work.
+"""
+
+from __future__ import annotations
+
+import json
+import pathlib
+
+import nbformat
+import pytest
+
+from labsupport.checks.run import first_titles
+from labsupport.grading.assembly import similarity
+from labsupport.lessons import catalogue
+from tests.lessons.kernel import scratch  # noqa: F401
+from tests.releases.fingerprints import released_runs
+from tests.releases.notebooks import errors_outside_checks, marks_of
+
+FOLDER = pathlib.Path(__file__).parent
+TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264}
+NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted((FOLDER / release).glob("*.ipynb"))]
+
+every_release = pytest.mark.parametrize("release", TOTAL_POINTS)
+every_notebook = pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: f"{path.parent.name}/{path.stem}")
+
+
+def recorded(release, name):
+    return json.loads((FOLDER / release / f"{name}.json").read_text("utf-8"))
+
+
+def assert_full_marks(path, release, lesson, tmp_path):
+    expected = {exercise: points for exercise, points in recorded(release, "points").items() if exercise[:2] == lesson}
+    marks = {exercise: mark for exercise, mark in marks_of(path, tmp_path).items() if exercise in expected}
+    summaries = [mark.verdict.summary for mark in marks.values()]
+    assert {exercise: mark.points for exercise, mark in marks.items()} == expected != {}, summaries
+
+
+@every_release
+def test_every_exercise_of_the_release_is_worth_the_same_points(release):
+    points = recorded(release, "points")
+    assert {exercise: catalogue.find(exercise).points for exercise in points} == points
+    assert sum(points.values()) == TOTAL_POINTS[release]
+    assert {exercise[:2] for exercise in points} == {path.name[:2] for path in (FOLDER / release).glob("*.ipynb")}
+
+
+def test_every_released_misconception_id_still_exists():
+    for exercise, names in recorded("aa70063", "misconceptions").items():
+        assert set(names) <= set(catalogue.find(exercise).misconceptions), exercise
+
+
+@every_notebook
+def test_every_cell_id_of_the_release_still_exists(path):
+    released = {cell.id for cell in nbformat.read(path, 4).cells}
+    current = {cell.id for cell in nbformat.read(catalogue.SOLUTIONS / path.name, 4).cells}
+    assert released - current == set()
+
+
+@every_release
+def test_replay_still_knows_every_case_title_of_the_release(release):
+    for exercise, titles in recorded(release, "case_titles").items():
+        known = first_titles(catalogue.find(exercise)._checker)
+        assert set(titles) <= {*known, *known.values()}, exercise
+
+
+def test_the_similarity_search_knows_the_code_that_the_release_gave_out():
+    assert json.loads(similarity.RELEASED_RUNS.read_text("utf-8")) == released_runs()
+
+
+@every_notebook
+@pytest.mark.usefixtures("scratch")
+def test_a_released_notebook_runs_without_errors(path, tmp_path):
+    assert errors_outside_checks(path, tmp_path) == []
+
+
+@every_notebook
+def test_a_released_notebook_gets_full_marks(path, tmp_path):
+    assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("lesson", "name"), [("17", "raft.py"), ("18", "sharded_store.py")])
+def test_a_released_project_file_gets_full_marks(lesson, name, tmp_path):
+    assert_full_marks(FOLDER / "aa70063" / "projects" / name, "aa70063", lesson, tmp_path)
