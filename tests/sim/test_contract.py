@@ -404,11 +404,14 @@ def test_the_watchdog_does_not_interrupt_a_long_run_of_short_handlers(monkeypatc
             ctx.set_timer("again", 0.001)
             if time_of_work() > self.until:
                 ctx.cancel_timer("again")
+                ctx.note("finished")
 
     time_of_work = time.process_time  # The simulator does not patch this clock, so it returns real CPU time.
     monkeypatch.setattr(watchdog, "MOST_S", 0.05)
     monkeypatch.setattr(watchdog, "PERIOD_S", 0.01)
-    World(Busy, nodes=1).run()
+    world = World(Busy, nodes=1)
+    world.run()
+    assert len(world.trace.of_kind("note")) == 1
 
 
 @pytest.mark.skipif(not hasattr(time, "pthread_getcpuclockid"), reason="this system has no per-thread CPU clocks")
@@ -601,6 +604,7 @@ class AsksLater(Node):
     async def on_start(self, ctx):
         for question in [ctx.rpc(peer, Ask(1)) for peer in ctx.peers]:
             await question
+            ctx.note("answered")
             return
 
     def on_ask(self, message, sender, ctx):
@@ -608,4 +612,6 @@ class AsksLater(Node):
 
 
 def test_an_rpc_may_be_awaited_later_or_abandoned():
-    World(AsksLater, nodes=3).run(until_s=3)
+    world = World(AsksLater, nodes=3)
+    world.run(until_s=3)
+    assert len(world.trace.of_kind("note")) == 3
