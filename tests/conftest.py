@@ -1,44 +1,45 @@
-"""How the suite is spread over several processes, and what tests in the same one would otherwise share by accident."""
+"""Keep each test independent of chance, and of the tests that run before it or beside it."""
 
 from __future__ import annotations
 
 import os
+import subprocess
+import sys
 
+import hypothesis
 import pytest
+from hypothesis.internal.conjecture import providers
 from jupyter_client.provisioning.local_provisioner import LocalPortCache
 
 from labsupport.node.messages import KNOWN, Message
 from labsupport.services.network import ports
 
-TO_A_CORE = 2.5  # processes: many tests wait more than they compute; two leave the cores idle for a tenth of the time
+pytest_plugins = ["tests.selection.plugin"]
+
+hypothesis.settings.register_profile(
+    "repeatable",
+    derandomize=True,
+    database=None,
+    deadline=None,
+    suppress_health_check=[hypothesis.HealthCheck.too_slow],
+)
+hypothesis.settings.load_profile("repeatable")
+# Hypothesis also draws constants from all imported modules, so its examples would depend on the tests that ran before.
+providers._get_local_constants = lambda: providers._local_constants
 
 # Jupyter gives a kernel any ports that are free; until it has started, tests beside it may have taken them.
 LocalPortCache.find_available_port = lambda self, ip: ports.draw(1)[0]
 
 
-@pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers() -> int:
-    return int(TO_A_CORE * (os.cpu_count() or 1))
-
-
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Keep tests together that use a fixture which outlives one test, such as a cluster."""
-    # The site's tests take long and cannot be spread over processes, so they start first instead of ending last.
-    items.sort(key=lambda item: not item.nodeid.startswith("tests/site/"))
-    for item in items:
-        if not item.get_closest_marker("xdist_group") and (shared := _shared_by(item)):
-            item.add_marker(pytest.mark.xdist_group(shared))
-
-
-def _shared_by(item: pytest.Item) -> str:
-    """The file, or the folder, whose tests share a fixture with this one."""
-    fixtures = [fixture for found in item._fixtureinfo.name2fixturedefs.values() for fixture in found]
-    ours = [fixture for fixture in fixtures if fixture.baseid.startswith("tests")]
-    folders = [fixture.baseid for fixture in ours if fixture.scope in ("package", "session")]
-    if folders:
-        return min(folders, key=len)
-    return item.nodeid.partition("::")[0] if any(fixture.scope == "module" for fixture in ours) else ""
+def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
+    """Run a test that is marked `own_process` in a new interpreter, where no earlier test has left a thread."""
+    if not pyfuncitem.get_closest_marker("own_process") or os.environ.get("LAB_TEST_IS_ALONE"):
+        return None
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"{pyfuncitem.path}::{pyfuncitem.name}"]
+    done = subprocess.run(command, env=os.environ | {"LAB_TEST_IS_ALONE": "1"}, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return True
 
 
 @pytest.fixture(autouse=True)

@@ -36,6 +36,12 @@ def answer_files(exercise: str = "*") -> list[pathlib.Path]:
     return [path for folder in folders for path in sorted(TESTS.glob(f"{folder}/*.py"))]
 
 
+def default_answers() -> list[pathlib.Path]:
+    """Return the stored answers that the default tier judges."""
+    lines = (TESTS / "checks" / "default_answers.txt").read_text("utf-8").splitlines()
+    return [TESTS / line for line in lines if line and not line.startswith("#")]
+
+
 def exercises_of(path: pathlib.Path) -> tuple[Exercise, ...]:
     """Return the exercises that a stored answer is for. A folder named after a project serves all its milestones."""
     name = path.parent.name

@@ -2,42 +2,84 @@
 
 from __future__ import annotations
 
+import argparse
 import os
 import subprocess
 import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from labsupport.environment import ROOT
+from labsupport import environment
+from labsupport.cli import testing
+from labsupport.environment import ROOT, programs
+from labsupport.environment.packages import EXTRA_OF_MODULE
 from labsupport.environment.programs import SystemPackage
 from labsupport.services import prefetch
+from tests.selection.changes import changed_files
+from tests.selection.quick import quick_files
+from tests.selection.sources import libraries_of
 
 # The headless shell comes first because it needs the least processor time.
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 CHROMIUM = SystemPackage("Chromium", commands=BROWSERS, apt="chromium-headless-shell")
 IPROUTE = SystemPackage("iproute2", commands=("ip",), apt="iproute2")  # One benchmark builds a network with it.
-# Over several processes, in the order of the files: the last ones have short tests. conftest.py says more.
+RUNS_ALL_BENCHMARKS = ROOT / "tests" / "bench" / "test_smallest.py"
+# selection/plugin.py groups and orders the tests, and chooses the number of processes.
 OPTIONS = ["-n", "auto", "--dist", "loadgroup", "--no-loadscope-reorder", "--durations", "10"]
+# The value of one of these options selects no test file, even if a file has that name.
+TAKE_A_VALUE = ("-k", "-m", "-n", "-o", "-p", "--changed", "--deselect")
+TAKE_A_PATH = ("-c", "--ignore", "--basetemp", "--junitxml", "--junit-xml", "--rootdir")
 
 
 def main(words: Sequence[str]) -> int:
-    """Bring what any test needs, then run pytest with the words that follow ``test``; its exit status.
-
-    The long tests run where they are asked for: by ``-m long``, or by a file or a folder that has some.
-    """
-    prefetch.bring_all("dev", "site", also=[CHROMIUM, *([IPROUTE] if sys.platform == "linux" else [])])
-    asked = _from_here(words)
-    quick = [] if any(map(os.path.isabs, asked)) else ["-m", "not long"]
+    """Install what the selected tests need, run pytest with the arguments of ``test``, and return its exit status."""
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    testing.add_options(parser.add_argument, parser.add_argument)
+    tier, _ = parser.parse_known_args(words)
+    if tier.changed is not None:
+        changed_files(tier.changed)  # This reports a mistyped commit before anything is installed.
+    arguments, paths = _from_here(words)
+    if tier.quick or not (tier.all or tier.changed or paths):
+        arguments = ["-m", "not long", *arguments]
+    if tier.quick and not paths:
+        paths = quick_files()
+        # These tests never wait, so more processes than cores would only cost time.
+        arguments = ["-n", str(os.cpu_count() or 1), *map(str, paths), *arguments]
+    _install_for(paths)
     # The suite starts thousands of Pythons, and each would compile the package anew if nothing were kept.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
-    return subprocess.call([sys.executable, "-m", "pytest", *OPTIONS, *quick, *asked], cwd=ROOT, env=environ)
+    return subprocess.call([sys.executable, "-m", "pytest", *OPTIONS, *arguments], cwd=ROOT, env=environ)
 
 
-def _from_here(words: Sequence[str]) -> list[str]:
-    """pytest's arguments, with the paths among them made absolute: it runs at the root, whatever directory this is."""
-    changed = []
+def _install_for(paths: Sequence[Path]) -> None:
+    """Install the libraries and the browser that some test files import, or everything if no file is named.
+
+    A server installs itself when a test first starts it, as it does in a lesson.
+    """
+    files = [file for path in paths for file in (path.rglob("test_*.py") if path.is_dir() else [path])]
+    if not paths or RUNS_ALL_BENCHMARKS in files:
+        prefetch.bring_all("dev", "site", also=[CHROMIUM, *([IPROUTE] if sys.platform == "linux" else [])])
+        return
+    libraries = {library for file in files for library in libraries_of(file)}
+    extras = {EXTRA_OF_MODULE[library] for library in libraries & EXTRA_OF_MODULE.keys()}
+    if any(file.is_relative_to(ROOT / "tests" / "site") for file in files):
+        extras.add("site")
+    environment.add("dev", *sorted(extras))
+    if "playwright" in libraries:
+        programs.bring([CHROMIUM], insist=True)
+
+
+def _from_here(words: Sequence[str]) -> tuple[list[str], list[Path]]:
+    """Return pytest's arguments with absolute paths, because it runs at the root, and the paths that select tests."""
+    arguments = []
+    paths = []
     for before, word in zip(["", *words], words, strict=False):
-        path, separator, test = word.partition("::")
-        is_path = not word.startswith("-") and before not in ("-k", "-m", "-n", "-o", "-p") and Path(path).exists()
-        changed.append(f"{Path(path).resolve()}{separator}{test}" if is_path else word)
-    return changed
+        name, separator, test = word.partition("::")
+        may_be_path = not word.startswith("-") and before not in TAKE_A_VALUE
+        if may_be_path and (name.endswith(".py") or Path(name).exists()):
+            path = Path(name).resolve() if Path(name).exists() else ROOT / name
+            word = f"{path}{separator}{test}"
+            if before not in TAKE_A_PATH:
+                paths.append(path)
+        arguments.append(word)
+    return arguments, paths

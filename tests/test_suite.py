@@ -1,4 +1,4 @@
-"""`python3 -m labsupport test` forwards its arguments to pytest and returns pytest's exit status."""
+"""`python3 -m labsupport test` installs what its tier needs, runs pytest and returns pytest's exit status."""
 
 from __future__ import annotations
 
@@ -6,13 +6,27 @@ import subprocess
 
 import pytest
 
-from labsupport.environment import ROOT
+from labsupport import cli, environment
+from labsupport.environment import ROOT, programs
+from labsupport.lessons import catalogue
 from labsupport.services import prefetch
 from tests import suite
+from tests.judging import default_answers, exercises_of, misconception
+from tests.selection import quick
 
 
 @pytest.fixture
-def runs(monkeypatch):
+def installed(monkeypatch):
+    """Replace the installers with stubs, and return the set of what they were asked for."""
+    names = set()
+    monkeypatch.setattr(prefetch, "bring_all", lambda *more, **wanted: names.add("everything"))
+    monkeypatch.setattr(environment, "add", lambda *extras: names.update(extras))
+    monkeypatch.setattr(programs, "bring", lambda wanted, insist: names.update(one.title for one in wanted))
+    return names
+
+
+@pytest.fixture
+def runs(monkeypatch, installed):
     """Replace pytest with a stub. Return the list of its calls' arguments and the queue of its exit statuses."""
     calls, statuses = [], []
 
@@ -21,7 +35,6 @@ def runs(monkeypatch):
         return statuses.pop(0) if statuses else 0
 
     monkeypatch.setattr(subprocess, "call", call)
-    monkeypatch.setattr(prefetch, "bring_all", lambda *more, **wanted: None)
     return calls, statuses
 
 
@@ -50,3 +63,50 @@ def test_path_arguments_are_resolved_against_the_current_directory(runs, monkeyp
         ["-k", "environment", "tests/test_cli.py"],
         ["tests/test_cli.py::test_help_needs_no_environment", "-x"],
     ]
+
+
+@pytest.mark.parametrize("words", [["--all", "--part", "2/3"], ["--changed", "HEAD"]], ids=" ".join)
+def test_the_larger_tiers_include_the_long_tests(runs, words):
+    suite.main(words)
+    assert runs[0] == [[*suite.OPTIONS, *words]]
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        ([], {"everything"}),
+        (["--ignore", "tests/site"], {"everything"}),
+        (["tests/node/test_history.py"], {"dev"}),
+        (["tests/services/test_zookeeper.py"], {"dev", "zookeeper"}),
+        (["tests/browser/test_logs.py"], {"dev", "Chromium"}),
+    ],
+)
+def test_a_test_file_installs_only_what_it_imports(runs, installed, monkeypatch, words, expected):
+    monkeypatch.chdir(ROOT)
+    suite.main(words)
+    assert installed == expected
+
+
+def test_the_quick_tier_has_the_linters_and_installs_no_server_or_browser(runs, installed):
+    suite.main(["--quick"])
+    assert "tests/test_tidy.py" in runs[0][0]
+    assert installed.isdisjoint({"everything", "Chromium", "site", "spark"})
+    assert [pattern for pattern in quick.PATTERNS if not any((ROOT / "tests").glob(pattern))] == []
+
+
+@pytest.mark.parametrize(
+    ("words", "status", "message"),
+    [(["--help"], 0, "--changed REF"), (["--quick", "--all"], 2, "not allowed with"), (["--part", "0/3"], 2, "1 to N")],
+)
+def test_help_and_usage_errors_come_before_any_installation(monkeypatch, capsys, words, status, message):
+    monkeypatch.setattr(environment, "enter", lambda argv: pytest.fail("the installer was started"))
+    with pytest.raises(SystemExit, match=str(status)):
+        cli.main(["test", *words])
+    assert message in "".join(capsys.readouterr())
+
+
+def test_the_default_tier_has_a_right_and_a_wrong_answer_to_every_exercise():
+    assert [path for path in default_answers() if not path.is_file()] == []
+    judged = {(one.id, misconception(path) is None) for path in default_answers() for one in exercises_of(path)}
+    exercises = [exercise.id for lesson in catalogue.lessons() for exercise in lesson.exercises]
+    assert judged == {(exercise, is_right) for exercise in exercises for is_right in (True, False)}

@@ -13,11 +13,10 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from labsupport import environment, locations
-from labsupport.cli import grading
+from labsupport import build, environment, locations
+from labsupport.cli import grading, testing
 from labsupport.environment import ROOT, programs
 from labsupport.errors import LabError
-from labsupport.formats import VERSION
 
 
 def main(argv: Sequence[str]) -> int:
@@ -47,13 +46,21 @@ def main(argv: Sequence[str]) -> int:
         return 130
 
 
+class _ShowVersion(argparse.Action):
+    """Print the version. Unlike argparse's own action, this hashes the course's files only when it is used."""
+
+    def __call__(self, parser: argparse.ArgumentParser, *_: object, **__: object) -> None:
+        print(build.describe())
+        parser.exit()
+
+
 def _parser() -> argparse.ArgumentParser:
     program = "labsupport" if locations.INSTALLED else "python3 -m labsupport"
     parser = argparse.ArgumentParser(
         prog=program,
         description=f"A hands-on course on distributed systems. On a fresh machine, start with: {program} lab",
     )
-    parser.add_argument("--version", action="version", version=f"labsupport {VERSION}")
+    parser.add_argument("--version", action=_ShowVersion, nargs=0, help="show the version and the build, and exit")
     commands = parser.add_subparsers(metavar="COMMAND", required=True)
 
     def command(
@@ -181,7 +188,11 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
 
 
 def _offer_contributors(command: Callable[..., argparse.ArgumentParser]) -> None:
-    command("test", "tests.suite", "install what is missing, then run the test suite", passes_on=True)
+    test = command("test", "tests.suite", "install what is missing, then run the test suite", passes_on=True)
+    test.epilog = testing.EPILOG
+    test.allow_abbrev = False
+    test.add_argument("-h", "--help", action="help", help="show this help message and exit")
+    testing.add_options(test.add_mutually_exclusive_group().add_argument, test.add_argument)
 
     bench = command("bench", "tests.bench.run", "run the benchmarks; fails if a result misses its target")
     bench.add_argument("names", nargs="*", metavar="NAME", help="the benchmarks to run (default: all)")

@@ -47,6 +47,7 @@ if __name__ == "__main__":
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", bench.names())
 def test_a_benchmark_runs_at_its_smallest_size(name):
     if name == "distributed" and os.geteuid() != 0:

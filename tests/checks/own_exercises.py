@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable
 from typing import Any
 
@@ -18,5 +19,15 @@ def own(check: Callable[..., Any], replay: Callable[..., Any] | None = None, **f
 
 
 def once_known(judge: Callable[[], Verdict]) -> Verdict:
-    """Repeat `judge` until its verdict is not *unknown*, which it can be on a busy machine."""
-    return until(judge, "a verdict", holds=lambda verdict: verdict.outcome is not Outcome.UNKNOWN)
+    """Repeat `judge` until its verdict is not *unknown*, which it can be on a busy machine.
+
+    Each repetition is a warning, so that pytest's summary counts them and shows their causes.
+    """
+
+    def is_known(verdict: Verdict) -> bool:
+        if verdict.outcome is Outcome.UNKNOWN:
+            warnings.warn(f"judged again after an unknown verdict: {verdict.summary}", stacklevel=1)
+        return verdict.outcome is not Outcome.UNKNOWN
+
+    first = judge()  # A slow first attempt must not use up the time for the others.
+    return first if is_known(first) else until(judge, "a verdict", holds=is_known)

@@ -1,8 +1,8 @@
 """Test the checks with model-written answers: a right one passes, and each mistake gets its diagnosis.
 
-For each exercise, one right answer is judged here at grading strength, and one wrong answer per misconception at
-notebook strength. The other answers take turns at grading strength (see tests/rotation.py). `bench answers` judges all
-stored answers, and tests/judging.py explains their file names.
+The default tier judges the answers that default_answers.txt lists, at notebook strength. `test --all` and
+`test --changed` judge every stored answer at grading strength, and one per misconception at notebook strength too.
+tests/judging.py explains the file names.
 """
 
 from __future__ import annotations
@@ -19,30 +19,31 @@ from labsupport.checks.nats import Streams
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Verdict
 from labsupport.view.cards import VerdictCard
-from tests.judging import TESTS, Judge, answer_files, exercises_of, is_right, misconception
-from tests.rotation import current_turn, share_of
+from tests.checks.own_exercises import once_known
+from tests.judging import TESTS, Judge, answer_files, default_answers, exercises_of, is_right, misconception
 
 
-def answers_to_judge() -> list:
-    """Return one right answer per exercise, one wrong answer per misconception, and a sample of all the others."""
-    everything = answer_files()
-    named = [path for path in everything if misconception(path) != ""]
-    fixed = set({(path.parent, misconception(path)): path for path in named}.values())
-    others = [path for path in everything if path not in fixed]
-    chosen = fixed.union(share_of(others, current_turn()))
+def pytest_generate_tests(metafunc):
+    if "full" not in metafunc.fixturenames:
+        return
+    runs = {(path, False) for path in default_answers()}
+    if metafunc.config.option.all or metafunc.config.option.changed:
+        everything = answer_files()
+        named = {(path.parent, misconception(path)): path for path in everything if misconception(path)}
+        runs |= {(path, False) for path in named.values()} | {(path, True) for path in everything}
     # The answers to one exercise run in the same process, so that they share its servers.
-    return [
+    cases = [
         pytest.param(
             path,
             exercise,
-            path not in fixed or misconception(path) is None,
-            id=f"{exercise.id}-{path.stem}",
+            full,
+            id=f"{exercise.id}-{path.stem}-{'grading' if full else 'notebook'}",
             marks=pytest.mark.xdist_group(exercise.id),
         )
-        for path in everything
-        if path in chosen
+        for path, full in sorted(runs)
         for exercise in exercises_of(path)
     ]
+    metafunc.parametrize(("path", "exercise", "full"), cases)
 
 
 @pytest.fixture(scope="module")
@@ -53,10 +54,9 @@ def judge():
 
 def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: Exercise | None = None) -> Verdict:
     exercise = exercise or catalogue.find(path.parent.name)
-    return judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=2, full=full)
+    return once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=2, full=full))
 
 
-@pytest.mark.parametrize(("path", "exercise", "full"), answers_to_judge())
 def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge):
     verdict = verdict_on(path, judge, full=full, exercise=exercise)
     assert is_right(verdict, misconception(path)), VerdictCard(verdict).text()

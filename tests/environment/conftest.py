@@ -23,6 +23,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PARTS = (
     "__init__.py",
     "__main__.py",
+    "build.py",
     "cli",
     "compat",
     "environment",

@@ -2,7 +2,7 @@
 
 import pytest
 
-from labsupport import locations
+from labsupport import build, locations
 from labsupport.grading.fingerprint import fingerprint
 
 COURSE_FILES = ("pyproject.toml", "lessons/idl/greeter.proto")
@@ -33,3 +33,18 @@ def test_a_changed_file_changes_the_fingerprint_of_an_installed_package(monkeypa
     before = fingerprint([])
     (course / name).write_text("changed")
     assert fingerprint([]) != before
+
+
+@pytest.mark.parametrize("name", ["labsupport/check.py", "labsupport/player.js", "solutions/00.ipynb", "docs/api.md"])
+def test_the_version_tells_two_builds_apart_but_ignores_a_learners_work(monkeypatch, tmp_path, name):
+    course = use_course(monkeypatch, tmp_path, installed=False)
+
+    def version_after_writing(path):
+        path.parent.mkdir(exist_ok=True)
+        path.write_text("changed")
+        return build.describe()
+
+    before = build.describe()
+    assert version_after_writing(course / "lessons" / "00.ipynb") == before
+    assert version_after_writing(course / "labsupport" / "__pycache__" / "check.pyc") == before
+    assert version_after_writing(course / name) != before

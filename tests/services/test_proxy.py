@@ -149,6 +149,7 @@ def test_a_connection_to_a_stopped_server_is_reset_once_the_client_sends_data(ec
     until(lambda: not proxy.links)
 
 
+@pytest.mark.own_process
 def test_a_closed_proxy_leaves_no_thread_port_or_connection(echo):
     before = threading.active_count()
     with Proxy(echo.url) as proxy, socket.create_connection(("127.0.0.1", proxy.port), WAIT_S) as client:

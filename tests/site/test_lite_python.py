@@ -6,7 +6,6 @@ import pytest
 from labsupport.checks.in_process import NEEDS_PROCESSES
 from labsupport.lessons import catalogue
 from tests.judging import TESTS, answer_files, misconception
-from tests.rotation import current_turn
 from tests.site.bare_pyodide import bare_pyodide
 
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises if not exercise.needs_servers]
@@ -49,12 +48,11 @@ def test_the_reference_solutions_pass_in_their_notebooks(in_browser, number):
 
 @pytest.mark.parametrize("exercise", EXERCISES, ids=lambda exercise: exercise.id)
 def test_a_wrong_answer_gets_its_diagnosis(in_browser, exercise):
-    """The answer changes with each commit to the package. `bench browser/answers` judges all of them."""
+    """This judges one answer, and `bench browser/answers` judges all of them."""
     paths = [path for path in answer_files(exercise.id) if misconception(path)]
-    first = current_turn() % len(paths)
-    for path in paths[first:] + paths[:first]:
+    for path in paths:
         verdict = in_browser("judge", exercise.id, path.read_text("utf-8"), SEED)
-        # The browser declines to judge nodes that share state, so the next answer takes the turn of such an answer.
+        # The browser declines to judge nodes that share state, so the next answer takes the place of such an answer.
         if verdict["summary"] != NEEDS_PROCESSES:
             break
     assert (verdict["outcome"], verdict["misconception"]) == ("fail", misconception(path)), path.name

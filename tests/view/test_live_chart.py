@@ -7,6 +7,7 @@ import threading
 import time
 
 import pika
+import pytest
 
 from labsupport import LiveChart, RabbitMQ
 from labsupport.view import live_chart, live_picture
@@ -79,6 +80,7 @@ def test_line_labels_do_not_overlap():
     assert places == [88.0, 75.0, 101.0, 30.0]
 
 
+@pytest.mark.own_process
 def test_a_chart_of_a_real_queue_shows_its_jobs_and_stops_with_the_broker():
     before = set(threading.enumerate())
     with RabbitMQ() as rabbit, pika.BlockingConnection(pika.URLParameters(rabbit.url)) as connection:

@@ -137,6 +137,7 @@ def test_a_failed_action_is_shown_as_escaped_text():
     assert "&lt;no&gt;" in panel._widget.page and "<no>" not in panel._widget.page
 
 
+@pytest.mark.own_process
 def test_the_panel_stops_with_its_service_and_keeps_the_last_node_states():
     before = set(threading.enumerate())
     servers = Servers("leader")

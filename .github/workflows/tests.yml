@@ -1,0 +1,57 @@
+# Runs the default tier of the test suite on each push, and the whole suite every week. See docs/contributing.md.
+name: Tests
+
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: "17 3 * * 0"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: tests-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  linux:
+    # A learner's fork or private repository also has this file. It runs there only if its owner opts in.
+    if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        options: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '[""]' ||
+          '["--all --part 1/6", "--all --part 2/6", "--all --part 3/6",
+          "--all --part 4/6", "--all --part 5/6", "--all --part 6/6"]') }}
+    steps:
+      - uses: actions/checkout@v5
+
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+
+      - name: Allow the user namespaces of the grader's sandbox
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+
+      - run: python3 -m labsupport test ${{ matrix.options }}
+
+  # This job tests what a learner does on a Mac. The grader's sandbox needs Linux.
+  macos:
+    if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
+    runs-on: macos-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+
+      - run: python3 -m labsupport fetch
+
+      - run: python3 -m labsupport test -n 2 -m "not long" tests/lessons/test_lessons.py tests/workspace

@@ -1,0 +1,45 @@
+"""Identify this build of the course by hashing its files, which works without Git and before anything is installed."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from pathlib import Path
+
+from labsupport import formats, locations
+
+
+def describe() -> str:
+    """Return the version with two hashes, as ``--version`` prints them.
+
+    The *code* hash is the same for a clone, a wheel and a learners' edition of one commit. The *build* hash also covers
+    the lessons, the manual and the package's data files, so it differs between those forms.
+    """
+    # Learners edit a checkout's lessons/. Its solutions/, or an edition's list of versions, identify the same text.
+    folders = (locations.PACKAGE, locations.COURSE / "solutions", locations.COURSE / "docs")
+    code = code_files()
+    everything = dict(code)
+    for folder in folders:
+        for path in folder.rglob("*"):
+            name = path.relative_to(folder.parent)
+            if path.is_file() and not any(part.startswith((".", "__pycache__")) for part in name.parts):
+                everything[name.as_posix()] = path
+    return f"labsupport {formats.VERSION} (code {digest(code)}, build {digest(everything)})"
+
+
+def code_files() -> dict[str, Path]:
+    """Return the course's files that can affect a verdict, by the paths that they have in a Git checkout."""
+    package = locations.PACKAGE
+    course = locations.COURSE
+    sources = [path for path in package.rglob("*.py") if not path.is_relative_to(package / "course_files")]
+    interfaces = [path for path in (course / "lessons" / "idl").glob("*") if path.suffix in (".proto", ".thrift")]
+    files = {path.relative_to(package.parent).as_posix(): path for path in sources}
+    return files | {path.relative_to(course).as_posix(): path for path in (*interfaces, *course.glob("pyproject.toml"))}
+
+
+def digest(files: Mapping[str, Path]) -> str:
+    """Return a hash of 12 hexadecimal digits over the names and the contents of some files."""
+    total = hashlib.sha256()
+    for name, path in sorted(files.items()):
+        total.update(name.encode() + hashlib.sha256(path.read_bytes()).digest())
+    return total.hexdigest()[:12]

@@ -1,0 +1,27 @@
+"""Define the options of the ``test`` command, which both its help and pytest need."""
+
+from __future__ import annotations
+
+import argparse
+import re
+from collections.abc import Callable
+
+EPILOG = (
+    "Without options, it runs every lesson on the real systems, right and wrong answers to every exercise, and the "
+    "tests of marks, isolation, updates and compatibility. Other arguments go to pytest, such as a file or -k NAME."
+)
+
+
+def add_options(add_tier: Callable[..., object], add: Callable[..., object]) -> None:
+    """Declare the options with two functions like `add_argument`. The first gets those that exclude each other."""
+    add_tier("--quick", action="store_true", help="only ruff, mypy, the layers and the fast tests; needs no server")
+    add_tier("--all", action="store_true", help="also every stored answer and the long tests; takes hours")
+    add_tier("--changed", metavar="REF", help="the tests and stored answers that the changes since REF can affect")
+    add("--part", type=_part, metavar="K/N", help="split the selected tests into N parts, and run part K")
+
+
+def _part(text: str) -> tuple[int, int]:
+    match = re.fullmatch(r"(\d+)/(\d+)", text)
+    if not match or not 1 <= int(match[1]) <= int(match[2]):
+        raise argparse.ArgumentTypeError(f"{text!r} is not a part; write K/N with K from 1 to N, such as 2/8")
+    return int(match[1]), int(match[2])

@@ -1,0 +1,60 @@
+"""Read the code behind a test file without importing it, because its libraries may not be installed yet."""
+
+from __future__ import annotations
+
+import ast
+import functools
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+@functools.cache
+def files_of(test: Path) -> frozenset[Path]:
+    """Return a test file, the conftest.py of its folder, and the modules of tests/ that they import at any depth.
+
+    The top-level conftest.py is left out, because every test has it.
+    """
+    return _reachable(test, ("tests",))
+
+
+@functools.cache
+def code_of(test: Path) -> str:
+    """Return the text of all `files_of` a test file."""
+    return "\n".join(path.read_text("utf-8") for path in sorted(files_of(test)))
+
+
+def libraries_of(test: Path) -> set[str]:
+    """Return the top-level names of all modules that importing a test file loads through the course's own code."""
+    return {name.partition(".")[0] for path in _reachable(test, ("tests", "labsupport")) for name in _imports(path)}
+
+
+def _reachable(test: Path, packages: tuple[str, ...]) -> frozenset[Path]:
+    found = set()
+    waiting = [test] if test.parent == ROOT / "tests" else [test, test.with_name("conftest.py")]
+    while waiting:
+        path = waiting.pop()
+        if path in found or not path.is_file():
+            continue
+        found.add(path)
+        for name in _imports(path):
+            if name.partition(".")[0] in packages:
+                module = ROOT.joinpath(*name.split("."))
+                waiting += [module.with_suffix(".py"), module / "__init__.py"]
+    return frozenset(found)
+
+
+@functools.cache
+def _imports(path: Path) -> list[str]:
+    """Return the dotted names that a file imports. The package's deferred imports install their own libraries."""
+    try:
+        tree = ast.parse(path.read_bytes())
+    except SyntaxError:
+        return []  # pytest reports the error when it imports the file.
+    names = []
+    for node in tree.body if path.is_relative_to(ROOT / "labsupport") else ast.walk(tree):
+        if isinstance(node, ast.Import):
+            names += [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom) and node.module:
+            names += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
+    return names

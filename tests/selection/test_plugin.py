@@ -1,0 +1,21 @@
+"""The tiers and their parts select what they promise, in a real run of pytest."""
+
+import subprocess
+import sys
+
+from tests.judging import answer_files, exercises_of
+from tests.selection.sources import ROOT
+
+
+def collected(*options):
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "tests/checks/test_answers.py", *options]
+    printed = subprocess.check_output(command, cwd=ROOT, text=True)
+    return [line.partition("[")[2] for line in printed.splitlines() if line.endswith("-grading]")]
+
+
+def test_the_parts_of_the_whole_suite_judge_every_stored_answer_exactly_once():
+    first = collected("--all", "--part", "1/2")
+    second = collected("--all", "--part", "2/2")
+    stored = [f"{exercise.id}-{path.stem}-grading]" for path in answer_files() for exercise in exercises_of(path)]
+    assert first and second
+    assert sorted(first + second) == sorted(stored)
