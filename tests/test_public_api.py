@@ -206,12 +206,14 @@ def test_the_examples_without_servers_run(docstrings, tmp_path):
     assert result.returncode == 0, result.stdout + result.stderr
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [name for name in NEED_SERVERS if name != "open_session"])
 def test_the_example_runs_against_real_servers(name, tmp_path):
     result = run_examples({name: describe("labsupport", name).docstring}, tmp_path)
     assert result.returncode == 0, result.stdout + result.stderr
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("lesson", LESSONS)
 def test_the_examples_of_a_lesson_run(lesson, tmp_path):
     """Each lesson gets its own interpreter, because different lessons have messages with the same name."""

@@ -81,6 +81,7 @@ def test_the_machine_description_omits_the_host_name():
     assert set(bench.machine()) == {"system", "release", "processor", "cores", "python"}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", bench.names())
 def test_a_benchmark_loads_without_the_optional_packages(name):
     """A fresh copy of the course has no optional packages, so a benchmark must not import them when it is loaded."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 START = """
@@ -37,6 +38,7 @@ with Assignment(kafka, "orders", group="billing") as picture:
 """
 
 
+@pytest.mark.long
 def test_assignment_updates_while_the_cell_runs_and_its_final_state_is_saved(open_notebook, screenshot):
     notebook = open_notebook(START, DRAW, "kafka.stop()")
     notebook.begin_all()

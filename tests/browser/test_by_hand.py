@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pathlib
 
+import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
@@ -66,6 +67,7 @@ def test_a_failed_check_opens_at_its_failing_step_and_can_be_rewound(open_notebo
     expect(view.get_by_role("status")).to_contain_text("Step 1 of")
 
 
+@pytest.mark.long
 def test_messages_can_be_delivered_dropped_and_rewound_by_mouse_and_keyboard(open_notebook, screenshot):
     notebook = open_notebook(PAIR, RAFT)
     assert notebook.run_all()

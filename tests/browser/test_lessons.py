@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import pathlib
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.lessons.shown import complaints, contradictions, verdicts
@@ -18,6 +19,7 @@ class Echoer(Node):
 """
 
 
+@pytest.mark.long
 def test_the_first_lesson_runs_to_the_end_with_its_exercises_not_started(open_notebook, screenshot):
     notebook = open_notebook(name=LESSON)
     completed = notebook.run_all()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 START = """
@@ -31,6 +32,7 @@ with LiveChart(broker, "jobs") as chart:
 """
 
 
+@pytest.mark.long
 def test_queue_chart_updates_while_the_cell_runs_and_its_final_state_is_saved(open_notebook, screenshot):
     notebook = open_notebook(START, DRAW, "broker.stop()")
     notebook.begin_all()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.browser.test_by_hand import RAFTS
@@ -18,6 +19,7 @@ Logs(world)
 """
 
 
+@pytest.mark.long
 def test_stepping_through_the_diagram_updates_the_log_view(open_notebook, screenshot):
     notebook = open_notebook(CELL)
     assert notebook.run_all()

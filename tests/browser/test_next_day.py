@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 PAGES = """
@@ -32,6 +33,7 @@ LATE = """AbortSignal.timeout = () => AbortSignal.abort();
     window.setTimeout = (what, ms, ...more) => later(what, ms === 100 ? 2500 : ms, ...more);"""
 
 
+@pytest.mark.long
 def test_a_reopened_notebook_shows_the_last_state_of_its_views_without_controls(open_notebook, screenshot):
     first = open_notebook(PAGES, *SHOWN)
     assert first.run_all()
@@ -62,6 +64,7 @@ def test_a_reopened_notebook_shows_the_last_state_of_its_views_without_controls(
     expect(page.locator(".lab-live button:visible")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_click_during_a_blocking_cell_does_not_mark_the_view_as_no_longer_live(open_notebook):
     asks = f"from labsupport import predict\n{SHOWN[0]}"
     notebook = open_notebook(asks, 'import time; time.sleep(10); print("it is over")')
@@ -76,6 +79,7 @@ def test_a_click_during_a_blocking_cell_does_not_mark_the_view_as_no_longer_live
     assert not page.evaluate("() => window.gaveUp")
 
 
+@pytest.mark.long
 def test_a_view_works_on_a_slow_page_and_survives_repeated_saves_without_a_run(open_notebook):
     notebook = open_notebook(PAGES.partition("store =")[0], SHOWN[2])
     page = notebook.page

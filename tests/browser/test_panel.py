@@ -5,6 +5,7 @@ from __future__ import annotations
 import pathlib
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -77,6 +78,7 @@ def test_a_real_leader_is_killed_from_the_panel_while_a_cell_waits(open_notebook
     expect(page.get_by_role("button", name=f"{first}: running")).to_be_visible()
 
 
+@pytest.mark.long
 def test_rerunning_a_cell_replaces_the_services_that_it_started(open_notebook):
     notebook = open_notebook(AGAIN, AGAIN)
     for expected in (["2 services\n", "4 services\n"], ["4 services\n", "4 services\n"]):
@@ -84,6 +86,7 @@ def test_rerunning_a_cell_replaces_the_services_that_it_started(open_notebook):
         assert [cell["outputs"][0]["text"] for cell in notebook.outputs()] == expected
 
 
+@pytest.mark.long
 def test_links_of_a_real_cluster_are_cut_by_mouse_and_restored_by_keyboard(open_notebook, screenshot):
     notebook = open_notebook(LINKS, CLOSED)
     page = notebook.page
@@ -110,6 +113,7 @@ def test_links_of_a_real_cluster_are_cut_by_mouse_and_restored_by_keyboard(open_
     expect(page.get_by_text("has been stopped")).to_be_visible()
 
 
+@pytest.mark.long
 def test_the_run_of_a_failing_check_is_drawn_and_can_be_stepped_through(open_notebook, screenshot):
     check = 'from labsupport import check\ncheck("00.2", Pinger)'
     notebook = open_notebook(WRONG.read_text("utf-8"), check, HISTORY)

@@ -225,6 +225,7 @@ def test_an_exported_diagram_is_interactive_without_a_kernel(page, trace, tmp_pa
     assert place(page) == 0
 
 
+@pytest.mark.long
 def test_the_diagram_is_interactive_in_jupyterlab_and_its_keys_do_not_change_the_active_cell(open_notebook, screenshot):
     notebook = open_notebook(CELL, "print('next')")
     assert notebook.run_all()

@@ -7,6 +7,8 @@ tests/judging.py explains the file names.
 
 from __future__ import annotations
 
+import functools
+import json
 import pathlib
 
 import pytest
@@ -16,11 +18,17 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.child import Child
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.nats import Streams
+from labsupport.grading.assembly.assemble import Pristine
+from labsupport.grading.assembly.notebooks import read
+from labsupport.grading.execution import worker
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Verdict
 from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import once_known
 from tests.judging import TESTS, Judge, answer_files, default_answers, exercises_of, is_right, misconception
+
+RELEASE = TESTS / "releases" / "998f4f2"
+RELEASED_EXERCISES = json.loads((RELEASE / "points.json").read_text("utf-8"))
 
 
 def pytest_generate_tests(metafunc):
@@ -62,6 +70,20 @@ def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge):
     assert is_right(verdict, misconception(path)), VerdictCard(verdict).text()
 
 
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.xdist_group(name)) for name in RELEASED_EXERCISES]
+)
+def test_the_solution_of_an_earlier_release_passes(name, judge):
+    exercise = catalogue.find(name)
+    lesson = catalogue.lesson(name[:2])
+    cells, _ = read((RELEASE / f"{lesson.notebook}.ipynb").read_bytes())
+    (assembled,) = [one for one in Pristine.of(lesson).assemble(cells) if one.exercise == name]
+    define = functools.partial(worker._define, cells=assembled.parts, path=lesson.modules(), cell_s=120)
+    verdict = once_known(lambda: judge.verdict(exercise, Answer(exercise.takes, "pickle", b"", prepare=define), seed=2))
+    assert is_right(verdict, None), VerdictCard(verdict).text()
+
+
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("exercise", "mistake"),
     [

@@ -105,6 +105,7 @@ def test_a_part_may_derive_from_another_class_of_the_learner():
     assert "Persistence: yours" in kind.__doc__ and issubclass(kind, raft.Raft)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind, lost", [(figure_8.Hasty, True), (raft.Raft, False)], ids=["hasty", "right"])
 def test_figure_8_is_found_in_a_raft_that_counts_old_entries_and_in_no_other(kind, lost):
     clients, properties = {"scribe": figure_8.Scribe}, [figure_8.SameEntries]

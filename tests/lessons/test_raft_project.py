@@ -74,6 +74,7 @@ def test_the_contract_explains_a_wrong_argument(mistake, explanation):
 # ------------------------------------------------------------------------------------------------ the checks
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("path", COMPLETE_RAFTS, ids=lambda path: path.stem)
 def test_a_raft_of_another_design_passes_every_milestone(path):
     verdicts = [verdict_on(exercise, path) for exercise in MILESTONES]

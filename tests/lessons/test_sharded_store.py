@@ -63,6 +63,7 @@ def test_the_supplied_raft_explains_that_it_has_no_sessions():
         World(SuppliedRaft, nodes=1, clients={"c1": Client}).run(1.0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("exercise", MILESTONES, ids=lambda exercise: exercise.id)
 def test_the_store_passes_on_a_raft_from_lesson_17(exercise):
     raft = importlib.import_module("tests.right_answers.17.pre_vote_read_index").RaftNode

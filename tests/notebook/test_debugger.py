@@ -98,6 +98,7 @@ def test_the_view_opens_at_the_failure_and_can_be_rewound():
     assert "data-auto" not in view.controls()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("exercise", SIMULATED, ids=lambda exercise: exercise.id)
 def test_a_failure_of_each_simulated_exercise_can_be_rewound(exercise):
     path = next(path for path in answer_files(exercise.id) if misconception(path))

@@ -1,6 +1,7 @@
 """Run and grade the solved notebooks of an earlier release against the current package."""
 
 from __future__ import annotations
+import pytest
 
 import pathlib
 import shutil
@@ -9,6 +10,16 @@ from labsupport.grading import grade
 from labsupport.grading.results import Mark
 from tests.lessons.kernel import ROOT, opened
 from tests.lessons.shown import complaints
+
+
+def each_notebook(paths: list[pathlib.Path], by_default: tuple[str, ...]) -> pytest.MarkDecorator:
+    """Parametrize a test by `path`. It is long unless "RELEASE/NOTEBOOK" starts with one of `by_default`."""
+    names = {path: f"{path.parent.name}/{path.stem}" for path in paths}
+    cases = [
+        pytest.param(path, id=name, marks=() if name.startswith(by_default) else pytest.mark.long)
+        for path, name in names.items()
+    ]
+    return pytest.mark.parametrize("path", cases)
 
 
 def errors_outside_checks(notebook: pathlib.Path, tmp_path: pathlib.Path) -> list[str]:

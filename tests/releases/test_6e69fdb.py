@@ -17,7 +17,7 @@ from labsupport.compat.notebook import OLD_CASE_TITLES
 from labsupport.lessons import catalogue
 from labsupport.view.cards import VERDICT_MIME
 from tests.lessons.kernel import opened, scratch  # noqa: F401
-from tests.releases.notebooks import errors_outside_checks, marks_of
+from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
 
 RELEASE = pathlib.Path(__file__).with_name("6e69fdb")
 NOTEBOOKS = sorted(RELEASE.glob("*.ipynb"))
@@ -54,7 +54,7 @@ def test_replay_runs_the_case_that_an_old_title_selects():
     assert old.trace.of_kind("partition") and old.trace.digest() == current.trace.digest()
 
 
-@every_notebook
+@each_notebook(NOTEBOOKS, by_default=("6e69fdb/00", "6e69fdb/03", "6e69fdb/04"))
 @pytest.mark.usefixtures("scratch")
 def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []

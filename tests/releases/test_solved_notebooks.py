@@ -16,7 +16,7 @@ from labsupport.grading.assembly import similarity
 from labsupport.lessons import catalogue
 from tests.lessons.kernel import scratch  # noqa: F401
 from tests.releases.fingerprints import released_runs
-from tests.releases.notebooks import errors_outside_checks, marks_of
+from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
 
 FOLDER = pathlib.Path(__file__).parent
 TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264}
@@ -68,13 +68,14 @@ def test_the_similarity_search_knows_the_code_that_the_release_gave_out():
     assert json.loads(similarity.RELEASED_RUNS.read_text("utf-8")) == released_runs()
 
 
-@every_notebook
+@each_notebook(NOTEBOOKS, by_default=("998f4f2/02", "998f4f2/10", "aa70063/00"))
 @pytest.mark.usefixtures("scratch")
 def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []
 
 
-@every_notebook
+# By default, tests/checks/test_answers.py judges the other solutions of 998f4f2, at notebook strength.
+@each_notebook(NOTEBOOKS, by_default=("aa70063/", "998f4f2/00"))
 def test_a_released_notebook_gets_full_marks(path, tmp_path):
     assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
 

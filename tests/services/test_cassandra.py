@@ -32,6 +32,7 @@ def test_only_the_first_of_two_conditional_inserts_is_applied(service, table):
     client.cluster.shutdown()
 
 
+@pytest.mark.long
 def test_acknowledged_writes_survive_a_kill_and_a_restart(service, table):
     client = open_session(service.url)
     client.execute(f"INSERT INTO {table} (k, v) VALUES ('a', '1')")

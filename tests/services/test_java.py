@@ -134,6 +134,7 @@ def test_a_cgroup_limit_that_is_too_low_is_named(monkeypatch):
     assert "limited to 512 MB" in caught.value.cause
 
 
+@pytest.mark.long
 def test_a_broker_that_runs_out_of_memory_is_diagnosed_and_can_be_restarted():
     with Kafka() as service, contextlib.ExitStack() as held:
         for _ in range(3):

@@ -170,6 +170,7 @@ time.sleep(600)
         until(lambda: not segments_created_by(pid), "the shared memory to be removed")
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not conda_forge.source("postgresql"), reason="conda-forge's build is not locked for this platform")
 def test_a_machine_without_postgresql_gets_it_from_conda_forge_into_a_private_cache(tmp_path, monkeypatch, psycopg):
     tmp_path.chmod(0o700)

@@ -35,6 +35,7 @@ VIOLATED_PROPERTY = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", VIOLATED_PROPERTY)
 def test_a_raft_bug_is_found_and_shrunk_to_a_replayable_counterexample(name, raft, scenario):
     done = explore(raft(f"wrong/{name}").Wrong, **scenario, states=0, schedules=200)

@@ -170,6 +170,7 @@ def test_worker_processes_run_the_batches_before_the_first_failure():
     assert totals.schedules == totals.reached["started"] == 32
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("properties", [[], [FailsWithSeed40]])
 def test_the_result_of_a_search_does_not_depend_on_the_number_of_cores(properties):
     children = set(multiprocessing.active_children())

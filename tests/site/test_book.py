@@ -85,6 +85,7 @@ def test_the_panel_is_a_recording_of_a_real_failover(open_page):
     expect(page.locator("article")).not_to_contain_text("Click the leader")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("kind", "caption"), [("simulation", "Step 2 of"), ("sliders", "loss 0.475")])
 def test_other_live_views_are_recordings_with_several_frames(open_page, kind, caption):
     recording = open_page(START).locator(f".lab-recording[data-kind={kind}]")
@@ -92,6 +93,7 @@ def test_other_live_views_are_recordings_with_several_frames(open_page, kind, ca
     expect(recording.locator(".lab-frame:visible .lab-frame-caption")).to_contain_text(caption)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("path", [START, RAFT])
 def test_the_diagram_players_are_interactive(open_page, path):
     page = open_page(path)
@@ -105,6 +107,7 @@ def test_the_diagram_players_are_interactive(open_page, path):
         expect(player.locator(".lab-st-told")).not_to_have_text(first_event, use_inner_text=True)
 
 
+@pytest.mark.long
 def test_search_works_on_a_phone(open_page):
     page = open_page("", **PHONE)
     page.locator(".nav-overlay-icon").tap()
@@ -114,6 +117,7 @@ def test_search_works_on_a_phone(open_page):
     expect(page.get_by_role("heading", name="The two generals problem")).to_be_in_viewport()
 
 
+@pytest.mark.long
 def test_the_theme_switch_also_changes_the_diagrams(open_page):
     page = open_page("", color_scheme="light")
     expect(page.locator("body")).to_have_attribute("data-jp-theme-light", "true")
@@ -122,6 +126,7 @@ def test_the_theme_switch_also_changes_the_diagrams(open_page):
     expect(page.locator(".lab-st").first).to_have_css("color", "rgb(220, 222, 225)")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "path",
     [
@@ -147,6 +152,7 @@ def test_a_page_is_small_and_fits_every_screen(site, open_page, path):
         assert page.evaluate(CLIPPED_CODE) == [], width
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("path", "options"),
     [

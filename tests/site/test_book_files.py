@@ -98,6 +98,7 @@ def test_a_check_links_to_the_browser_edition_only_if_it_runs_there(tmp_path, nu
     assert f'href="{target}' in cells[first_check + 1].source
 
 
+@pytest.mark.long
 def test_a_book_without_the_browser_edition_does_not_link_to_it(site, tmp_path):
     lesson = catalogue.lesson("00")
     recorded = [(lesson, recordings.record(lesson, site.cache))]

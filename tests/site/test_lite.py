@@ -104,6 +104,7 @@ def test_lesson_00_runs_is_solved_survives_a_reload_and_is_graded(site, open_pag
     assert grade(tmp_path / "class", "00.2") == {"00.2": catalogue.find("00.2").points}
 
 
+@pytest.mark.long
 def test_exercise_10_2_is_solved_survives_a_reload_and_is_graded(open_page, tmp_path):
     notebook = open_lesson(open_page, "10")
     notebook.select("x-10-2")

@@ -25,6 +25,7 @@ def code_cells(path):
     return [cell for cell in nbformat.read(path, 4).cells if cell.cell_type == "code"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("lesson", catalogue.lessons(), ids=lambda lesson: lesson.number)
 def test_every_cell_of_an_unsolved_lesson_runs_or_is_replaced(in_browser, lesson):
     cells = code_cells(catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb")
@@ -35,6 +36,7 @@ def test_every_cell_of_an_unsolved_lesson_runs_or_is_replaced(in_browser, lesson
         assert ("Not checked." if exercise.needs_servers else f"NOT STARTED {exercise.id}") in texts[exercise.call]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("number", sorted({exercise.id[:2] for exercise in EXERCISES}))
 def test_the_reference_solutions_pass_in_their_notebooks(in_browser, number):
     lesson = catalogue.lesson(number)
@@ -46,6 +48,7 @@ def test_the_reference_solutions_pass_in_their_notebooks(in_browser, number):
         assert exercise.needs_servers or f"PASS {exercise.id}" in texts[exercise.call], texts[exercise.call]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("exercise", EXERCISES, ids=lambda exercise: exercise.id)
 def test_a_wrong_answer_gets_its_diagnosis(in_browser, exercise):
     """This judges one answer, and `bench browser/answers` judges all of them."""

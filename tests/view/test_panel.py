@@ -66,6 +66,7 @@ def says(panel: Panel, words: str) -> None:
     until(lambda: words in page(panel), words)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", SAYS, ids=lambda kind: kind.__name__)
 def test_every_system_has_a_panel_with_node_status_and_memory_use(kind):
     with kind(nodes=1 if kind in (Cassandra, RabbitMQ) else 3) as service:
