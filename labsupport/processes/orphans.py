@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.errors import SetupError, disk_errors_explained
-from labsupport.processes import reaper
+from labsupport.processes import platforms, reaper
 
 
 class _Reaper:
@@ -79,6 +79,8 @@ class _Reaper:
 
     def _start(self) -> None:
         environment = {key: value for key, value in os.environ.items() if key != reaper.MARKER}
+        # The reaper must read start times from the same source as this process, even if `os.environ` has changed.
+        environment[reaper.PORTABLE_VARIABLE] = "0" if reaper.HAVE_PROC else "1"
         # The reaper inherits the signal mask, so blocking the termination signals here protects it from the moment it
         # starts.
         before = signal.pthread_sigmask(signal.SIG_BLOCK, reaper.DEAF)
@@ -102,10 +104,9 @@ class _Reaper:
 @functools.cache
 def machine() -> str:
     """Return eight hexadecimal digits that identify this machine and, on Linux, the PID namespace."""
-    try:
-        namespace = os.readlink("/proc/self/ns/pid")
-    except OSError:
-        namespace = ""
+    # Start times from /proc and from `ps` are not comparable. The namespace is known only with /proc, so processes that
+    # use different sources get different digits, and leave each other's directories alone.
+    namespace = platforms.pid_namespace()
     return f"{zlib.crc32(f'{os.uname().nodename} {namespace}'.encode()):08x}"
 
 

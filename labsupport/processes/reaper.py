@@ -44,13 +44,16 @@ import subprocess
 import sys
 import threading
 import time
+from datetime import datetime, timezone
 
 # This environment variable marks a process for cleanup. It lists the identity ("PID-STARTTIME") of each Python process
 # that the marked process must not outlive, separated by ":".
 MARKER = "LAB_GUARD"
 DEAF = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 OURS = re.compile(r"lab-(?P<machine>[0-9a-f]{8})-(?P<identity>(?P<pid>\d+)-(?P<start>\d+))-")
-HAVE_PROC = os.path.isdir("/proc/self")
+MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+PORTABLE_VARIABLE = "LAB_PORTABLE"  # See `platforms`.
+HAVE_PROC = os.path.isdir("/proc/self") and os.environ.get(PORTABLE_VARIABLE) != "1"
 
 
 def start_time(pid: int) -> int:
@@ -61,11 +64,16 @@ def start_time(pid: int) -> int:
                 return int(file.read().rpartition(b")")[2].split()[19])
         except (OSError, IndexError):
             return 0
+    # Every process must compute the same number, whatever its time zone and locale. Otherwise it would conclude that a
+    # running owner had exited, and remove that owner's directories.
     shown = subprocess.run(
-        ["ps", "-o", "lstart=", "-p", str(pid)], capture_output=True, env={"LC_ALL": "C"}, check=False
+        ["ps", "-o", "lstart=", "-p", str(pid)], capture_output=True, env={"LC_ALL": "C", "TZ": "UTC0"}, check=False
     )
     try:
-        return int(time.mktime(time.strptime(shown.stdout.decode().strip())))
+        _, month, *numbers = shown.stdout.decode().replace(":", " ").split()
+        day, hour, minute, second, year = map(int, numbers)
+        started = datetime(year, MONTHS.index(month) + 1, day, hour, minute, second, tzinfo=timezone.utc)
+        return int(started.timestamp())
     except ValueError:
         return 0
 

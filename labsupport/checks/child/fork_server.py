@@ -28,7 +28,7 @@ from typing import NamedTuple, NoReturn
 
 from labsupport.checks.child.main import main
 from labsupport.checks.child.process import child_environment, launch_process
-from labsupport.processes import orphans
+from labsupport.processes import orphans, platforms
 from labsupport.processes.forked import MOST_FDS, ForkedProcess, place_descriptors, reap
 from labsupport.processes.owned import OwnedProcess
 
@@ -71,7 +71,7 @@ class ForkServer(contextlib.AbstractContextManager["ForkServer"]):
         return launch_process(directory, report, fds)
 
     def __enter__(self) -> ForkServer:
-        if sys.platform == "linux":
+        if platforms.START_METHOD == "fork":
             try:
                 self._socket = self._start()
             except BaseException:
