@@ -33,14 +33,14 @@ services:
     healthcheck: {test: ["CMD-SHELL", "valkey-cli ping | grep -q PONG"], interval: 1s, retries: 60}
 
   rabbitmq:
-    image: rabbitmq:4.2.5
+    image: rabbitmq:4.3.6
     user: rabbitmq  # A health check that ran as root could create an Erlang cookie that the server cannot read.
     environment: {RABBITMQ_DEFAULT_USER: lab, RABBITMQ_DEFAULT_PASS: lab}
     ports: ["127.0.0.1:5672:5672"]
     healthcheck: {test: ["CMD", "rabbitmq-diagnostics", "-q", "check_port_connectivity"], interval: 3s, timeout: 20s, retries: 40}
 
   etcd:
-    image: quay.io/coreos/etcd:v3.4.23
+    image: gcr.io/etcd-development/etcd:v3.7.4
     command:
       - /usr/local/bin/etcd
       - --listen-client-urls=http://0.0.0.0:2379
@@ -133,7 +133,7 @@ services:
   # Their ports are open to other machines, so they refuse to start unless GRADING_PASSWORD is set.
   grading-broker:
     profiles: [grading]
-    image: rabbitmq:4.2.5
+    image: rabbitmq:4.3.6
     user: rabbitmq
     hostname: grading-broker  # RabbitMQ finds its stored queues by the host name.
     environment: {RABBITMQ_DEFAULT_USER: grading, RABBITMQ_DEFAULT_PASS: "${GRADING_PASSWORD:-}"}

@@ -76,7 +76,6 @@ import collections
 import contextlib
 import functools
 import itertools
-import pathlib
 import socket
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -89,6 +88,7 @@ from labsupport.checks.child.peer import Peer, run_with_peer
 from labsupport.checks.lanes import can_use_lanes, play_concurrently
 from labsupport.checks.run import Misconception, Named, Run, proved, situations
 from labsupport.checks.wiretap import Kind, Stop, WireEvent, Wiretap
+from labsupport.processes import platforms
 
 T = TypeVar("T")
 Self = TypeVar("Self", bound="Stage")
@@ -553,9 +553,6 @@ class _ProgressTimer:
 
     Both exclude the time in which the learner's process was waiting for a CPU.
 
-    Linux reports the nanoseconds that a process has spent waiting for a CPU in the second field of
-    `/proc/PID/schedstat`. On other systems, that time cannot be excluded.
-
     Attributes:
         elapsed_s: The time in which the process could have run since the wait began.
         starved_s: The time in which the process was waiting for a CPU.
@@ -567,11 +564,10 @@ class _ProgressTimer:
         self._wire = wire
         self._who = who
         self._silence_s = silence_s
-        self._schedstat = pathlib.Path(f"/proc/{actor.pid}/schedstat")
+        self._cpu_wait = platforms.CpuWait(actor.pid)
         self._events_seen = len(wire.events)
         # Ignore events from before this process started, because an earlier process may have had the same name.
         self._has_connected = any(event.who == who and event.at > actor.began for event in wire.events)
-        self._starved_at_start_s = self._read_starved_s()
         self._updated_at = time.monotonic()
         self._idle_s = 0.0
         self._grace_s = GRACE_PERIOD_S
@@ -585,7 +581,7 @@ class _ProgressTimer:
     def update(self) -> None:
         """Advance the timer by the time since the last call. Reset the idle time if there was new network traffic."""
         now = time.monotonic()
-        starved_s = max(self.starved_s, self._read_starved_s() - self._starved_at_start_s)
+        starved_s = self._cpu_wait.read_s()
         usable_s = max(0.0, min(now - self._updated_at, MAX_POLL_GAP_S) - (starved_s - self.starved_s))
         self._updated_at = now
         self.starved_s = starved_s
@@ -608,9 +604,3 @@ class _ProgressTimer:
         self._idle_s -= grace_s
         self.elapsed_s -= grace_s
         return grace_s > 0
-
-    def _read_starved_s(self) -> float:
-        try:
-            return int(self._schedstat.read_text().split()[1]) / 1e9
-        except (OSError, IndexError):  # The process has exited, or this system is not Linux.
-            return 0.0

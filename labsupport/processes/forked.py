@@ -9,7 +9,6 @@ status through a pipe.
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import os
 import select
 import signal
@@ -19,7 +18,8 @@ from labsupport.processes import orphans
 from labsupport.processes.owned import OwnedProcess
 
 POLL_INTERVAL_S = 0.2  # `wait` tests this often whether another thread has already read the exit status.
-HIGH = 400  # The file descriptors that the course's processes use are all below this number.
+# A fork server's own descriptors are below this number, because it passes them to `select`.
+FD_SETSIZE = 1024
 MOST_FDS = 64
 
 
@@ -78,11 +78,27 @@ def reap(statuses: dict[int, int]) -> bool:
 
 
 def place_descriptors(wanted: dict[int, int]) -> None:
-    """Renumber this process's file descriptors, and close the others. `wanted` maps each new number to the old one."""
-    # The wanted descriptors are first copied to numbers from here upward, so that all lower ones can be closed.
-    above = max(HIGH, *wanted) + 1
-    high = {number: fcntl.fcntl(fd, fcntl.F_DUPFD, above) for number, fd in wanted.items()}
-    os.closerange(3, above)
-    for number, fd in high.items():
-        os.dup2(fd, number)
-    os.closerange(above, above + 2 * MOST_FDS)
+    """Renumber this process's file descriptors. `wanted` maps each new number to the old one.
+
+    All others are closed, except for the standard streams. Only the lowest free numbers are used on the way, so this
+    works under any limit on open files that permits the wanted numbers and a copy of each.
+    """
+    _close_all_except(set(wanted.values()))
+    copies = {}
+    for number, fd in wanted.items():
+        copy = os.dup(fd)
+        while copy in wanted:  # This copy would be overwritten. It stays open, so the next one gets another number.
+            copy = os.dup(fd)
+        copies[number] = copy
+    for number, copy in copies.items():
+        os.dup2(copy, number)
+    for fd in {*copies.values(), *(old for old in wanted.values() if old > 2)} - wanted.keys():
+        os.close(fd)
+
+
+def _close_all_except(kept: set[int]) -> None:
+    first = 3
+    for fd in sorted(fd for fd in kept if fd > 2):
+        os.closerange(first, fd)
+        first = fd + 1
+    os.closerange(first, max(FD_SETSIZE, first + MOST_FDS))

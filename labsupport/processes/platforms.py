@@ -8,17 +8,32 @@ Python starts selects it on Linux too, which is how the tests run it.
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
+import subprocess
 import sys
+import time
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from labsupport.processes import reaper
+
+if TYPE_CHECKING:
+    import psutil
 
 PORTABLE_VARIABLE = reaper.PORTABLE_VARIABLE
 PORTABLE = sys.platform != "linux" or not reaper.HAVE_PROC
 # This is how worker processes start. On macOS, it is not safe to fork a process that has loaded system frameworks.
 START_METHOD = "spawn" if PORTABLE else "fork"
+
+# These are thread states, as `ps` and /proc abbreviate them. macOS reports a long sleep as "I".
+RUNNABLE = frozenset("R")
+SLEEPING = frozenset("SI")
+STOPPED = frozenset("T")
+
+SAMPLE_INTERVAL_S = 0.5  # Each sample of the portable `CpuWait` runs `ps`, so it cannot be taken at every poll.
+MAX_WAITING_SHARE = 0.95  # The estimate leaves some time over, so that a timeout that excludes waiting still expires.
 
 
 def open_pidfd(pid: int) -> int | None:
@@ -49,11 +64,96 @@ def pid_namespace() -> str:
         return ""
 
 
-def cpu_wait_s(pid: int) -> float | None:
-    """Return how long the process's main thread has waited for a CPU in total, or None if that is not known."""
+def cpu_time_s(pid: int) -> float:
+    """Return the CPU time that a process and its running descendants have used."""
+    import psutil  # This import is deferred because it takes longer than many checks.
+
+    total_s = 0.0
+    for process in _with_descendants(pid):
+        with contextlib.suppress(psutil.Error):
+            total_s += sum(process.cpu_times()[:2])
+    return total_s
+
+
+def thread_states(*pids: int) -> set[str]:
+    """Return the states that the threads of these processes are in. The set is empty if they cannot be observed."""
     if PORTABLE:
-        return None
+        return _states_from_ps(pids)
+    states = set()
+    for pid in pids:
+        with contextlib.suppress(OSError):  # The process or a thread may exit at any moment.
+            for thread in Path(f"/proc/{pid}/task").iterdir():
+                with contextlib.suppress(OSError, IndexError):
+                    states.add((thread / "stat").read_bytes().rpartition(b")")[2].split()[0].decode())
+    return states
+
+
+class CpuWait:
+    """A stopwatch for the time in which a process is ready to run but has to wait for a CPU.
+
+    Linux counts that time for the main thread, in /proc/PID/schedstat. Elsewhere it is estimated from samples: while
+    the process or a descendant is runnable, any time that they do not spend on a CPU counts as waiting.
+    """
+
+    def __init__(self, pid: int) -> None:
+        self._pid = pid
+        self._waited_s = 0.0
+        self._counted_at_start_s = self._counted_s()
+        self._read_at = time.monotonic()
+        self._sampled_at = self._read_at
+        self._cpu_time_s: float | None = None
+        self._waiting_share = 0.0
+
+    def read_s(self) -> float:
+        """Return the waiting time since this object was created. Call it several times per second."""
+        if self._counted_at_start_s is None:
+            self._estimate()
+        elif (counted_s := self._counted_s()) is not None:
+            self._waited_s = counted_s - self._counted_at_start_s
+        return self._waited_s
+
+    def _counted_s(self) -> float | None:
+        if PORTABLE:
+            return None
+        try:
+            return int(Path(f"/proc/{self._pid}/schedstat").read_bytes().split()[1]) / 1e9
+        except (OSError, IndexError):  # The process has exited, or the kernel keeps no such statistics.
+            return None
+
+    def _estimate(self) -> None:
+        now = time.monotonic()
+        self._waited_s += self._waiting_share * (now - self._read_at)
+        self._read_at = now
+        if now - self._sampled_at < SAMPLE_INTERVAL_S:
+            return
+        used_s = cpu_time_s(self._pid)
+        self._waiting_share = 0.0
+        if self._cpu_time_s is not None:
+            pids = [process.pid for process in _with_descendants(self._pid)]
+            if thread_states(*pids) & RUNNABLE:
+                running_share = (used_s - self._cpu_time_s) / (now - self._sampled_at)
+                self._waiting_share = min(max(0.0, 1 - running_share), MAX_WAITING_SHARE)
+        self._cpu_time_s = used_s
+        self._sampled_at = now
+
+
+def _with_descendants(pid: int) -> list[psutil.Process]:
+    import psutil
+
     try:
-        return int(Path(f"/proc/{pid}/schedstat").read_bytes().split()[1]) / 1e9
-    except (OSError, IndexError):
-        return None
+        process = psutil.Process(pid)
+        return [process, *process.children(recursive=True)]
+    except psutil.Error:
+        return []
+
+
+def _states_from_ps(pids: tuple[int, ...]) -> set[str]:
+    """Read thread states from `ps`, because macOS does not let psutil inspect the threads of another process."""
+    # On macOS, a process has the state of its most active thread. On Linux, the threads must be listed one by one.
+    each_thread = ["-L"] if os.uname().sysname == "Linux" else []
+    command = ["ps", *each_thread, "-o", "state=", "-p", ",".join(map(str, pids))]
+    try:
+        shown = subprocess.run(command, capture_output=True, text=True, env={"LC_ALL": "C"}, check=False)
+    except OSError:
+        return set()
+    return {state[0] for state in shown.stdout.split()}

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import signal
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from labsupport.errors import LearnerError, ServiceError
-from labsupport.processes import reaper, user_packages
+from labsupport.processes import platforms, reaper, user_packages
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services.base import Service, start_all
 from labsupport.services.node import ServiceNode
@@ -19,6 +20,25 @@ from labsupport.services.probes import NotYet
 
 if TYPE_CHECKING:
     import celery
+
+# A spawned pool process first imports the application. Celery's default of 4 s is too short for that on a busy machine.
+POOL_START_TIMEOUT_S = 60
+
+
+def pool_processes(worker_pid: int, *, recursive: bool = False) -> list[int]:
+    """Return the IDs of a Celery worker's pool processes, and with `recursive` those of their descendants too.
+
+    A worker that spawns its pool has one more child, which tracks semaphores. The worker exits if that child is killed.
+    """
+    import psutil
+
+    found = []
+    with contextlib.suppress(psutil.Error):
+        for child in psutil.Process(worker_pid).children(recursive=recursive):
+            with contextlib.suppress(psutil.NoSuchProcess):
+                if not re.search(r"\.(semaphore|resource)_tracker import main", " ".join(child.cmdline())):
+                    found.append(child.pid)
+    return found
 
 
 class ApplicationError(LearnerError, ServiceError):
@@ -31,7 +51,7 @@ class CeleryWorker(ServiceNode):
     @property
     def pool(self) -> list[int]:
         """The process IDs of the worker's pool."""
-        return self._children()
+        return pool_processes(self.pid) if self.pid else []
 
     def kill_pool(self) -> None:
         """Kill the worker's pool processes with SIGKILL, interrupting their tasks. The worker starts new ones."""
@@ -173,6 +193,8 @@ class CeleryWorkers(Service):
             # startup.
             *("--without-gossip", "--without-mingle", "--without-heartbeat"),
         ]
+        if platforms.START_METHOD == "spawn":
+            argv += _options_for_spawning(app_name)
         variables = {
             "PYTHONPATH": os.pathsep.join(filter(None, [app_directory, *user_packages.variables().values()])),
             "PYTHONUNBUFFERED": "1",
@@ -190,3 +212,13 @@ class CeleryWorkers(Service):
         answer = self._app.control.ping(destination=[self._name_of(node.name)], timeout=max(timeout_s, 0.2))
         if not answer:
             raise NotYet(f"{node.name} has not responded to a ping")
+
+
+def _options_for_spawning(app_name: str) -> list[str]:
+    """Return the last arguments of a worker whose pool processes start as new interpreters."""
+    # Celery imports only the modules that define the tasks' functions. That registers nothing if the application's
+    # module creates its tasks by calling a function from elsewhere.
+    module, _, attribute = app_name.partition(":")
+    is_module = bool(module) and (bool(attribute) or "." not in module)  # "tasks.app" may name an attribute.
+    include = ["--include", module] if is_module else []
+    return [*include, "--", "worker.pool_start_method=spawn", f"worker.proc_alive_timeout={POOL_START_TIMEOUT_S}"]

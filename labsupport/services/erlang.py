@@ -21,7 +21,14 @@ from labsupport.services.node import environment
 from labsupport.services.pins import numbers
 
 RABBITMQ_HOMES = ("/usr/lib/rabbitmq/lib/rabbitmq_server-*", "/opt/homebrew/opt/rabbitmq", "/usr/local/opt/rabbitmq")
-ERLANG_HOMES = ("/usr/lib/erlang", "/opt/homebrew/lib/erlang", "/usr/local/lib/erlang")
+# Homebrew does not link a versioned formula such as erlang@28 into its `lib` or `bin`.
+ERLANG_HOMES = (
+    "/usr/lib/erlang",
+    "/opt/homebrew/opt/erlang@*/lib/erlang",
+    "/opt/homebrew/lib/erlang",
+    "/usr/local/opt/erlang@*/lib/erlang",
+    "/usr/local/lib/erlang",
+)
 # For these RabbitMQ versions, `prepare` speeds up the boot by shortening the module lists in Erlang's .app files. That
 # is safe, because these versions are known to scan the listed modules only for rabbit_* attributes.
 SHORTENED = ("3.10.",)
@@ -35,19 +42,33 @@ def find(path: str, rabbitmq: str = "") -> str:
 
     Args:
         path: the value of PATH.
-        rabbitmq: the path of `rabbitmq-server`. An Erlang in the same directory belongs to it, and is preferred.
+        rabbitmq: the path of `rabbitmq-server`. The Erlang that was installed with it is preferred, because each
+            release of RabbitMQ runs on only a few versions of Erlang.
     """
-    beside = shutil.which("erl", path=os.path.dirname(rabbitmq))
-    erl = os.path.realpath(beside or programs.on_path("erl", path) or "")
+    roots = _named_in_defaults(rabbitmq)
+    for erl in (shutil.which("erl", path=os.path.dirname(rabbitmq)), programs.on_path("erl", path)):
+        if erl:
+            roots.append(os.path.dirname(os.path.dirname(os.path.realpath(erl))))
     # Also search the usual installation directories. With a version manager such as asdf or mise, `erl` is a wrapper
     # script outside the Erlang installation.
-    for root in (os.path.dirname(os.path.dirname(erl)), *ERLANG_HOMES):
-        if found := glob.glob(f"{root}/erts-*/bin"):
-            return max(found, key=numbers)
+    for pattern in (*map(glob.escape, roots), *ERLANG_HOMES):
+        if found := glob.glob(f"{pattern}/erts-*/bin"):
+            return max(found, key=lambda directory: numbers(Path(directory).parent.name))
     raise SetupError(
         "RabbitMQ is installed, but the Erlang runtime that it needs is not on PATH.",
-        do="reinstall the RabbitMQ package, which also installs Erlang",
+        do="add the directory of `erl` to PATH, or reinstall the RabbitMQ package, which also installs Erlang",
     )
+
+
+def _named_in_defaults(rabbitmq: str) -> list[str]:
+    """Return the Erlang installations that the script `rabbitmq-defaults` names. Homebrew writes its own there."""
+    if not rabbitmq:
+        return []
+    try:
+        script = Path(rabbitmq_home(rabbitmq), "sbin", "rabbitmq-defaults").read_text("utf-8", errors="replace")
+    except OSError:
+        return []
+    return re.findall(r'^CLEAN_BOOT_FILE="?(/.+)/bin/start_clean', script, re.MULTILINE)
 
 
 def rabbitmq_home(file: str) -> str:

@@ -10,7 +10,9 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import os
+import re
 import threading
+from collections.abc import Mapping
 from pathlib import Path
 
 from labsupport.environment.installing import StatusLine
@@ -180,3 +182,14 @@ class MavenService(JavaService):
 
     def _jars(self) -> list[Path]:
         return jars.class_path(self.pin, *self.maven)
+
+
+def write_properties(file: Path, settings: Mapping[str, object]) -> None:
+    """Write a Java properties file. It is pure ASCII, because Java programs differ in the encoding that they expect."""
+
+    def escape(match: re.Match[str]) -> str:
+        code_units = match[0].encode("utf-16-be", "surrogatepass").hex(" ", 2).split()
+        return "".join(f"\\u{unit}" for unit in code_units)
+
+    escaped = {name: re.sub(r"[^!-~]|\\", escape, str(value)) for name, value in settings.items()}
+    file.write_text("".join(f"{name}={value}\n" for name, value in escaped.items()), "ascii")

@@ -99,7 +99,8 @@ class Pin(programs.SystemPackage):
         wheel_file: The end of the program's path in that wheel.
         fallback_extra: The extra that holds `wheel`, if the wheel is a last resort and does not come with the course.
         extra: The extra of pyproject.toml that holds the system's clients. It is installed at first use.
-        image: The container image and its tag, as in docker-compose.yml.
+        image: The container image and its tag, as in docker-compose.yml. It is newer than `version` if Debian and
+            conda-forge have no maintained release.
         lessons: The lessons that need the system.
         note: A remark that `labsupport doctor` shows if the program's name differs from the system's.
     """
@@ -293,12 +294,34 @@ def _not_installed(pin: Pin, failures: list[str] | None = None) -> SetupError:
     causes = [f"{found.path} {pin.objection(found.version)}" for found in _on_path(pin)]
     causes = causes or [f"no {' or '.join(pin.commands)} on PATH" + (" and none in a wheel" if pin.wheel else "")]
     do = f"run: {pin.install_line()}"
+    if (offered := _offered_by_apt(pin)) and (objection := pin.objection(offered)):
+        causes.append(f"this system's package {pin.apt} {objection}")
+        do = f"put a newer {pin.commands[0]} on PATH, or run the course in Docker: docker compose up lab"
     if failures and private_network.is_active():
         do = f"this kernel cannot download anything from its private network, so run `{FETCH}` in a terminal"
     elif failures:
         do = f"check the network connection and the free disk space, and try again; or {do}"
     cause = "; ".join([*causes, *(failures or ())])
     return ProgramMissing(f"{pin.title} is not installed on this machine.", cause=cause, do=do)
+
+
+def _offered_by_apt(pin: Pin) -> str:
+    """Return the version that the pin's `install_line` would get from apt-get, or "" if that is not known."""
+    if "apt-get" not in pin.install_line():
+        return ""
+    try:
+        shown = subprocess.run(
+            ["apt-cache", "policy", pin.apt],
+            env={**os.environ, "LC_ALL": "C"},
+            capture_output=True,
+            text=True,
+            timeout=VERSION_TIMEOUT_S,
+            check=False,
+        )
+    except (OSError, subprocess.TimeoutExpired):
+        return ""
+    candidate = re.search(r"Candidate: (?:\d+:)?(\d+(?:\.\d+)*)", shown.stdout)
+    return candidate[1] if candidate else ""
 
 
 @functools.cache  # The cache ensures that each process prints the fallback notice only once.

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import functools
 import importlib
 import inspect
 import json
@@ -65,7 +66,8 @@ class StartRequest:
 def load(kind: str, data: bytes, name: str, takes: Sequence[str], number: int) -> types.SimpleNamespace:
     """Load the learner's code, and return a namespace that holds the objects named in `takes`.
 
-    The namespace also holds a replacement for the built-in `hash`.
+    The namespace also holds a replacement for the built-in `hash`, and `load_again`, a function that repeats this call
+    and can be pickled. A spawned process needs that function, because it inherits nothing.
 
     Normally, Python's hash of a string differs between processes. All children share one hash seed, which would hide
     that from code that relies on `hash`. The learner's code therefore gets a `hash` that depends on the child's number.
@@ -74,11 +76,12 @@ def load(kind: str, data: bytes, name: str, takes: Sequence[str], number: int) -
     def salted_hash(value: Any) -> int:
         return hash(value if isinstance(value, int | float) else (number, value))
 
+    helpers = {"hash": salted_hash, "load_again": functools.partial(load, kind, data, name, takes, number)}
     if kind == "pickle":
         objects, messages = unpack(data, CopyingUnpickler)
         KNOWN.update(messages)
         _replace_hash(objects, salted_hash)
-        return types.SimpleNamespace(hash=salted_hash, **dict(zip(takes, objects, strict=True)))
+        return types.SimpleNamespace(**helpers, **dict(zip(takes, objects, strict=True)))
     source = data.decode()
     linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
     module = types.ModuleType("__main__")
@@ -91,7 +94,7 @@ def load(kind: str, data: bytes, name: str, takes: Sequence[str], number: int) -
         raise NameError(f"the answer does not define {', '.join(missing)}")
     found = {wanted: module.__dict__[wanted] for wanted in takes}
     _replace_hash(found.values(), salted_hash)  # The objects may come from a module that the source imports.
-    return types.SimpleNamespace(hash=salted_hash, **found)
+    return types.SimpleNamespace(**helpers, **found)
 
 
 def _replace_hash(objects: Iterable[Any], replacement: Callable[[Any], int]) -> None:

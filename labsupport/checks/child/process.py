@@ -23,7 +23,7 @@ from labsupport.checks.child.failures import (
     Interrupted,
     Stuck,
 )
-from labsupport.processes import orphans
+from labsupport.processes import orphans, platforms
 from labsupport.processes.lines import READ_BYTES, Lines
 from labsupport.processes.owned import OwnedProcess
 
@@ -281,33 +281,19 @@ class Child(contextlib.AbstractContextManager["Child"]):
     @property
     def worked_s(self) -> float:
         """Return the CPU time that the process and its descendants have used."""
-        import psutil  # This import is deferred because it takes longer than many checks.
-
-        worked_s = 0.0
-        with contextlib.suppress(psutil.Error):
-            process = psutil.Process(self.pid)
-            for each in (process, *process.children(recursive=True)):
-                with contextlib.suppress(psutil.Error):
-                    worked_s += sum(each.cpu_times()[:2])
-        return worked_s
+        return platforms.cpu_time_s(self.pid)
 
     @property
     def _is_asleep(self) -> bool:
-        """Return whether all threads of the child process are blocked. This works only on Linux.
+        """Return whether all threads of the child process are blocked.
 
         A thread that is runnable or waiting for a disk does not count as blocked.
 
         A stopped process also counts unless the check has paused it, because then it must have stopped itself.
         """
-        import psutil
-
-        blocked_states = [psutil.STATUS_SLEEPING]
-        if not self._paused:
-            blocked_states.append(psutil.STATUS_STOPPED)
-        with contextlib.suppress(psutil.Error):
-            threads = [psutil.Process(thread.id) for thread in psutil.Process(self.pid).threads()]
-            return all(thread.status() in blocked_states for thread in threads)
-        return False
+        blocked = platforms.SLEEPING if self._paused else platforms.SLEEPING | platforms.STOPPED
+        states = platforms.thread_states(self.pid)
+        return bool(states) and states <= blocked
 
     def _read(self, report: int) -> None:
         """Read the child's reports and output until it exits, so that the child never blocks on a full pipe."""

@@ -10,11 +10,6 @@ import functools
 import importlib
 import json
 import uuid
-import warnings
-from collections.abc import Callable
-from typing import Any
-
-import psutil
 
 from labsupport import environment
 from labsupport.checks.child import Child
@@ -23,6 +18,9 @@ from labsupport.checks.ledger import Ledger
 from labsupport.checks.rabbitmq import QueueConsumer
 from labsupport.checks.run import situation
 from labsupport.checks.wiretap import Stop, WireEvent
+from labsupport.lessons.l13_task_frameworks.checks.celery_worker import run_celery
+from labsupport.processes import reaper
+from labsupport.services.celery import pool_processes
 
 LOAD_TIMEOUT_S = 60.0  # Importing Celery may take this long on a busy machine.
 MAX_ATTEMPTS = 10  # The exercise allows this many attempts for an invoice that crashes its process.
@@ -33,26 +31,6 @@ def preload() -> None:
     """Import Celery's worker in the fork server, because the cases start many workers."""
     for module in ("celery.apps.worker", "celery.worker.consumer", "celery.concurrency.prefork"):
         importlib.import_module(module)
-
-
-def run_celery(given: Any, tell: Callable[..., None], rabbit_url: str, store_url: str, queue: str) -> None:
-    """Run a Celery worker for the learner's application in the child process."""
-    import redis
-    from celery.apps import worker
-    from celery.concurrency.asynpool import AsynPool
-    from celery.exceptions import SecurityWarning
-
-    warnings.simplefilter("ignore", SecurityWarning)  # A container may run the notebook as root.
-    scans: Any = redis.Redis.from_url(store_url)
-    # This handler would print pages of output whenever the check asks for the worker's stack.
-    worker.install_cry_handler = lambda: None
-    # Celery looks for crashed children only every 5 s and has no setting for that interval.
-    AsynPool.timers = property(lambda pool: {pool.maintain_pool: 0.1})
-    app = given.application(rabbit_url, store_url, lambda invoice: int(scans.hget("scans", invoice)))
-    app.conf.worker_enable_remote_control = False
-    tell("made", book="book" in app.tasks)  # A worker discards messages for unregistered tasks.
-    alone = {"without_gossip": True, "without_mingle": True, "without_heartbeat": True}
-    app.Worker(concurrency=1, queues=[queue], worker_lost_wait=0.1, quiet=True, loglevel="ERROR", **alone).start()
 
 
 class Invoices(QueueConsumer):
@@ -168,13 +146,22 @@ class Invoices(QueueConsumer):
         """Kill the worker's child processes, and return a stop that holds the next attempt to read this invoice."""
         self.wire.note(f"check: SIGKILL to the child process that is reading {job}; the main process survives")
         following = self.wire.stop_at(functools.partial(self.is_reading, job))
-        for process in psutil.Process(self.worker.pid).children(recursive=True):
-            process.kill()
+        ready_before = len(self.worker.heard("pool_ready"))
+        reaper.kill(pool_processes(self.worker.pid, recursive=True))
         held.cut()
+        self.wait_for_pool(self.worker, ready_before)
         self.happens(lambda: following.reached or self.broker_is_empty())
         if not following.reached:
             following.release()
         return following
+
+    def wait_for_pool(self, worker: Child, ready_before: int = 0) -> None:
+        """Wait for the worker's next spawned pool process, so that its slow start does not count against the answer."""
+        if worker.heard("spawning"):
+            self.settles(
+                lambda: len(worker.heard("pool_ready")) > ready_before or not worker.running,
+                what="Celery to start a child process",
+            )
 
     def broker_is_empty(self) -> bool:
         """Return whether the broker has no invoice left, allowing for one that is still in flight."""
@@ -203,6 +190,7 @@ class Invoices(QueueConsumer):
             return any(event.who == who and event.name == "Basic.ConsumeOk" for event in self.wire.events)
 
         self.settles(lambda: is_consuming() or not child.running, what="Celery to start consuming")
+        self.wait_for_pool(child)
         return child
 
     def draw(self) -> Job:
