@@ -113,7 +113,7 @@ def _by_proc(identity: str, places: tuple[str, ...]) -> list[int]:
 
 
 def _by_ps(identity: str) -> list[int]:
-    shown = subprocess.run(["ps", "eww", "-axo", "pid=,command="], capture_output=True, check=False).stdout
+    shown = subprocess.run(["ps", "axeww", "-o", "pid=", "-o", "command="], capture_output=True, check=False).stdout
     mark = re.compile(rf"{MARKER}=(\S+:)?{re.escape(identity)}(:|\s|$)".encode())
     pids = [int(line.split(None, 1)[0]) for line in shown.splitlines() if mark.search(line)]
     return [pid for pid in pids if pid != os.getpid()]

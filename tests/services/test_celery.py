@@ -10,6 +10,7 @@ import pytest
 
 from labsupport import environment
 from labsupport.errors import LearnerError, ServiceError
+from labsupport.processes import platforms
 from labsupport.services import CeleryWorkers, RabbitMQ, Redis, notebook_errors, running_services, start_all
 from tests.waiting import until
 
@@ -205,3 +206,25 @@ def test_an_application_that_cannot_be_loaded_raises_a_learner_error(servers, tm
     with pytest.raises(LearnerError, match="cannot load") as caught:
         CeleryWorkers(tmp_path / "broken.py", nodes=1, **servers).start()
     assert "ZeroDivisionError" in caught.value.cause
+
+
+def test_a_spawned_pool_is_replaced_after_a_kill_and_has_tasks_made_by_a_factory(servers, tmp_path, monkeypatch):
+    monkeypatch.setattr(platforms, "START_METHOD", "spawn")
+    (tmp_path / "functions.py").write_text(
+        "import billiard, os\ndef describe(): return os.getpid(), billiard.get_start_method()"
+    )
+    (tmp_path / "made.py").write_text(
+        "import celery, functions\napp = celery.Celery()\napp.task(name='describe')(functions.describe)"
+    )
+    with (
+        servers["broker"].namespace() as url,
+        CeleryWorkers(tmp_path / "made.py", broker=url, backend=servers["backend"], nodes=1) as service,
+        service.connect(celery.Celery(set_as_current=False)) as app,
+    ):
+        (worker,) = service.nodes
+        first, method = app.send_task("describe").get(timeout=WAIT_S)
+        assert (worker.pool, method) == ([first], "spawn")
+        worker.kill_pool()
+        until(lambda: worker.pool and first not in worker.pool)
+        second, _ = app.send_task("describe").get(timeout=WAIT_S)
+        assert worker.pool == [second]

@@ -176,7 +176,9 @@ def exports(compose):
 def test_compose_uses_the_pinned_images(compose):
     assert {name: compose[name]["image"] for name in CONTAINED} == {system: PINS[system].image for system in CONTAINED}
     for system in CONTAINED:
-        assert PINS[system].version in PINS[system].image
+        pin = PINS[system]
+        is_newer = pins.numbers(pin.image.rpartition(":")[2]) > pins.numbers(pin.version)
+        assert pin.version in pin.image or (pin.cached_from and is_newer)
 
 
 def test_compose_prints_an_address_for_every_system(exports):
@@ -220,3 +222,35 @@ def test_a_service_accepts_its_printed_address(system, exports, monkeypatch):
 )
 def test_versions_with_known_problems_are_rejected(system, refused, accepted):
     assert [version for version in refused + accepted if PINS[system].objection(version)] == refused
+
+
+def test_compose_uses_maintained_releases(compose):
+    for name, oldest in {"etcd": (3, 6), "rabbitmq": (4, 3), "grading-broker": (4, 3)}.items():
+        assert pins.numbers(compose[name]["image"].rpartition(":")[2]) >= oldest
+
+
+@pytest.mark.parametrize("prefix", ["opt/homebrew", "usr/local"])
+def test_homebrews_unlinked_erlang_is_found_and_rabbitmqs_own_is_preferred(prefix, bare, monkeypatch):
+    monkeypatch.setattr(erlang, "ERLANG_HOMES", [f"{bare}{home}" for home in erlang.ERLANG_HOMES])
+    own = bare / prefix / "opt/erlang@28/lib/erlang"
+    other = bare / prefix / "opt/erlang@29/lib/erlang"
+    rabbitmq = bare / prefix / "opt/rabbitmq"
+    for directory in (own / "erts-16.1/bin", rabbitmq / "plugins", rabbitmq / "sbin"):
+        directory.mkdir(parents=True)
+    server = str(rabbitmq / "sbin/rabbitmq-server")
+    assert erlang.find(str(bare), server) == f"{own}/erts-16.1/bin"
+
+    for directory in (other / "erts-17.0/bin", other / "bin"):
+        directory.mkdir(parents=True)
+    pretend(other / "bin", "erl", "29.0")
+    (rabbitmq / "sbin/rabbitmq-defaults").write_text(f"#!/bin/sh\nCLEAN_BOOT_FILE={own}/bin/start_clean\n")
+    assert erlang.find(f"{other}/bin", server) == f"{own}/erts-16.1/bin"
+
+
+@pytest.mark.parametrize(("offered", "helps"), [("3.9.27-0ubuntu0.2", False), ("1:3.12.1-1", True), ("(none)", True)])
+def test_docker_is_recommended_if_the_distributions_package_is_too_old(offered, helps, bare, monkeypatch):
+    monkeypatch.setattr(sys, "platform", "linux")
+    pretend(bare, "apt-cache", "").write_text(f"#!/bin/sh\necho '  Candidate: {offered}'\n")
+    with pytest.raises(pins.ProgramMissing) as caught:
+        PINS["rabbitmq"].find()
+    assert ("apt-get" in caught.value.do, "Docker" in caught.value.do) == (helps, not helps)

@@ -298,3 +298,18 @@ def test_an_isolated_leader_is_replaced_and_rejoins():
         service.heal()
         until(lambda: accepts_clients(first))
         assert service.queue_depth("parted", timeout_s=60).ready == 3
+
+
+def test_queue_depth_is_exact_for_a_quorum_queue(single):
+    with pika.BlockingConnection(pika.URLParameters(single.url)) as connection:
+        channel = connection.channel()
+        channel.confirm_delivery()
+        fill(channel, "exact", 3, **{"x-queue-type": "quorum"})
+        channel.basic_get("exact")
+        assert single.queue_depth("exact", timeout_s=60) == (2, 1)
+
+
+def test_a_query_that_the_broker_does_not_support_is_not_blamed_on_the_machine(single, monkeypatch):
+    monkeypatch.setattr("labsupport.services.rabbitmq.QUEUE_DEPTH", "rabbit_fifo:removed_in_a_later_release()")
+    with pytest.raises(ServiceError, match=f"RabbitMQ {single.program.version} does not support"):
+        single.queue_depth("any", timeout_s=0.1)
