@@ -16,7 +16,7 @@ import yaml
 from labsupport import environment, services
 from labsupport.environment import programs
 from labsupport.errors import SetupError
-from labsupport.services import RabbitMQ, external, pins
+from labsupport.services import RabbitMQ, erlang, external, pins
 from labsupport.services.jvm import MavenService
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -115,7 +115,6 @@ def test_a_rejected_program_does_not_hide_a_later_one_on_path(bare, monkeypatch)
 
 
 def test_erlang_is_found_in_a_known_directory_or_reported_as_missing(bare, monkeypatch):
-    from labsupport.services import erlang
 
     pretend(bare, "erl", "of a version manager")
     machine = bare / "erlang" / "erts-15.2" / "bin"

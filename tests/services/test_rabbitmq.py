@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 from concurrent import futures
 from urllib.parse import urlsplit
 
@@ -295,6 +296,8 @@ def test_an_isolated_leader_is_replaced_and_rejoins():
             until(lambda: not accepts_clients(first))
         until(lambda: service.leader("parted", timeout_s=60) is not first)
         assert accepts_clients(service.leader("parted", timeout_s=60))
+        if numbers(service.program.version) >= (4, 2):
+            socket.create_connection(("127.0.0.1", first.port)).close()  # The isolated node is still listening.
         service.heal()
         until(lambda: accepts_clients(first))
         assert service.queue_depth("parted", timeout_s=60).ready == 3
