@@ -20,7 +20,8 @@ from labsupport import locations
 def are_needed() -> bool:
     """Return whether additional packages must go into the per-user directory, not into this Python environment."""
     if not locations.INSTALLED:
-        return False
+        # A checkout runs in a read-only system Python after `pip install --user -r requirements.txt`.
+        return sys.prefix == sys.base_prefix and not os.access(sysconfig.get_path("purelib"), os.W_OK)
     prefix = Path(sys.prefix).resolve()
     is_environment = sys.prefix != sys.base_prefix or (prefix / "conda-meta").is_dir()
     is_in_uv_cache = prefix.parent.name.startswith(("archive-v", "builds-v"))
