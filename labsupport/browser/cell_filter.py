@@ -19,8 +19,8 @@ from typing import Any
 
 from labsupport.browser import availability
 from labsupport.errors import LearnerError
-from labsupport.grading.assembly.statements import Statement, analyze
 from labsupport.lessons import catalogue
+from labsupport.statements import Statement, analyze
 
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)
 SHELL_CALLS = ("system", "getoutput")  # IPython translates `!command` into a call of one of these methods.

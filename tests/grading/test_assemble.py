@@ -9,7 +9,7 @@ import grading_course
 import pytest
 from grading_course import RIGHT
 
-from labsupport.grading.assembly import statements
+from labsupport import statements
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.notebooks import read
 from labsupport.grading.assembly.slicing import Program

@@ -12,8 +12,8 @@ import pathlib
 from labsupport.grading.assembly import similarity
 from labsupport.grading.assembly.notebooks import read
 from labsupport.grading.assembly.slicing import Position, Program
-from labsupport.grading.assembly.statements import used
 from labsupport.publish import release
+from labsupport.statements import used
 
 
 def released_runs() -> dict[str, list[int]]:

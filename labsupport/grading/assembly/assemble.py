@@ -13,9 +13,9 @@ import itertools
 import pathlib
 from collections.abc import Collection, Mapping, Sequence
 
+from labsupport import statements
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LabBug
-from labsupport.grading.assembly import statements
 from labsupport.grading.assembly.attempts import Attempt, Part, Submission
 from labsupport.grading.assembly.notebooks import Cell, read
 from labsupport.lessons import catalogue

@@ -11,9 +11,9 @@ import dataclasses
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
+from labsupport import statements
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise
-from labsupport.grading.assembly import statements
 from labsupport.grading.assembly.notebooks import Cell
 from labsupport.grading.assembly.slicing import Position, Program
 

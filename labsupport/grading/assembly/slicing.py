@@ -16,7 +16,7 @@ import itertools
 from collections.abc import Collection, Iterable, Sequence
 from typing import NamedTuple
 
-from labsupport.grading.assembly.statements import Statement, as_python, statements
+from labsupport.statements import Statement, as_python, statements
 
 
 class Position(NamedTuple):

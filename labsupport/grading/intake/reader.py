@@ -21,6 +21,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import PurePosixPath
 from typing import IO, Any
 
+from labsupport import statements
 from labsupport.checks import answer_files
 from labsupport.errors import LabBug
 from labsupport.grading import records
@@ -30,7 +31,6 @@ from labsupport.grading.assembly import (
     notebooks,
     projects,
     similarity,
-    statements,
 )
 from labsupport.grading.assembly.assemble import EXERCISE_CELL_SCORE, Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Unreadable, refuse_if_too_large
