@@ -17,7 +17,17 @@ services:
       args: {LAB_UID: "${LAB_UID:-1000}"}
     init: true  # The lessons kill many processes, and an init process must reap their children.
     ports: ["127.0.0.1:8888:8888"]
-    volumes: ["./lessons:/home/learner/course/lessons"]
+    volumes: ["./lessons:/home/learner/course/lessons", ".:/home/learner/host"]
+    working_dir: /home/learner/course/lessons  # Files that a command creates, such as raft.py, must outlive the container.
+    environment:
+      PYTHONPATH: /home/learner/course
+      LAB_HOST_FOLDER: /home/learner/host  # `update` works on this folder.
+      # Git must accept a clone that has another owner, and files with Windows line endings.
+      GIT_CONFIG_COUNT: "2"
+      GIT_CONFIG_KEY_0: safe.directory
+      GIT_CONFIG_VALUE_0: /home/learner/host
+      GIT_CONFIG_KEY_1: core.autocrlf
+      GIT_CONFIG_VALUE_1: input
 
   nats:
     image: nats:2.15.1-alpine

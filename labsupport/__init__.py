@@ -64,6 +64,7 @@ _HOME_OF = {
     "load_thrift": "services.thrift",
     "find_thrift_compiler": "services.thrift",
     "private_directory": "processes.orphans",
+    "course_file": "locations",
     "doctor": "notebook.doctor",
     "check": "notebook.cells",
     "check_file": "notebook.cells",

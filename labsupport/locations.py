@@ -6,6 +6,8 @@ carries the same files inside the package. These stay read-only, and learners wo
 
 from __future__ import annotations
 
+import os
+import sys
 from pathlib import Path
 
 from labsupport.errors import LearnerError
@@ -16,11 +18,47 @@ COURSE = PACKAGE / "course_files" if INSTALLED else PACKAGE.parent
 
 DEFAULT_FOLDER = "distributed-systems"
 RECORD_FILE = ".lab-course.json"  # Marks a working folder, and lists the versions of the files that it was given.
+PROGRESS_FILE = ".lab-progress.jsonl"
 
 
 def is_checkout(folder: Path) -> bool:
     """Return whether `folder` is a clone or an unpacked copy of the course, with its own copy of the package."""
     return (folder / "labsupport" / "__main__.py").is_file() and (folder / "lessons").is_dir()
+
+
+def is_course(folder: Path) -> bool:
+    """Return whether `folder` is a checkout or a working folder."""
+    return (folder / RECORD_FILE).is_file() or is_checkout(folder)
+
+
+def enclosing_course() -> Path | None:
+    """Return the checkout or working folder that contains the current directory, if there is one."""
+    if sys.platform == "emscripten":  # The browser edition has no such folder, and each look at its files is slow.
+        return None
+    try:
+        here = Path.cwd()
+        return next(filter(is_course, (here, *here.parents)), None)
+    except OSError:  # The directory was removed, or a sandbox hides its parents.
+        return None
+
+
+def course_file(name: str | os.PathLike[str]) -> Path:
+    """Return the path of a file or folder of the lessons, whichever folder of the course the kernel started in.
+
+    The search order is the current directory, your lessons/ folder, the folder above it, and the lessons that came with
+    the package. If the file is in none of them, `name` is returned as a path, so opening it raises the usual error.
+
+    Args:
+        name: A relative path, such as "idl/greeter.proto" or "raft.py".
+
+    >>> from labsupport import course_file
+    >>> "service Greeter" in course_file("idl/greeter.proto").read_text()
+    True
+    """
+    course = enclosing_course()
+    own_folders = [course / "lessons", course] if course else []
+    paths = [folder / name for folder in (Path(), *own_folders, COURSE / "lessons")]
+    return next(filter(os.path.exists, paths), Path(name))
 
 
 def find_working_folder() -> Path | None:
@@ -32,7 +70,7 @@ def find_working_folder() -> Path | None:
         return COURSE
     here = Path.cwd()
     for folder in (here, *here.parents, here / DEFAULT_FOLDER):
-        if (folder / RECORD_FILE).is_file() or is_checkout(folder):
+        if is_course(folder):
             return folder
     return None
 

@@ -33,7 +33,7 @@ jobs:
 
       # The package draws the recorded outputs, so any change to it starts an empty cache. After a change to the
       # notebooks alone, the previous cache is restored, and only the lessons whose code has changed run again.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: ${{ runner.temp }}/site-cache
           key: site-${{ hashFiles('labsupport/**', 'lessons/idl/**') }}-${{ hashFiles('solutions/*.ipynb') }}
@@ -42,7 +42,7 @@ jobs:
       - name: Build the site
         run: python -m labsupport site --out "$RUNNER_TEMP/site" --cache "$RUNNER_TEMP/site-cache"
 
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: ${{ runner.temp }}/site
 
@@ -57,4 +57,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

@@ -165,6 +165,8 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     release.add_argument(
         "--for-learners", type=Path, metavar="DIR", help="build the learners' edition, as DIR and DIR.zip"
     )
+    words = "give out only these lessons, such as 01,02 or 01-04, besides 00 and those already in DIR (default: all)"
+    release.add_argument("--lessons", nargs="+", metavar="NN,NN", help=words)
     grading.add_extra_option(release)
 
     grading.offer(command)

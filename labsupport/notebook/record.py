@@ -17,10 +17,10 @@ import sys
 import time
 from typing import Any
 
-from labsupport import formats
+from labsupport import formats, locations
 from labsupport.errors import LearnerError
 
-FILE_NAME = ".lab-progress.jsonl"
+FILE_NAME = locations.PROGRESS_FILE
 ENVIRONMENT = "LAB_PROGRESS_FILE"
 
 Entry = dict[str, Any]
@@ -45,8 +45,14 @@ _kernel_entries: collections.defaultdict[pathlib.Path, _KernelEntries] = collect
 
 
 def path() -> pathlib.Path:
-    """Return the path of the progress file: LAB_PROGRESS_FILE if it is set, or a file beside the running notebook."""
-    return pathlib.Path(os.environ.get(ENVIRONMENT) or FILE_NAME)
+    """Return the path of the progress file, which is in lessons/ whichever folder of the course the kernel started in.
+
+    LAB_PROGRESS_FILE overrides it. Outside the course, the file is in the current directory.
+    """
+    if chosen := os.environ.get(ENVIRONMENT):
+        return pathlib.Path(chosen)
+    course = locations.enclosing_course()
+    return course / "lessons" / FILE_NAME if course else pathlib.Path(FILE_NAME)
 
 
 def add(kind: str, **fields: Any) -> None:
@@ -86,8 +92,18 @@ def require_readable() -> None:
 
 
 def _read_text() -> str:
+    """Return the text of the progress file, preceded by any that an earlier release wrote in the folder above it."""
+    file = path()
+    text = _text_of(file)
+    if file.parts[-2:] != ("lessons", FILE_NAME):
+        return text
+    earlier = _text_of(file.parent.parent / FILE_NAME)
+    return f"{earlier}\n{text}" if earlier else text
+
+
+def _text_of(file: pathlib.Path) -> str:
     try:
-        return path().read_text(encoding="utf-8", errors="replace")
+        return file.read_text(encoding="utf-8", errors="replace")
     except OSError:
         return ""
 

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import io
+import json
 import pathlib
 import re
 import zipfile
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 
 from labsupport import locations
-from labsupport.errors import LearnerError
+from labsupport.checks.exercise import Lesson
+from labsupport.errors import LearnerError, disk_errors_explained
+from labsupport.files import write_atomically
+from labsupport.lessons import catalogue
 from labsupport.publish import versions
 
 ROOT = locations.COURSE
@@ -27,18 +32,41 @@ FOR_LEARNERS = (
     "labsupport",
 )
 NOT_GIVEN_OUT = re.compile(r"(^|/)(\.(?!devcontainer/)|__pycache__)|\.py[co]$")
+MANIFEST = "labsupport/publish/manifest.json"  # In an edition, this file maps the name of every other to its digest.
 ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # This is the earliest date that a zip file can store.
 # In Markdown files, these passages are removed, and links to files outside the edition become plain text.
 NOT_FOR_LEARNERS = re.compile(r"<!-- not for learners -->\n.*?<!-- for all -->\n", re.DOTALL)
 WITHHELD_LINK = re.compile(r"\[([^\]]+)\]\((?:\.\./)?(?:solutions/|tests/)[^)]*\)")
 
 
-def given_out() -> dict[str, bytes]:
-    """Return the files of the learners' edition by name. It has no solutions and no tests."""
+def chosen_lessons(numbers: str | None) -> Sequence[Lesson]:
+    """Return the lessons that a `--lessons` option such as "00,03-05" names, in course order, or all for None."""
+    if numbers is None:
+        return catalogue.lessons()
+    chosen = []
+    for word in numbers.replace(",", " ").split():
+        ends = [catalogue.lesson(number.zfill(2) if number else word).number for number in word.split("-", 1)]
+        chosen += [lesson for lesson in catalogue.lessons() if min(ends) <= lesson.number <= max(ends)]
+    if not chosen:
+        raise LearnerError("--lessons names no lesson.", do="pass lesson numbers, as in --lessons 00,10")
+    return [lesson for lesson in catalogue.lessons() if lesson in chosen]
+
+
+def file_of(lesson: Lesson) -> str:
+    """Return the name of a lesson's notebook in an edition."""
+    return f"lessons/{lesson.notebook}.ipynb"
+
+
+def given_out(withheld: Collection[str] = ()) -> dict[str, bytes]:
+    """Return the files of the learners' edition by name. It has no solutions, tests or `withheld` notebooks."""
     places = [ROOT / name for name in FOR_LEARNERS if (ROOT / name).exists()]
     paths = [path for place in places for path in (sorted(place.rglob("*")) if place.is_dir() else [place])]
     names = [str(path.relative_to(ROOT)) for path in paths if path.is_file()]
     files = {name: (ROOT / name).read_bytes() for name in names if not NOT_GIVEN_OUT.search(name)}
+    for notebook in withheld:
+        del files[notebook]
+        link = re.compile(rf"\[([^\]]+)\]\([./\w]*{re.escape(notebook.removeprefix('lessons/'))}[^)]*\)".encode())
+        files |= {name: link.sub(rb"\1", data) for name, data in files.items() if name.endswith(".md")}
     # Record the digests of the unedited lessons. An unpacked copy of the course has no other way to tell what the
     # learner has edited.
     known = versions.released()
@@ -54,6 +82,54 @@ def for_learners(name: str, data: bytes) -> bytes:
     return WITHHELD_LINK.sub(r"\1", NOT_FOR_LEARNERS.sub("", data.decode())).encode()
 
 
+def parse_manifest(data: bytes | None) -> dict[str, str]:
+    """Return the digest of each file that a manifest lists, or nothing if it is missing or damaged."""
+    try:
+        return dict(json.loads(data or b"{}"))
+    except (ValueError, TypeError):
+        return {}
+
+
+def read_manifest(folder: pathlib.Path) -> dict[str, str]:
+    """Return the digest of each file of the edition in `folder`, or nothing if it has no manifest."""
+    path = folder / MANIFEST
+    return parse_manifest(path.read_bytes() if path.is_file() else None)
+
+
+def write(folder: pathlib.Path, lessons: Collection[Lesson]) -> dict[str, bytes]:
+    """Create or renew the learners' edition in `folder` and its zip file, and return its files.
+
+    The edition has `lessons`, the first lesson, and those that it had before. Other files in the folder are kept.
+
+    Raises:
+        LearnerError: The folder or the zip file is something else, or a file that would be replaced has been edited.
+    """
+    folder = folder.resolve()
+    previous = read_manifest(folder)
+    if not previous:
+        _require_unused(folder)
+    withheld = {file_of(lesson) for lesson in catalogue.lessons()[1:] if lesson not in lessons} - previous.keys()
+    files = given_out(withheld)
+    if (ROOT / ".gitignore").is_file():
+        files[".gitignore"] = (ROOT / ".gitignore").read_bytes()
+    manifest = {name: versions.digest(data) for name, data in files.items()}
+    paths = {name: folder / name for name in previous | manifest}
+    existing = {name: path for name, path in paths.items() if path.is_file() and path.resolve().is_relative_to(folder)}
+    for name, path in existing.items():
+        if versions.digest(path.read_bytes()) not in (previous.get(name), manifest.get(name)):
+            raise LearnerError(
+                f"{path} has been edited, so the edition was not renewed.",
+                do=f"make the change in {ROOT} and remove that file, or choose another folder",
+            )
+    # The manifest is written last, so that an interrupted renewal can be repeated.
+    files[MANIFEST] = json.dumps(manifest, indent=1, sort_keys=True).encode() + b"\n"
+    with disk_errors_explained("writing the learners' edition", folder):
+        for name in existing.keys() - files.keys():
+            existing[name].unlink()
+        _write_files(folder, files, inside=f"{folder.name}/")
+    return files
+
+
 def pack(folder: pathlib.Path, files: Mapping[str, bytes], inside: str = "") -> None:
     """Write `files` to a new folder, and also to a reproducible zip file next to that folder.
 
@@ -62,17 +138,31 @@ def pack(folder: pathlib.Path, files: Mapping[str, bytes], inside: str = "") -> 
     Raises:
         LearnerError: the folder exists and is not empty, or the zip file is there.
     """
-    archive = folder.with_name(f"{folder.name}.zip")
-    if archive.exists() or (folder.exists() and any(folder.iterdir())):
+    _require_unused(folder)
+    _write_files(folder, files, inside)
+
+
+def _archive_of(folder: pathlib.Path) -> pathlib.Path:
+    return folder.with_name(f"{folder.name}.zip")
+
+
+def _require_unused(folder: pathlib.Path) -> None:
+    archive = _archive_of(folder)
+    has_files = folder.is_dir() and any(entry.name != ".git" for entry in folder.iterdir())
+    if archive.exists() or folder.is_file() or has_files:
         raise LearnerError(f"{folder} or {archive} already exists", do="remove it, or choose another folder")
-    folder.mkdir(parents=True, exist_ok=True)
+
+
+def _write_files(folder: pathlib.Path, files: Mapping[str, bytes], inside: str) -> None:
+    archive = io.BytesIO()
     with zipfile.ZipFile(archive, "w", zipfile.ZIP_DEFLATED) as file:
         for name, data in files.items():
             path = folder / name
             entry = zipfile.ZipInfo(f"{inside}{name}", ZIP_EPOCH)
             mode = 0o755 if data.startswith(b"#!") else 0o644
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(data)
+            write_atomically(path, data, durable=False)
             path.chmod(mode)
             entry.external_attr = mode << 16
             file.writestr(entry, data, zipfile.ZIP_DEFLATED)
+    write_atomically(_archive_of(folder), archive.getvalue())

@@ -22,15 +22,16 @@ import argparse
 import pathlib
 import re
 import sys
+from collections.abc import Mapping
 from typing import Any
 
 from labsupport import formats, locations
 from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
-from labsupport.publish import backups, glossary
+from labsupport.publish import backups, edition, glossary, versions
 
-# Earlier releases defined the three constants in this module, so they can still be imported from here.
+# Earlier releases defined these names in this module, so they can still be imported from here.
 from labsupport.publish.edition import FOR_LEARNERS, NOT_FOR_LEARNERS, NOT_GIVEN_OUT, given_out, pack  # noqa: F401
 
 ROOT = locations.COURSE
@@ -69,12 +70,11 @@ def learners_text(solved: str) -> str:
             )
         seen.add(cell_id)
         tags = cell.metadata.get("tags", [])
-        if "instructor-only" in tags:
+        if not is_for_learners(cell):
             continue
         cell.metadata = nbformat.from_dict({key: cell.metadata[key] for key in KEPT_METADATA if key in cell.metadata})
-        cell.source = cell.source.replace("](../lessons/", "](")  # The images are in lessons/.
+        cell.source = learners_source(cell)
         if cell.cell_type == "code":
-            cell.source = without_solution(cell.source, cell_id)
             cell.outputs, cell.execution_count = [], None
             if "folded" in tags or QUESTION.search(cell.source):
                 cell.metadata["jupyter"] = {"source_hidden": True}
@@ -85,6 +85,17 @@ def learners_text(solved: str) -> str:
     notebook.nbformat, notebook.nbformat_minor = 4, 5
     nbformat.validate(notebook)
     return nbformat.writes(notebook, indent=1) + "\n"
+
+
+def is_for_learners(cell: Mapping[str, Any]) -> bool:
+    """Return whether a cell of a solved notebook appears in the learners' notebook."""
+    return "instructor-only" not in cell["metadata"].get("tags", [])
+
+
+def learners_source(cell: Mapping[str, Any]) -> str:
+    """Return the source that learners get for a cell of a solved notebook."""
+    source = versions.source_of(cell).replace("](../lessons/", "](")  # The images are in lessons/.
+    return without_solution(source, cell["id"]) if cell["cell_type"] == "code" else source
 
 
 def without_solution(source: str, cell_id: str) -> str:
@@ -157,6 +168,10 @@ def main(args: argparse.Namespace) -> int:
             "This copy of the course has no solved notebooks.",
             do="pass --extra FOLDER to generate your own lessons, or run this command in a clone of the course",
         )
+    numbers = getattr(args, "lessons", None)
+    if numbers is not None and not args.for_learners:
+        raise LearnerError("--lessons selects the lessons of a learners' edition.", do="add --for-learners DIR")
+    lessons = edition.chosen_lessons(None if numbers is None else ",".join(numbers))
     root = checks.parents[1] if checks else ROOT
     changes = outdated()
     if changes and getattr(args, "check", False):
@@ -177,7 +192,9 @@ def main(args: argparse.Namespace) -> int:
     if not changes:
         print("lessons/ is up to date")
     if args.for_learners:
-        files = given_out()
-        pack(args.for_learners, files, f"{args.for_learners.name}/")
+        files = edition.write(args.for_learners, lessons)
         print(f"wrote {len(files)} files to {args.for_learners} and {args.for_learners}.zip")
+        if numbers is not None:
+            included = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]
+            print(f"the edition has lessons {', '.join(included)}")
     return 0

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import contextlib
 import json
+import shutil
 from pathlib import Path
 
-from labsupport.errors import LearnerError
+from labsupport import locations
+from labsupport.errors import LearnerError, SetupError
 from labsupport.publish import versions
-from labsupport.workspace import clone, merge
+from labsupport.workspace import inventory, merge
 from labsupport.workspace.folder import Folder, Record, with_label
+from labsupport.workspace.history import LESSON, History
+from labsupport.workspace.repository import Repository, is_clone
 
-PROGRESS_FILE = "lessons/.lab-progress.jsonl"
+PROGRESS_FILE = f"lessons/{locations.PROGRESS_FILE}"
 
 
 def find_course(source: Path, destination: Path) -> Path:
@@ -31,47 +35,72 @@ def find_course(source: Path, destination: Path) -> Path:
 
 
 def carry_over(source: Path, folder: Folder) -> None:
-    """Copy the answers, the learner's own files and the progress record from the course in `source`."""
-    _learn_versions(source, folder)
-    for name, old in versions.files_in(source, "lessons").items():
-        key = f"{name}:{versions.digest(old)}"  # A notebook and its duplicate have the same digest.
-        if not folder.is_unedited(name, old) and key not in folder.record.imported:
+    """Copy the answers, the learner's own files and the progress from the course in `source`, and name the rest."""
+    folder.known = versions.released()
+    for path in (folder.path, source):
+        versions.extend(folder.known, _unedited_versions(path))
+    found = inventory.take(source, folder.path)
+    for name in found.movable:
+        old = (source / name).read_bytes()
+        if folder.is_unedited(name, old) or folder.is_unedited(name, old.replace(b"\r\n", b"\n")):
+            continue
+        if _key(name, old) not in folder.record.imported or folder.read(name) is None:
             with folder.reporting_problems(str(source / name)):
-                _carry_file(folder, name, old)
-                folder.record.imported.append(key)
+                _carry_file(folder, name, old, source)
+                folder.record.imported.append(_key(name, old))
                 folder.save_record()
-    if (source / PROGRESS_FILE).is_file():
-        lines = [*(source / PROGRESS_FILE).read_bytes().splitlines(), *(folder.read(PROGRESS_FILE) or b"").splitlines()]
-        folder.write(PROGRESS_FILE, b"".join(line + b"\n" for line in dict.fromkeys(lines)))
+    if found.progress:
+        files = [*((source / name).read_bytes() for name in found.progress), folder.read(PROGRESS_FILE) or b""]
+        lines = dict.fromkeys(line for data in files for line in data.splitlines())
+        folder.write(PROGRESS_FILE, b"".join(line + b"\n" for line in lines))
+    if found.staying:
+        heading = f"These were not copied. Take what you need from them before you delete {source}:"
+        folder.notes.append("\n  ".join([heading, *sorted(found.staying)]))
 
 
-def _learn_versions(source: Path, folder: Folder) -> None:
-    """Collect what the other copy knows about its unedited lessons. Without that, more cells count as edited."""
-    versions.extend(folder.known, Record.load(source).given)
+def _key(name: str, data: bytes) -> str:
+    return f"{name}:{versions.digest(data)}"  # A notebook and its duplicate have the same digest.
+
+
+def _unedited_versions(path: Path) -> versions.Versions:
+    """Collect what a copy knows about its unedited files. Without that, more cells count as edited."""
+    known = Record.load(path).given
+    if is_clone(path) and locations.is_checkout(path):
+        # In a clone, earlier releases recorded the files that the learner had pushed as the course's.
+        known = {name: found for name, found in known.items() if LESSON.fullmatch(name)}
+        with contextlib.suppress(SetupError):
+            history = History(Repository(path))
+            history.lessons(Repository(path).commit("HEAD"))
+            history.correct(known)
+            versions.add(known, history.assets())
     with contextlib.suppress(OSError, ValueError):
-        shipped = source / "labsupport" / "publish" / versions.RELEASED_FILE.name
-        versions.extend(folder.known, json.loads(shipped.read_bytes()))
-    if clone.is_clone(source):
-        versions.add(folder.known, clone.Repository(source).unedited_lessons())
+        shipped = path / "labsupport" / "publish" / versions.RELEASED_FILE.name
+        versions.extend(known, json.loads(shipped.read_bytes()))
+    return known
 
 
-def _carry_file(folder: Folder, name: str, old: bytes) -> None:
+def _carry_file(folder: Folder, name: str, old: bytes, source: Path) -> None:
     current = folder.read(name)
     if current == old:
         return
-    if current is not None and name.endswith(".ipynb") and name in folder.known:
+    if current is None:
+        folder.write(name, old)
+        with contextlib.suppress(OSError):  # Some file systems have no permissions.
+            shutil.copymode(source / name, folder.path / name)
+        folder.notes.append(f"{name}: copied.")
+        return
+    if name.endswith(".ipynb") and folder.known.get(name):
         if not merge.has_work(merge.parse(old, name), folder.known[name]):
             return
         if _is_free(folder, name, current):
             folder.replace_with_merged(name, current, folder.merged(name, old, current))
             return
-    elif current is None or folder.is_unedited(name, current):
-        folder.write(name, old)
-        folder.notes.append(f"{name}: copied.")
+    elif folder.is_unedited(name, current) or _key(name, current) in folder.record.imported:
+        folder.notes.append(f"{name}: copied. Backup: {folder.replace(name, current, old)}")
         return
     beside = with_label(name, f"old-{versions.digest(old)[:6]}")
     folder.write(beside, old)
-    folder.notes.append(f"{name}: kept, because you edited it here too. The other folder's version is {beside}.")
+    folder.notes.append(f"{name}: kept, because it has changed here too. The other folder's version is {beside}.")
 
 
 def _is_free(folder: Folder, name: str, current: bytes) -> bool:

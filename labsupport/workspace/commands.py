@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 import re
 import shlex
 import sys
@@ -14,6 +15,13 @@ from labsupport.errors import LabError, LearnerError
 from labsupport.publish import release
 from labsupport.workspace import carry_over, clone, contents
 from labsupport.workspace.folder import Folder, opened
+from labsupport.workspace.repository import Repository, is_clone
+
+# In the course's container, this variable names the place where docker-compose.yml mounts the host's folder.
+HOST_FOLDER_VARIABLE = "LAB_HOST_FOLDER"
+DOCKER_UPDATE_FROM = (
+    "docker compose run --rm --build -v OLD_FOLDER:/old:ro lab python3 -m labsupport update --from /old"
+)
 
 
 def lab(arguments: argparse.Namespace) -> int:
@@ -49,15 +57,28 @@ def init(arguments: argparse.Namespace) -> int:
 
 def update(arguments: argparse.Namespace) -> int:
     """Run ``update``. Return 1 if a file could not be updated."""
-    path = locations.working_folder()
+    host_folder = os.environ.get(HOST_FOLDER_VARIABLE)
+    path = Path(host_folder) if host_folder else locations.working_folder()
+    if host_folder and not locations.is_checkout(path):
+        raise LearnerError(
+            f"{HOST_FOLDER_VARIABLE} is {path}, which is not a copy of the course.",
+            do="run `docker compose` in the course's folder, or unset this variable outside Docker",
+        )
     source = carry_over.find_course(arguments.source, path) if arguments.source else None
     with opened(path) as folder:
         if not locations.is_checkout(path):
             _update_from_package(folder)
         elif source is not None:
             _learn_checkout(folder)
-        elif clone.is_clone(path):
+        elif is_clone(path):
             clone.update(folder)
+            if host_folder and folder.notes:
+                folder.notes.append("To get the new checks too, restart with `docker compose up --build lab`.")
+        elif host_folder:
+            raise LearnerError(
+                "Your course folder is not a Git clone, so it cannot fetch a new version of the course.",
+                do=f"unpack the new version into another folder, and run `{DOCKER_UPDATE_FROM}` there",
+            )
         else:
             command = f"python3 -m labsupport update --from {shlex.quote(str(path))}"
             raise LearnerError(
@@ -86,15 +107,17 @@ def _update_from_package(folder: Folder) -> None:
             cause="an older installation of the course ran this command",
             do="install the newer version; the folder has not been changed",
         )
-    folder.update(contents.files())
+    files = contents.files()
+    if is_clone(folder.path) and Repository(folder.path).optional("ls-files", "--unmerged"):
+        folder.learn(files)
+        clone.resolve_conflicts(folder, files)
+    folder.update(files)
 
 
 def _learn_checkout(folder: Folder) -> None:
     """Record a checkout's lessons as the course made them. The learners' edition lists its own versions."""
     solved = sorted((folder.path / "solutions").glob("*.ipynb"))
     folder.learn({f"lessons/{path.name}": release.learners_text(path.read_text("utf-8")).encode() for path in solved})
-    if clone.is_clone(folder.path):
-        folder.learn(clone.Repository(folder.path).unedited_lessons())
 
 
 def _numbers(version: str) -> list[int]:

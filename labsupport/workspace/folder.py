@@ -91,8 +91,8 @@ class Folder:
         self.save_record()
 
     def assume_applied(self, files: Mapping[str, bytes]) -> None:
-        """Record that the folder's files stem from these versions, which Git has put there."""
-        self.record.applied.update({name: versions.digest(data) for name, data in files.items()})
+        """Record that the folder's lessons stem from these versions, and that Git manages all other files."""
+        self.record.applied = {name: versions.digest(data) for name, data in files.items()}
         self.save_record()
 
     def update(self, files: Mapping[str, bytes]) -> None:
@@ -126,16 +126,23 @@ class Folder:
         base = self.known[name][self._base_version(name, notebook, new)]
         return merge.merge(notebook, merge.parse(new, name), base)
 
+    def needs_merge(self, name: str, old: bytes, new: bytes) -> bool:
+        """Return whether the edited notebook `old` stems from another version than `new`, or has clashing ids."""
+        notebook = merge.parse(old, name)
+        return merge.has_duplicate_ids(notebook) or self._base_version(name, notebook, new) != versions.digest(new)
+
     def replace_with_merged(self, name: str, old: bytes, merged: merge.Merged) -> None:
         """Back up a notebook whose content is `old`, replace it, and note what was carried over."""
+        backup = self.replace(name, old, merged.data)
+        self.notes.append(f"{name}: {merged.summary()} Backup: {backup}")
+
+    def replace(self, name: str, old: bytes, new: bytes) -> str:
+        """Back up a file whose content is `old`, replace it, and return the backup's name."""
         backup = self.back_up(name, old)
         if self.read(name) != old:
             raise LearnerError(f"{name} was saved during the update, and was left as it is.", do="update again")
-        self.write(name, merged.data)
-        note = f"{name}: updated; kept {merged.answers} answer(s) and {merged.own_cells} other cell(s) of yours."
-        if merged.conflicts:
-            note += f" Your version follows each of these changed cells as text: {', '.join(merged.conflicts)}."
-        self.notes.append(f"{note} Backup: {backup}")
+        self.write(name, new)
+        return backup
 
     def back_up(self, name: str, data: bytes) -> str:
         """Save a copy of the file `name`, and return the copy's name."""
@@ -187,12 +194,10 @@ class Folder:
             self.write(name, new)
             self.changed += 1
         elif name.endswith(".ipynb"):
-            if self._base_version(name, merge.parse(old, name), new) != versions.digest(new):
+            if self.needs_merge(name, old, new):
                 self.replace_with_merged(name, old, self.merged(name, old, new))
         elif self.record.applied.get(name) != versions.digest(new):
-            label = f"new-{versions.digest(new)[:6]}"
-            # GitHub runs every .yml file among the workflows, so the copy of a workflow must have another suffix.
-            beside = f"{name}.{label}" if name.startswith(".github/workflows/") else with_label(name, label)
+            beside = name_for_new_version(name, new)
             if self.read(beside) is None:
                 self.write(beside, new)
             self.notes.append(f"{name}: kept, because you edited it. The course's version is {beside}.")
@@ -210,6 +215,13 @@ def with_label(name: str, label: str) -> str:
     """Return a file name with `label` inserted before its suffix."""
     path = PurePosixPath(name)
     return str(path.with_name(f"{path.stem}.{label}{path.suffix}"))
+
+
+def name_for_new_version(name: str, data: bytes) -> str:
+    """Return the name under which a file's new version is saved beside the learner's edited one."""
+    label = f"new-{versions.digest(data)[:6]}"
+    # GitHub runs every .yml file among the workflows, so the copy of a workflow must have another suffix.
+    return f"{name}.{label}" if name.startswith(".github/workflows/") else with_label(name, label)
 
 
 @contextlib.contextmanager

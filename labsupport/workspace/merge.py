@@ -20,7 +20,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labsupport import formats
+from labsupport import formats, statements
 from labsupport.publish.versions import Cells, cell_digest, digest, source_of
 from labsupport.workspace import definitions
 
@@ -52,6 +52,18 @@ class Merged:
     own_cells: int = 0
     conflicts: list[str] = dataclasses.field(default_factory=list)
 
+    def summary(self) -> str:
+        """Describe what was carried over. The text starts with the word "updated"."""
+        text = f"updated; kept {self.answers} answer(s) and {self.own_cells} other cell(s) of yours."
+        if self.conflicts:
+            text += f" Your version follows each of these changed cells as text: {', '.join(self.conflicts)}."
+        return text
+
+
+def has_conflict_markers(data: bytes) -> bool:
+    """Return whether Git has left a conflict in a notebook's file."""
+    return re.search(rb"^<{7} ", data, re.MULTILINE) is not None
+
 
 def parse(data: bytes, name: str) -> Notebook:
     """Return the notebook in the file `name`.
@@ -60,7 +72,7 @@ def parse(data: bytes, name: str) -> Notebook:
         Damaged: The file is not a notebook.
         LearnerError: A newer release of the course wrote it.
     """
-    if re.search(rb"^<{7} ", data, re.MULTILINE):
+    if has_conflict_markers(data):
         raise Damaged("contains Git conflict markers")
     try:
         notebook = json.loads(data)
@@ -87,6 +99,12 @@ def base_version(notebook: Notebook, known: Mapping[str, Cells], preferred: Sequ
         return identical - absent
 
     return max([*(key for key in preferred if key in known), *known], key=resemblance)
+
+
+def has_duplicate_ids(notebook: Notebook) -> bool:
+    """Return whether two cells have the same id, which can happen when Git merges a notebook line by line."""
+    ids = list(filter(None, map(_id_of, notebook["cells"])))
+    return len(set(ids)) < len(ids)
 
 
 def has_work(notebook: Notebook, known: Mapping[str, Cells]) -> bool:
@@ -127,19 +145,24 @@ def merge(old: Notebook, new: Notebook, base: Cells) -> Merged:
             result.answers += is_exercise
             result.own_cells += not is_exercise
         else:
-            group.append(_quoted(cell))
+            group.append(quoted(cell, QUOTE_HEADING))
             dropped.append(cell)
             result.conflicts.append(cell_id)
 
     cells = [*leading, *(cell for group in placed.values() for cell in group)]
     cells = _with_restored_definitions(cells, learners_cells, dropped)
-    _assign_ids(cells, course_cells=[group[0] for group in placed.values()])
+    assign_ids(cells, course_cells=[group[0] for group in placed.values()])
     # The learner's choice of kernel is kept, and the course's stamp is replaced.
     stamp = {key: value for key, value in new["metadata"].items() if key == "labsupport"}
     notebook = {**new, "cells": cells, "metadata": {**new["metadata"], **old["metadata"], **stamp}}
-    text = json.dumps(notebook, indent=1, sort_keys=True, ensure_ascii=False) + "\n"
-    result.data = text.encode("utf-8", "backslashreplace")  # This writes a lone surrogate as a JSON escape.
+    result.data = dumps(notebook)
     return result
+
+
+def dumps(notebook: Notebook) -> bytes:
+    """Return the content of a notebook's file, in Jupyter's layout."""
+    text = json.dumps(notebook, indent=1, sort_keys=True, ensure_ascii=False) + "\n"
+    return text.encode("utf-8", "backslashreplace")  # This writes a lone surrogate as a JSON escape.
 
 
 def _is_cell(cell: Any) -> bool:
@@ -180,35 +203,36 @@ def _with_identity(cell: Cell, current: Cell) -> Cell:
     return {**cell, "id": current["id"], "metadata": {**cell["metadata"], **current["metadata"]}}
 
 
-def _quoted(cell: Cell) -> Cell:
+def quoted(cell: Cell, heading: str) -> Cell:
     """Return a Markdown cell that shows the learner's version of a cell. Running both versions could do harm."""
     text = source_of(cell)
     if cell["cell_type"] != "markdown":
         fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", text))])
         text = f"{fence}python\n{text}\n{fence}"
     attachments = {"attachments": cell["attachments"]} if "attachments" in cell else {}
-    source = f"{QUOTE_HEADING}\n\n{text}".splitlines(keepends=True)
+    source = f"{heading}\n\n{text}".splitlines(keepends=True)
     return {"cell_type": "markdown", "metadata": {}, "source": source, **attachments}
 
 
-def _statements(cell: Cell) -> list[definitions.Statement]:
-    return definitions.statements(source_of(cell)) if cell["cell_type"] == "code" else []
+def _code_of(cell: Cell) -> str:
+    return source_of(cell) if cell["cell_type"] == "code" else ""
 
 
 def _with_restored_definitions(cells: list[Cell], learners_cells: list[Cell], dropped: list[Cell]) -> list[Cell]:
     """Insert a cell before each of the learner's cells that uses names which only the `dropped` cells defined."""
-    candidates = [statement for cell in dropped for statement in _statements(cell)]
+    candidates = [statement for cell in dropped for statement in definitions.in_cell(_code_of(cell))]
+    if not candidates or not learners_cells:
+        return cells
     available: set[str] = set()
     result = []
     for cell in cells:
-        own = _statements(cell)
-        available.update(*(statement.binds for statement in own))
         if any(cell is other for other in learners_cells):
-            needed = {name for statement in own for name in statement.reads}
+            needed = statements.used(_code_of(cell))
             if restored := definitions.missing(needed, available, candidates):
                 available.update(*(statement.binds for statement in restored))
                 source = "\n".join([RESTORED_COMMENT, *dict.fromkeys(statement.source for statement in restored)])
                 result.append(_code_cell(source))
+        available |= statements.bound(_code_of(cell))
         result.append(cell)
     return result
 
@@ -218,7 +242,7 @@ def _code_cell(source: str) -> Cell:
     return {"cell_type": "code", "execution_count": None, "metadata": {}, "outputs": [], "source": lines}
 
 
-def _assign_ids(cells: list[Cell], course_cells: list[Cell]) -> None:
+def assign_ids(cells: list[Cell], course_cells: list[Cell]) -> None:
     """Give a new id to each of the learner's cells whose id is missing, invalid or taken."""
     taken = {cell["id"] for cell in course_cells}
     for index, cell in enumerate(cells):

@@ -179,7 +179,7 @@ def test_the_learners_bundle_has_the_lessons_and_the_package_but_no_solutions(tm
         release.LESSONS / "00_start_here.ipynb"
     ).read_bytes()
     with zipfile.ZipFile(tmp_path / "course.zip") as archive:
-        assert archive.namelist() == [f"course/{name}" for name in names]
+        assert archive.namelist() == [f"course/{name}" for name in (*names, ".gitignore", edition.MANIFEST)]
 
 
 def test_the_links_and_commands_in_the_learners_readme_exist_in_the_bundle(tmp_path):

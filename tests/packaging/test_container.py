@@ -24,7 +24,8 @@ def test_the_image_serves_the_mounted_lessons_on_the_port_that_is_published_to_t
     arguments = cli._parser().parse_args(json.loads(arguments_of("CMD")[0])[3:])
     assert "--ServerApp.ip=0.0.0.0" in lab._settings(ROOT, arguments.port, browser=False, ip=arguments.ip)
     assert service["ports"] == [f"127.0.0.1:{arguments.port}:{arguments.port}"]
-    assert service["volumes"] == [f"./lessons:{arguments_of('WORKDIR')[0]}/lessons"]
+    assert service["working_dir"] == f"{arguments_of('WORKDIR')[0]}/lessons"
+    assert f"./lessons:{service['working_dir']}" in service["volumes"]
 
 
 def test_the_image_can_be_built_from_the_learners_edition():

@@ -20,7 +20,7 @@ def notebook(**sources: str) -> bytes:
         if cell_id == "text":
             cells.append(nbformat.v4.new_markdown_cell(source, id=cell_id))
         else:
-            metadata = {"tags": ["exercise"], "nbgrader": {"grade_id": "task"}} if cell_id == "task" else {}
+            metadata = {"tags": ["exercise"], "nbgrader": {"grade_id": cell_id}} if "task" in cell_id else {}
             cells.append(nbformat.v4.new_code_cell(source, id=cell_id, metadata=metadata))
     lesson = nbformat.v4.new_notebook(cells=cells, metadata={"language_info": {"name": "python"}})
     return (nbformat.writes(lesson) + "\n").encode()

@@ -3,45 +3,22 @@
 from __future__ import annotations
 
 import itertools
-import os
 import shutil
-import subprocess
 
 import pytest
 
 from labsupport.errors import LearnerError, SetupError
 from labsupport.workspace import carry_over, clone
 from labsupport.workspace.folder import opened
+from tests.workspace.clones import CHECKOUT, commit, git, update
 from tests.workspace.editions import ANSWER, FIRST, IDL, LESSON, OTHER_LESSON, SECOND, edit, snapshot, sources
 
 
-def git(path, *arguments, check=True):
-    return subprocess.run(["git", *arguments], cwd=path, check=check, capture_output=True, text=True).stdout
-
-
-def commit(path, files):
-    for name, data in files.items():
-        (path / name).parent.mkdir(parents=True, exist_ok=True)
-        (path / name).write_bytes(data)
-    git(path, "add", ".")
-    git(path, "commit", "-m", "Save")
-
-
-def update(path):
-    with opened(path) as folder:
-        clone.update(folder)
-    return folder
-
-
 @pytest.fixture
-def work(tmp_path, monkeypatch):
+def work(tmp_path):
     """Return a clone of the first version with an answer in it. Its origin already has the second version."""
-    monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
-    for role in ("AUTHOR", "COMMITTER"):
-        monkeypatch.setenv(f"GIT_{role}_NAME", "Test")
-        monkeypatch.setenv(f"GIT_{role}_EMAIL", "test@example.invalid")
     git(tmp_path, "init", "origin")
-    commit(tmp_path / "origin", {**FIRST, "code.py": b"old", ".gitignore": b".lab-*\n/backups/\n"})
+    commit(tmp_path / "origin", {**FIRST, "code.py": b"old", **CHECKOUT})
     git(tmp_path, "clone", "origin", "work")
     commit(tmp_path / "origin", {**SECOND, "code.py": b"new"})
     edit(tmp_path / "work" / LESSON, task=ANSWER)

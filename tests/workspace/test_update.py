@@ -15,8 +15,9 @@ import pytest
 from labsupport import locations
 from labsupport.errors import LearnerError, SetupError
 from labsupport.publish import versions
-from labsupport.workspace import carry_over, commands, definitions, merge
+from labsupport.workspace import carry_over, commands, merge
 from labsupport.workspace.folder import opened
+from tests.workspace.clones import write
 from tests.workspace.editions import ANSWER, FIRST, IDL, LESSON, OTHER_LESSON, SECOND, edit, notebook, snapshot, sources
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -212,11 +213,21 @@ def test_work_is_carried_over_from_another_folder_once(work, tmp_path):
     assert snapshot(new) == carried
 
 
-def test_definitions_are_found_in_a_cell_with_ipython_magics():
-    [found] = [
-        each for each in definitions.statements("%time x = 1\n@cache\ndef f(a):\n    return a + b") if each.binds
-    ]
-    assert found == definitions.Statement("@cache\ndef f(a):\n    return a + b", {"f"}, {"cache", "b"})
+@pytest.mark.parametrize(
+    ("definition", "answer"),
+    [
+        ("total = 0", "total += 1"),
+        ("@cache\ndef helper(a):\n    return a", "%time r = helper(1)"),
+        ("helper = len", "files = !ls\nhelper(files)"),
+        ("class Ping:\n    pass", "class Ponger(Node):\n    def on_ping(self, message, sender, ctx):\n        pass"),
+        ("log = print", "try:\n    pass\nexcept OSError as error:\n    log(error)"),
+    ],
+)
+def test_exactly_the_definition_that_the_grader_would_need_is_restored(tmp_path, definition, answer):
+    update(tmp_path, {LESSON: notebook(setup=f"%time error = 1\n{definition}", task="pass")})
+    edit(tmp_path / LESSON, task=answer)
+    update(tmp_path, {LESSON: notebook(setup="pass", task="pass")})
+    assert list(sources(tmp_path / LESSON).values()) == ["pass", f"{merge.RESTORED_COMMENT}\n{definition}", answer]
 
 
 def test_the_versions_of_both_releases_without_a_record_are_known():
@@ -248,11 +259,6 @@ def test_a_reordered_lesson_is_updated(work):
     assert list(sources(work / OTHER_LESSON).items()) == [("task", ANSWER), ("text", "Old text")]
 
 
-def test_the_name_of_a_caught_exception_is_not_a_missing_definition():
-    [found] = definitions.statements("try:\n    pass\nexcept Failure as error:\n    log(error)")
-    assert found.reads == {"Failure", "log"}
-
-
 def test_a_lesson_is_carried_over_although_its_duplicate_came_first(tmp_path):
     update(tmp_path / "old", FIRST)
     edit(tmp_path / "old" / LESSON, task=ANSWER)
@@ -270,3 +276,21 @@ def test_an_edited_workflow_stays_the_only_one_that_github_runs(tmp_path):
     update(tmp_path, {name: b"second"})
     assert [path.read_text() for path in (tmp_path / name).parent.glob("*.yml")] == ["edited"]
     assert [path.read_text() for path in (tmp_path / name).parent.glob("*.new-*")] == ["second"]
+
+
+def test_projects_beside_the_lessons_are_carried_over_and_everything_else_is_named(work):
+    projects = {"raft.py": b"first", "helpers/log.py": b"log", "tests/test_raft.py": b"test"}
+    write(work, projects | {".env": b"", "backups/1/a.ipynb": b"", "env/pyvenv.cfg": b"", "__pycache__/a.pyc": b""})
+    (work / "raft.py").chmod(0o755)
+    (work / "loop").symlink_to(work)
+    new = work / "new"
+    update(new, SECOND)
+    assert carry(work, new).notes[-1].split("\n  ")[1:] == [".env", "backups", "env", "loop"]
+    assert {name: (new / name).read_bytes() for name in projects} == projects
+    assert os.access(new / "raft.py", os.X_OK)
+
+    write(work, {"raft.py": b"second", "helpers/log.py": b"there"})
+    write(new, {"helpers/log.py": b"here"})
+    carry(work, new)
+    assert (new / "raft.py").read_text() == "second"
+    assert [path.read_text() for path in sorted(new.glob("helpers/log*.py"))] == ["there", "here"]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Sequence
 from pathlib import Path
 
 import nbformat
@@ -13,8 +12,8 @@ from labsupport import environment
 from labsupport.checks.exercise import Lesson
 from labsupport.environment import program_cache
 from labsupport.errors import LearnerError, SetupError
-from labsupport.lessons import catalogue
 from labsupport.processes import orphans
+from labsupport.publish import edition
 from labsupport.publish.site import destination, recordings
 from labsupport.services import prefetch
 
@@ -24,7 +23,7 @@ OLDEST_PYTHON = (3, 11)  # Sphinx needs this version.
 def main(args: argparse.Namespace) -> int:
     """Build the site in the folder `args.out`. An earlier site there is replaced only when the new one is complete."""
     _require_python()
-    lessons = _chosen_lessons(args.lessons)
+    lessons = edition.chosen_lessons(args.lessons)
     out = args.out.resolve()
     cache = (args.cache or program_cache.user_cache() / "site").resolve()
     destination.prepare(out)
@@ -57,16 +56,6 @@ def _require_python() -> None:
             cause="Sphinx no longer supports Python 3.10",
             do="remove the folder .venv, and run this command with a newer Python, such as python3.13",
         )
-
-
-def _chosen_lessons(numbers: str | None) -> Sequence[Lesson]:
-    """Return the lessons that `--lessons` names, in course order, or all lessons if the option is absent."""
-    if numbers is None:
-        return catalogue.lessons()
-    chosen = [catalogue.lesson(number.zfill(2)) for number in numbers.replace(",", " ").split()]
-    if not chosen:
-        raise LearnerError("--lessons names no lesson.", do="pass lesson numbers, as in --lessons 00,10")
-    return [lesson for lesson in catalogue.lessons() if lesson in chosen]
 
 
 def _prepare_cache(cache: Path, out: Path) -> None:

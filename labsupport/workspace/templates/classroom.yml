@@ -1,5 +1,4 @@
-# Runs the checks of the lessons on every push. It works in any GitHub repository, and reports a score to GitHub
-# Classroom in an assignment's repository. docs/install.md explains how to set up an assignment.
+# Runs the checks of the lessons on every push. docs/install.md explains how to use it for an assignment.
 name: Autograding Tests
 
 on:
@@ -8,8 +7,6 @@ on:
   - repository_dispatch
 
 permissions:
-  actions: read
-  checks: write
   contents: read
 
 env:
@@ -19,7 +16,7 @@ env:
 jobs:
   run-autograding-tests:
     runs-on: ubuntu-latest
-    if: github.actor != 'github-classroom[bot]'
+    timeout-minutes: 100
     steps:
       - uses: actions/checkout@v5
 
@@ -35,16 +32,4 @@ jobs:
 
       - name: Run the checks
         id: checks
-        uses: classroom-resources/autograding-command-grader@v1
-        with:
-          test-name: Checks
-          command: LAB_REQUIRED="${{ env.LAB_REQUIRED }}" python -m pytest -v test_lessons.py
-          timeout: 90
-          max-score: 100
-
-      - name: Report the result
-        uses: classroom-resources/autograding-grading-reporter@v1
-        env:
-          CHECKS_RESULTS: ${{ steps.checks.outputs.result }}
-        with:
-          runners: checks
+        run: python -m pytest -v test_lessons.py

@@ -26,7 +26,8 @@ from labsupport.lessons import catalogue
 
 LESSONS = Path(__file__).resolve().parent / "lessons"
 REQUIRED = os.environ.get("LAB_REQUIRED", "").replace(",", " ").split()
-SELECTED = [catalogue.lesson(number) for number in REQUIRED] or catalogue.lessons()
+RELEASED = [one for one in catalogue.lessons() if (locations.COURSE / "lessons" / f"{one.notebook}.ipynb").exists()]
+SELECTED = [catalogue.lesson(number) for number in REQUIRED] or RELEASED
 CELL_TIMEOUT_S = 600
 
 

@@ -17,10 +17,11 @@ from labsupport.checks.exercise import Lesson
 from labsupport.environment import installing
 from labsupport.errors import SetupError
 from labsupport.processes import orphans
-from labsupport.publish import glossary
+from labsupport.publish import glossary, versions
 from labsupport.publish.site.lite import course_wheel, runtime
 
 KERNEL_LOCK = Path(__file__).with_name("kernel.txt")
+UPDATE_SCRIPT = Path(__file__).with_name("lesson_update.js")
 KERNEL_PLUGIN = "@jupyterlite/pyodide-kernel-extension:kernel"
 KERNELSPEC = {"name": "python", "display_name": "Python (Pyodide)", "language": "python"}
 AUTOSAVE_INTERVAL_S = 5  # The default is two minutes, which would lose the latest work on a reload.
@@ -51,6 +52,7 @@ def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path,
         _write_json(source / "jupyter-lite.json", _configuration(runtime.site_packages(pyodide)))
         _write_json(source / "overrides.json", SETTINGS)
         _run_jupyterlite(source, out, kernel=runtime.installed(KERNEL_LOCK, cache))
+        _add_update_script(recordings, out)
     finally:
         orphans.discard(source)
 
@@ -64,10 +66,26 @@ def _write_lessons(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], f
     for lesson, recorded in recordings:
         notebook = nbformat.reads(nbformat.writes(recorded), 4)
         notebook.metadata.kernelspec = KERNELSPEC
+        notebook.metadata.labsupport.update(revision_stamp(notebook))
         for cell in notebook.cells:
             if cell.cell_type == "code":
                 cell.outputs = []
         nbformat.write(notebook, folder / f"{lesson.notebook}.ipynb")
+
+
+def revision_stamp(notebook: nbformat.NotebookNode) -> dict[str, Any]:
+    """Return the metadata from which a later site can tell that a notebook is outdated, and which cells were edited."""
+    cells = {cell.id: versions.cell_digest(cell) for cell in notebook.cells}
+    return {"revision": versions.digest(json.dumps(cells).encode()), "cells": cells}
+
+
+def _add_update_script(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path) -> None:
+    revisions = {f"{lesson.notebook}.ipynb": revision_stamp(notebook)["revision"] for lesson, notebook in recordings}
+    _write_json(out / "revisions.json", revisions)
+    shutil.copy(UPDATE_SCRIPT, out)
+    page = out / "lab" / "index.html"
+    script = f'<script type="module" src="../{UPDATE_SCRIPT.name}"></script>'
+    page.write_text(page.read_text("utf-8").replace("</head>", f"{script}</head>", 1), "utf-8")
 
 
 def _configuration(site_packages: str) -> dict[str, Any]:
@@ -80,7 +98,7 @@ def _configuration(site_packages: str) -> dict[str, Any]:
     }
     settings = {
         "appName": "Building distributed systems",
-        "exposeAppInBrowser": True,  # The browser tests send commands to the application.
+        "exposeAppInBrowser": True,  # The update script and the browser tests send commands to the application.
         "litePluginSettings": {KERNEL_PLUGIN: kernel},
     }
     return {"jupyter-lite-schema-version": 0, "jupyter-config-data": settings}

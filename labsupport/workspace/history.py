@@ -1,0 +1,130 @@
+"""Tell the course's notebooks from a learner's in a Git history.
+
+A learner may push answers to the branch that their clone tracks, so a notebook on that branch is not necessarily the
+course's. Taking an answer for the course's text would let the next release replace it. A notebook therefore counts as
+the course's only if the rest of the commit confirms it: the solved notebook, or the manifest of a learners' edition.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+
+from labsupport.errors import LabError
+from labsupport.publish import edition, glossary, release, versions
+from labsupport.workspace.repository import Entry, Repository
+
+LESSON = re.compile(r"lessons/\d\d_\w+\.ipynb")
+LESSON_ASSETS = ("lessons/idl/", "lessons/images/", f"lessons/{glossary.FILE_NAME}")
+
+
+class History:
+    """The course's versions of the lessons in one repository."""
+
+    def __init__(self, repository: Repository) -> None:
+        self._repository = repository
+        self._lessons: dict[str, dict[str, bytes]] = {}
+        self._given: versions.Versions = {}
+        self._edited: set[tuple[str, str]] = set()  # The name and digest of each notebook with committed edits.
+
+    def lessons(self, commit: str) -> dict[str, bytes]:
+        """Return the unedited notebooks of the release that the commit with this ID contains."""
+        if commit not in self._lessons:
+            tree = self._repository.tree(commit)
+            found = {}
+            for name in filter(LESSON.fullmatch, sorted(tree.keys() | self._released_names(tree))):
+                for blob in self._candidates(commit, tree, name):
+                    data = self._repository.read(blob)
+                    if self._is_courses(tree, name, blob):
+                        found[name] = data
+                        break
+                    if name in tree and tree[name].blob == blob:
+                        self._edited.add((name, versions.digest(data)))
+            versions.add(self._given, found)
+            self._lessons[commit] = found
+        return self._lessons[commit]
+
+    def newest_lessons(self, ours: str, theirs: str) -> dict[str, bytes]:
+        """Return each unedited notebook from whichever of two commits has the later release of it."""
+        bases = self._repository.optional("merge-base", "--all", ours, theirs).split()
+        shared = {item for base in bases for item in self.lessons(base).items()}
+        return self.lessons(ours) | dict(self.lessons(theirs).items() - shared)
+
+    def overwritten_work(self, ours: str, theirs: str) -> dict[str, bytes]:
+        """Return the notebooks that the learner pushed after `ours`, and that `theirs` has replaced with unedited ones.
+
+        Other authors' commits do not count, because an instructor may have withdrawn a notebook on purpose.
+        """
+        email = re.search("<.+>", self._repository.optional("var", "GIT_AUTHOR_IDENT"))
+        if email is None:
+            return {}
+        own_commits = ("--fixed-strings", f"--author={email[0]}", f"{ours}..{theirs}")
+        tree = self._repository.tree(theirs)
+        found = {}
+        for name, lesson in self.lessons(theirs).items():
+            if self._repository.content(tree.get(name)) != lesson:
+                continue
+            for commit in self._repository.commits_of(name, *own_commits):
+                data = self._repository.content(self._repository.tree(commit).get(name))
+                if data and data != self.lessons(commit).get(name, data):
+                    found[name] = data
+                    break
+        return found
+
+    def assets(self) -> dict[str, bytes]:
+        """Return the lessons' other files, as of the last commit that changed the package and came from upstream."""
+        base = self._repository.text("merge-base", "HEAD", "@{upstream}")
+        commit = self._repository.text("rev-list", "-1", base, "--", "labsupport", "solutions")
+        tree = self._repository.tree(commit or base)
+        names = [name for name in tree if name.startswith(LESSON_ASSETS)]
+        return {name: self._repository.read(tree[name].blob) for name in names}
+
+    def correct(self, known: versions.Versions) -> None:
+        """Make `known` agree with the commits read so far. Earlier releases could take pushed work for the course's."""
+        for name, digest in self._edited:
+            known.get(name, {}).pop(digest, None)
+        versions.extend(known, self._given)
+
+    def _released_names(self, tree: Mapping[str, Entry]) -> set[str]:
+        """Return the names of a release's files, which include a lesson that the learner has renamed."""
+        solved = {name.replace("solutions/", "lessons/", 1) for name in tree if name.startswith("solutions/")}
+        return solved | self._manifest(tree).keys()
+
+    def _manifest(self, tree: Mapping[str, Entry]) -> dict[str, str]:
+        return edition.parse_manifest(self._repository.content(tree.get(edition.MANIFEST)))
+
+    def _candidates(self, commit: str, tree: Mapping[str, Entry], name: str) -> Iterator[str]:
+        if name in tree:
+            yield tree[name].blob
+        yield from self._repository.versions(name, commit)
+
+    def _is_courses(self, tree: Mapping[str, Entry], name: str, blob: str) -> bool:
+        data = self._repository.read(blob)
+        if not _looks_generated(data):
+            return False
+        if solved := self._repository.content(tree.get(name.replace("lessons/", "solutions/", 1))):
+            return _is_generated_from(solved, data)
+        if manifest := self._manifest(tree):
+            return manifest.get(name) == versions.digest(data)
+        # Earlier learners' editions have no manifest. There, the notebook must at least have come from a remote.
+        return not self._released_names(tree) and blob in self._repository.versions(name, "--remotes")
+
+
+def _looks_generated(notebook: bytes) -> bool:
+    """Return whether a notebook is as `release` writes it. Most editors add the kernel's version, and outputs."""
+    try:
+        content = json.loads(notebook)
+        is_unused = all("id" in cell and not cell.get("execution_count") for cell in content["cells"])
+        return content["metadata"]["language_info"] == {"name": "python"} and is_unused
+    except (ValueError, KeyError, TypeError, AttributeError):
+        return False
+
+
+def _is_generated_from(solved: bytes, notebook: bytes) -> bool:
+    try:
+        cells = json.loads(solved)["cells"]
+        expected = [release.learners_source(cell) for cell in cells if release.is_for_learners(cell)]
+        return expected == [versions.source_of(cell) for cell in json.loads(notebook)["cells"]]
+    except (ValueError, KeyError, TypeError, LabError):
+        return False

@@ -1,0 +1,61 @@
+"""A learner who returns to the browser edition gets the corrected lesson, with their answers in it."""
+
+import json
+
+import nbformat
+from playwright.sync_api import expect
+
+from labsupport import locations
+from labsupport.browser import lesson_update
+from labsupport.publish import release
+from labsupport.publish.site import lite
+from tests.site.lite_notebook import LiteNotebook
+
+NAME = "00_start_here.ipynb"
+ANSWER = 'greeting = "héllo 🙂 \\n"  # My answer'
+CONTENTS = "window.jupyterapp.serviceManager.contents"
+START_TIMEOUT_MS = 600_000
+
+
+def sources(cells):
+    return {cell["id"]: "".join(cell["source"]) for cell in cells}
+
+
+def answer(notebook):
+    next(cell for cell in notebook.cells if cell.id == "x-00-1").source = ANSWER
+
+
+def test_a_notebook_from_the_site_of_release_1_0_is_merged(capsys):
+    solved = (locations.COURSE / "tests/releases/aa70063" / NAME).read_text("utf-8")
+    saved = nbformat.reads(release.learners_text(solved), 4)
+    answer(saved)
+    published = nbformat.read(locations.COURSE / "lessons" / NAME, 4)
+    published.cells[0].source += " A correction."
+    lesson_update.print_merged(NAME, json.dumps(saved), json.dumps(published))
+    merged = json.loads(capsys.readouterr().out)["notebook"]
+    assert sources(merged["cells"]) == sources(published.cells) | {"x-00-1": ANSWER}
+
+
+def test_a_stored_lesson_is_backed_up_and_updated_when_it_is_opened(site, open_page):
+    published = nbformat.read(site.folder / "lab" / "files" / NAME, 4)
+    saved = nbformat.reads(json.dumps(published), 4)
+    saved.cells[0].source += " A mistake."
+    saved.metadata.labsupport.update(lite.revision_stamp(saved))
+    answer(saved)
+    page = open_page("lab/lab/index.html")
+    page.wait_for_selector(".jp-Launcher")
+    model = {"type": "notebook", "format": "json", "content": saved}
+    page.evaluate(f"model => {CONTENTS}.save('{NAME}', model)", model)
+
+    page.locator(".jp-DirListing-item", has_text=NAME).dblclick()
+    expect(page.get_by_text("has been updated; kept 1 answer")).to_be_visible(timeout=START_TIMEOUT_MS)
+
+    def stored(path):
+        return page.evaluate(f"path => {CONTENTS}.get(path, {{content: true}})", path)["content"]
+
+    expected = sources(published.cells) | {"x-00-1": ANSWER}
+    assert sources(LiteNotebook(page).cells()) == expected
+    assert sources(stored(NAME)["cells"]) == expected
+    assert stored(NAME)["metadata"]["labsupport"] == published.metadata.labsupport
+    [backup] = stored("backups")
+    assert sources(stored(backup["path"])["cells"]) == sources(saved.cells)
