@@ -32,6 +32,7 @@ FOR_LEARNERS = (
     "labsupport",
 )
 NOT_GIVEN_OUT = re.compile(r"(^|/)(\.(?!devcontainer/)|__pycache__)|\.py[co]$")
+UNEDITED = "labsupport/publish/unedited"
 MANIFEST = "labsupport/publish/manifest.json"  # In an edition, this file maps the name of every other to its digest.
 ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # This is the earliest date that a zip file can store.
 # In Markdown files, these passages are removed, and links to files outside the edition become plain text.
@@ -67,6 +68,10 @@ def given_out(withheld: Collection[str] = ()) -> dict[str, bytes]:
         del files[notebook]
         link = re.compile(rf"\[([^\]]+)\]\([./\w]*{re.escape(notebook.removeprefix('lessons/'))}[^)]*\)".encode())
         files |= {name: link.sub(rb"\1", data) for name, data in files.items() if name.endswith(".md")}
+    # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
+    for lesson in catalogue.lessons():
+        if file_of(lesson) in files:
+            files[f"{UNEDITED}/{lesson.notebook}.json"] = files[file_of(lesson)]
     # Record the digests of the unedited lessons. An unpacked copy of the course has no other way to tell what the
     # learner has edited.
     known = versions.released()

@@ -3,6 +3,7 @@
 import json
 
 import nbformat
+import pytest
 from playwright.sync_api import expect
 
 from labsupport import locations
@@ -36,6 +37,7 @@ def test_a_notebook_from_the_site_of_release_1_0_is_merged(capsys):
     assert sources(merged["cells"]) == sources(published.cells) | {"x-00-1": ANSWER}
 
 
+@pytest.mark.long
 def test_a_stored_lesson_is_backed_up_and_updated_when_it_is_opened(site, open_page):
     published = nbformat.read(site.folder / "lab" / "files" / NAME, 4)
     saved = nbformat.reads(json.dumps(published), 4)

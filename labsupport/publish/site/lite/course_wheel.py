@@ -24,6 +24,7 @@ SAW = re.compile(r'^saw\("([^"]+)"', re.MULTILINE)
 def write(folder: Path, recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]]) -> None:
     """Write the wheel of `labsupport` to `folder`. It has the files of the package that learners receive."""
     files = {name: data for name, data in edition.given_out().items() if name.startswith("labsupport/")}
+    files = {name: data for name, data in files.items() if not name.startswith(edition.UNEDITED)}
     sources = {}
     for lesson, notebook in recordings:
         cells = [cell for cell in notebook.cells if cell.cell_type == "code"]

@@ -88,7 +88,7 @@ async function updateIfOutdated(app, context, revisions) {
   }
   const notify = (type, message) =>
     app.commands.execute("apputils:notify", { type, message, options: { autoClose: false } });
-  const id = await notify("in-progress", "This lesson has a new version. Your work will be merged into it.");
+  const id = await notify("info", "This lesson has a new version. Your work will be merged into it.");
   try {
     const summary = await update(app, context);
     if (summary) {
