@@ -86,7 +86,7 @@ def resolve_conflicts(folder: Folder, lessons: Mapping[str, bytes]) -> None:
             # Without markers, the learner or an interrupted update has already repaired the file.
             if merge.has_conflict_markers(current):
                 try:
-                    result = Merger(folder, lessons).merge(name, ancestor, ours, theirs)
+                    result = Merger(folder, lessons).combine(name, ancestor, ours, theirs)
                 except Conflict:
                     raise unresolved from None
                 folder.back_up(with_label(name, "before-conflict"), ours)
@@ -129,7 +129,7 @@ def _pull(repository: Repository, merger: Merger, head: str, upstream: str, over
                 unedited = Change(current, entry, Result(merger.lessons[name]))
                 change = changes.setdefault(name, unedited)
                 ancestor = repository.content(repository.tree(base).get(name))
-                change.result = merger.merge(name, ancestor, change.result.data, work)
+                change.result = merger.combine(name, ancestor, change.result.data, work)
     except Conflict as conflict:
         branch = repository.text("rev-parse", "--abbrev-ref", "@{upstream}")
         raise LearnerError(
@@ -158,7 +158,7 @@ def _merge_commit(repository: Repository, merger: Merger, base: str, upstream: s
                 repository.stage(name, stages.get("2") or stages["3"], **index)
                 merger.folder.notes.append(f"{name}: kept, because one side edited it while the other removed it.")
                 continue
-            result = merger.merge(name, ancestor, ours, theirs)
+            result = merger.combine(name, ancestor, ours, theirs)
             for written, data in {name: result.data, **result.beside}.items():
                 repository.stage(written, repository.store(data, stages["2"].mode), **index)
             if result.note:
@@ -203,7 +203,7 @@ def _plan(repository: Repository, merger: Merger, target: str) -> dict[str, Chan
         if is_committed and (is_renamed or not is_worked_lesson):
             continue
         if entry:
-            result = merger.merge(name, repository.content(committed.get(name)), current, repository.read(entry.blob))
+            result = merger.combine(name, repository.content(committed.get(name)), current, repository.read(entry.blob))
         else:
             kept = with_label(name, f"old-{versions.digest(current)[:6]}")
             result = Result(current, {kept: current}, f"{name}: removed by the update. Your version is {kept}.")

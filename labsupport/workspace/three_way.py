@@ -53,7 +53,7 @@ class Merger:
     folder: Folder
     lessons: Mapping[str, bytes]
 
-    def merge(self, name: str, ancestor: bytes | None, ours: bytes, theirs: bytes) -> Result:
+    def combine(self, name: str, ancestor: bytes | None, ours: bytes, theirs: bytes) -> Result:
         """Return a file that has the changes of both sides.
 
         Raises:
