@@ -115,9 +115,12 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     words = "also carry over your work from another copy of the course, which is not changed"
     update.add_argument("--from", dest="source", type=Path, metavar="DIR", help=words)
 
-    words = "show where each system was found, its version, and how to fix any problem"
+    words = "test the Python environment and each system, and show how to fix any problem"
     doctor = command("doctor", "labsupport.notebook.doctor", words)
     doctor.add_argument("--json", action="store_true", help="print one JSON document instead")
+    words = "restore the versions of the Python packages that the course needs, instead"
+    repair = "labsupport.environment.packages:repair"
+    doctor.add_argument("--repair", dest="does", action="store_const", const=repair, help=words)
 
     words = "show which exercises are done, and what comes next"
     progress = command("progress", "labsupport.notebook.progress", words)

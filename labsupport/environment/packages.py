@@ -1,44 +1,47 @@
 """Provide a Python that has the course's packages, and install the extras that later lessons need.
 
-An installed course got its packages from the installer. A checkout uses the Python at hand if that has every locked
-package. Otherwise it creates an empty ``.venv`` and continues there: pip installs uv, and uv installs the rest. Every
-step can be repeated, so the next command completes an interrupted installation. Nothing in ``.venv`` is ever removed.
+A course that the user installed, from a wheel or with ``pip install -r requirements.txt``, got its packages from the
+installer, and any version within the declared ranges will do. Any other checkout uses the Python at hand if that has
+every locked package. Otherwise it creates an empty ``.venv`` and continues there: pip installs uv, and uv installs the
+lock. Every step can be repeated, so the next command completes an interrupted installation.
 
 Two kinds of marker files record the state of an environment:
 
-    labsupport-requirements.txt   a copy of requirements.txt, written after all of its packages were installed
+    labsupport-requirements.txt   a copy of the base lock, written after all of its packages were installed
     labsupport-unfinished-NAME    the extra NAME is being installed, or its installation was interrupted
 """
 
 from __future__ import annotations
 
-import ast
+import argparse
 import contextlib
 import importlib.util
+import json
 import os
-import re
 import shutil
 import subprocess
 import sys
 import sysconfig
+import urllib.parse
 import venv
 from collections.abc import Callable, Iterator, Sequence
 from importlib import metadata
 from pathlib import Path
 
 from labsupport import locations
-from labsupport.environment import installing, pip_settings
+from labsupport.environment import installing, pip_settings, requirements
 from labsupport.environment.failures import failure
+from labsupport.environment.requirements import BASE_LOCK, FULL_LOCK, extras, installed_version
 from labsupport.errors import SetupError
 from labsupport.files import locked
 from labsupport.processes import orphans, proxies, user_packages
 
 ROOT = locations.COURSE
 VENV = ROOT / ".venv"
-WANTED = ROOT / "requirements.txt"
-LOCKED_EXTRAS = locations.PACKAGE / "environment" / "everything.txt"  # The lock that includes all extras.
+INSTALLED_LOCK = "labsupport-requirements.txt"
 PACKAGES = Path(sysconfig.get_path("purelib"))  # The site-packages of the running Python.
 
+LOCKED_COMMANDS = {"test", "bench", "site"}  # These use the locks even if the user has an environment of their own.
 MISLEADING = {"PIP_USER", "PIP_TARGET", "PIP_PREFIX", "PIP_ROOT"}  # These would send packages elsewhere.
 
 # The extra that provides each top-level module that a check may import.
@@ -70,11 +73,13 @@ def enter(argv: Sequence[str]) -> None:
     """
     call_here_directly()
     if locations.INSTALLED:
-        _require_dependencies()
-    elif Path(sys.prefix).resolve() == VENV.resolve():
+        _require_dependencies(remedy="install labsupport again, without --no-deps")
+    elif is_in_venv():
         if not _is_up_to_date():
             _install_lock()
-    elif not all(map(_is_installed, pins().items())):
+    elif LOCKED_COMMANDS.isdisjoint(argv[:1]) and _is_editable_install():
+        _require_dependencies(remedy=f"run `pip install -r requirements.txt` in {ROOT}")
+    elif any(installed_version(name) != version for name, version in pins().items()):
         python = _python_of_venv()
         sys.stdout.flush()
         sys.stderr.flush()
@@ -107,8 +112,7 @@ def add(*names: str) -> None:
             _unfinished(name).touch()
         title = f"Packages for {', '.join(missing)}" if len(missing) < 4 else f"Packages of {len(missing)} extras"
         wanted = [requirement for name in missing for requirement in extras()[name]]
-        # uv splits the value of -c at spaces, and a file URL has none.
-        _install(title, "-c", LOCKED_EXTRAS.as_uri(), *wanted)
+        _install_requirements(title, wanted)
         if "spark" in missing and not locations.INSTALLED:  # uvx locks the cache for as long as the course runs.
             _run([*_uv(), "cache", "clean", "pyspark"])  # Its source and build files take 2 GB.
         for name in missing:
@@ -122,62 +126,77 @@ def has(*names: str) -> bool:
     table = extras() if names else {}
     if unknown := sorted(set(names) - set(table)):
         raise ValueError(f"no such extra in pyproject.toml: {', '.join(unknown)}")
-    named = [requirement.partition("==") for name in names for requirement in table[name] if _applies(requirement)]
-    exact = [(name.partition("[")[0], version.partition(";")[0].strip()) for name, _, version in named]
-    return all(map(_is_installed, exact)) and not any(_unfinished(name).exists() for name in names)
+    if any(_unfinished(name).exists() for name in names):
+        return False
+    wanted = [requirement for name in names for requirement in table[name] if requirements.applies(requirement)]
+    if not is_in_venv():
+        return all(map(requirements.is_met, wanted))
+    versions = requirements.locked_versions()
+    return all(installed_version(name) == versions.get(name, "") for name in map(requirements.name_of, wanted))
+
+
+def repair(arguments: argparse.Namespace) -> int:
+    """Run ``doctor --repair``: restore the locked versions in .venv, or supported versions in another environment."""
+    if user_packages.are_needed():
+        raise SetupError(
+            f"The course does not change the packages of {sys.executable}.",
+            cause="this Python is shared, read-only or managed by another program",
+            do="install labsupport again, in the way that it was first installed",
+        )
+    with _installation_lock():
+        wanted = needed_requirements()
+        if is_in_venv():
+            _install("Course environment", "--no-deps", "-r", BASE_LOCK)
+            wanted = [requirement for requirement in wanted if requirement not in requirements.dependencies()]
+        if wanted:
+            _install_requirements("The lessons' packages", wanted)
+    print("The packages are repaired. Restart any running kernels.")
+    return 0
 
 
 def pins() -> dict[str, str]:
-    """Return the version of each package in requirements.txt that every platform and every Python needs."""
-    return dict(re.findall(r"^([\w.-]+)==([^\s;#]+)[ \t]*(?:#.*|\\)?$", WANTED.read_text("utf-8"), re.M))
-
-
-def extras() -> dict[str, list[str]]:
-    """Return the requirements of each extra in pyproject.toml.
-
-    Python 3.10 has no TOML parser, but a TOML table of lists of strings is also valid Python.
-    """
-    text = (ROOT / "pyproject.toml").read_text("utf-8")
-    table = re.search(r"^\[project\.optional-dependencies\]\n(.*?)(?=^\[|\Z)", text, re.M | re.S)
-    lines = ast.parse(table[1]).body if table else []
-    return {
-        ast.unparse(line.targets[0]): ast.literal_eval(line.value) for line in lines if isinstance(line, ast.Assign)
-    }
+    """Return the version of each package in the base lock that every platform and every Python needs."""
+    return {entry.name: entry.version for entry in requirements.read_lock(BASE_LOCK) if not entry.marker}
 
 
 # ------------------------------------------------------------------------------------------ inspecting an environment
 
 
-def _require_dependencies() -> None:
-    """Raise `SetupError` if an installed course lacks one of its direct dependencies."""
-    unconditional = [line for line in metadata.requires("labsupport") or () if ";" not in line]
-    names = [re.split(r"[^\w.-]", line)[0] for line in unconditional]
+def is_in_venv() -> bool:
+    """Return whether the running Python is that of the checkout's .venv, which follows the locks."""
+    return not locations.INSTALLED and Path(sys.prefix).resolve() == VENV.resolve()
+
+
+def needed_requirements() -> list[str]:
+    """Return the course's dependencies, and the requirements of the lessons' extras that are already installed."""
+    wanted = list(filter(requirements.applies, requirements.dependencies()))
+    for name, extra in extras().items():
+        applicable = list(filter(requirements.applies, extra))
+        if name not in ("dev", "site") and all(map(installed_version, applicable)):
+            wanted += applicable
+    return wanted
+
+
+def _is_editable_install() -> bool:
+    """Return whether the user has installed this checkout into the running Python, as requirements.txt does."""
+    for distribution in metadata.distributions(name="labsupport"):
+        origin = json.loads(distribution.read_text("direct_url.json") or "{}")
+        folder = urllib.parse.unquote(urllib.parse.urlsplit(origin.get("url", "")).path)
+        if origin.get("dir_info", {}).get("editable") and Path(folder).resolve() == ROOT:
+            return True
+    return False
+
+
+def _require_dependencies(remedy: str) -> None:
+    """Raise `SetupError` if a course that the user installed lacks one of its direct dependencies."""
+    names = [requirements.name_of(line) for line in requirements.dependencies() if ";" not in line]
     missing = [name for name in names if not any(metadata.distributions(name=name))]
     if missing:
         raise SetupError(
             f"The course needs packages that are not installed: {', '.join(missing)}.",
-            cause="labsupport was installed without its dependencies, or they were removed",
-            do="install labsupport again, without --no-deps",
+            cause="labsupport was installed or updated without its dependencies, or they were removed",
+            do=remedy,
         )
-
-
-def _applies(requirement: str) -> bool:
-    """Return whether a requirement applies to this machine and this Python."""
-    marker = requirement.partition(";")[2]
-    if not marker:
-        return True
-    try:
-        from packaging.markers import Marker
-    except ImportError:
-        return False  # This is not the course's Python, which its other missing packages will show.
-    return Marker(marker.strip()).evaluate()
-
-
-def _is_installed(pin: tuple[str, str]) -> bool:
-    try:
-        return metadata.version(pin[0]) == pin[1]
-    except metadata.PackageNotFoundError:
-        return False
 
 
 def _marker_directory() -> Path:
@@ -193,8 +212,8 @@ def _unfinished(name: str) -> Path:
 
 def _is_up_to_date() -> bool:
     """Return whether the current lock has been installed. Later changes by the learner are left alone."""
-    installed = PACKAGES / "labsupport-requirements.txt"
-    return installed.exists() and installed.read_bytes() == WANTED.read_bytes()
+    installed = PACKAGES / INSTALLED_LOCK
+    return installed.exists() and installed.read_bytes() == BASE_LOCK.read_bytes()
 
 
 def _starts(python: Path) -> bool:
@@ -233,13 +252,30 @@ def _make_venv() -> None:
 
 
 def _install_lock() -> None:
-    """Install requirements.txt, make labsupport importable in kernels, and record that the environment is complete."""
+    """Install the base lock, make labsupport importable in kernels, and record that the environment is complete."""
     with _installation_lock():
         if not _is_up_to_date():
-            _install("Course environment", "--no-deps", "-r", WANTED)  # The lock lists all dependencies.
+            _install("Course environment", "--no-deps", "-r", BASE_LOCK)  # The lock lists all dependencies.
             (PACKAGES / "labsupport.pth").write_text(f"{os.path.relpath(ROOT, PACKAGES)}\n", "utf-8")
             os.sync()  # The marker must not reach the disk before the packages do.
-            shutil.copyfile(WANTED, PACKAGES / "labsupport-requirements.txt")
+            shutil.copyfile(BASE_LOCK, PACKAGES / INSTALLED_LOCK)
+
+
+def _install_requirements(title: str, wanted: Sequence[str]) -> None:
+    """Install requirements in their locked versions. A user's own environment keeps the suitable ones that it has."""
+    entries = requirements.read_lock(FULL_LOCK)
+    ranges = []
+    if not is_in_venv() and not user_packages.are_needed():
+        entries = [entry for entry in entries if not installed_version(entry.name)]
+        ranges = requirements.dependencies()
+    scratch = orphans.private_directory("constraints")
+    try:
+        constraints = scratch / "constraints.txt"
+        constraints.write_text("\n".join([*ranges, *(entry.text for entry in entries)]), "utf-8")
+        # uv splits the value of -c at spaces, and a file URL has none.
+        _install(title, "-c", constraints.as_uri(), *wanted)
+    finally:
+        orphans.discard(scratch)
 
 
 def _install(title: str, *wanted: str | Path) -> None:
@@ -258,12 +294,12 @@ def _install(title: str, *wanted: str | Path) -> None:
     for package in destination.glob("*.dist-info"):
         if (package / "INSTALLER").exists():
             continue
-        if locations.INSTALLED:
+        if not is_in_venv():
             options += ["--reinstall-package", package.name.partition("-")[0]]
         else:
             shutil.rmtree(package)
     with installing.StatusLine(title) as line:
-        if not locations.INSTALLED and not any(PACKAGES.glob("uv-*.dist-info")):
+        if _lacks_uv():
             line.phase("downloading the installer")
             _install_uv()
         line.phase("installing:")
@@ -279,9 +315,15 @@ def install_into(folder: Path, options: Sequence[str]) -> None:
     _run(command, settings=pip_settings.for_uv())
 
 
+def _lacks_uv() -> bool:
+    if is_in_venv():
+        return not any(PACKAGES.glob("uv-*.dist-info"))
+    return not installed_version("uv")
+
+
 def _uv() -> list[str]:
     """Return the command that runs uv."""
-    if not locations.INSTALLED:
+    if is_in_venv():
         return [sys.executable, "-I", "-m", "uv"]
     from uv import find_uv_bin  # An isolated Python would not find a uv that was installed with --user.
 
@@ -290,22 +332,22 @@ def _uv() -> list[str]:
 
 def _install_uv() -> None:
     """Install the locked version of uv into the running Python, and verify its hash."""
-    requirement = re.findall(r"^uv==(?:.*\\\n)*.*", WANTED.read_text("utf-8"), re.M)[0]
+    [requirement] = [entry.text for entry in requirements.read_lock(BASE_LOCK) if entry.name == "uv"]
     scratch = orphans.private_directory("uv")
     try:
-        requirements = scratch / "requirements.txt"
-        requirements.write_text(f"{requirement}\n", "utf-8")
+        listing = scratch / "requirements.txt"
+        listing.write_text(f"{requirement}\n", "utf-8")
         if importlib.util.find_spec("ensurepip"):
             python = [sys.executable, "-I", "-m"]
             _run([*python, "ensurepip", "--default-pip"])
             # pip reports why a connection failed only when it retries.
             options = ["--disable-pip-version-check", "--no-input", "--retries", "2"]
-            _run([*python, "pip", "install", *options, "-r", requirements])
+            _run([*python, "pip", "install", *options, "-r", listing])
         else:
             from labsupport.environment import uv_download  # Its imports are slow, and most Pythons have ensurepip.
 
             uv = uv_download.download(requirement, scratch)
-            _run([uv, "pip", "install", "--python", sys.executable, "-r", requirements], settings=pip_settings.for_uv())
+            _run([uv, "pip", "install", "--python", sys.executable, "-r", listing], settings=pip_settings.for_uv())
     finally:
         orphans.discard(scratch)
 

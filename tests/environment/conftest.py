@@ -1,4 +1,4 @@
-"""Fixtures for a stand-in course: the real installer code, a tiny requirements.txt, and an in-process package index."""
+"""Fixtures for a stand-in course: the real installer code, a tiny lock, and an in-process package index."""
 
 from __future__ import annotations
 
@@ -152,6 +152,7 @@ class Course:
     def __init__(self, root: Path, index: Index) -> None:
         self.root, self.index = root, index
         self.venv = root / ".venv"
+        self.lock = root / "labsupport" / "environment" / "base.txt"
         for part in PARTS:
             source, target = ROOT / "labsupport" / part, root / "labsupport" / part
             target.parent.mkdir(parents=True, exist_ok=True)
@@ -162,14 +163,14 @@ class Course:
         for name, text in COMMANDS.items():
             (root / "labsupport" / name).parent.mkdir()
             (root / "labsupport" / name).write_text(text, "utf-8")
-        (root / "pyproject.toml").write_text('[project.optional-dependencies]\nmore = ["more==1"]\n', "utf-8")
+        (root / "pyproject.toml").write_text('[project.optional-dependencies]\nmore = ["more>=1"]\n', "utf-8")
         (root / "labsupport" / "environment" / "everything.txt").write_text("tiny==1\nmore==1\n", "utf-8")
         self.require("tiny==1", f"uv=={metadata.version('uv')}")
         (root / "home").mkdir()
         (root / "temporary").mkdir()
 
     def require(self, *lines: str) -> None:
-        (self.root / "requirements.txt").write_text("".join(f"{line}\n" for line in lines), "utf-8")
+        self.lock.write_text("".join(f"{line}\n" for line in lines), "utf-8")
 
     @property
     def packages(self) -> Path:
@@ -214,6 +215,7 @@ def wheels(tmp_path_factory):
     wheel(folder, "tiny", 1)
     wheel(folder, "tiny", 2)
     wheel(folder, "more", 1)
+    wheel(folder, "more", 2)
     return folder
 
 

@@ -1,6 +1,7 @@
 """The wheel and a Git URL install outside the checkout, and give a course that runs and grades like the checkout.
 
-Each environment takes the locked dependencies from uv's cache, as hard links, so only the course itself is built.
+Each environment takes the locked dependencies from uv's cache, as hard links, so only the course itself is built. The
+long tests at the end start from empty environments instead, and let the installer choose the versions.
 """
 
 from __future__ import annotations
@@ -22,9 +23,11 @@ from pathlib import Path
 import nbformat
 import pytest
 import yaml
+from packaging.requirements import Requirement
+from packaging.version import Version
 from uv import find_uv_bin
 
-from labsupport.environment import pip_settings
+from labsupport.environment import pip_settings, requirements
 from labsupport.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
 from labsupport.publish import release
@@ -124,7 +127,7 @@ def dist(scratch, repository):
 def install(scratch: Path, name: str, source: str | Path) -> Installation:
     path = scratch / name
     uv("venv", "--python", sys.executable, path, cwd=scratch)
-    uv("pip", "install", "--python", path, "--no-deps", "-r", ROOT / "requirements.txt", cwd=scratch)
+    uv("pip", "install", "--python", path, "--no-deps", "-r", requirements.BASE_LOCK, cwd=scratch)
     uv("pip", "install", "--python", path, "--cache-dir", scratch / "cache", source, cwd=scratch)
     return Installation(path)
 
@@ -282,3 +285,85 @@ print(kazoo.__file__, environment.has("zookeeper"))
     printed = from_wheel.run("python", "-c", program, cwd=tmp_path, XDG_CACHE_HOME=str(tmp_path))
     assert printed.startswith(f"{tmp_path}/labsupport/packages/") and printed.endswith(" True\n")
     assert from_wheel.files() == before
+
+
+# ------------------------------------------------------------------------------------------------ fresh environments
+
+
+@pytest.fixture
+def fresh(tmp_path):
+    """Yield a new virtual environment that has only the pip that comes with Python."""
+    subprocess.run([sys.executable, "-m", "venv", tmp_path / "fresh"], check=True)
+    yield Installation(tmp_path / "fresh")
+    shutil.rmtree(tmp_path / "fresh")
+
+
+def pip_install(installation: Installation, *arguments, cwd: Path) -> None:
+    installation.run("pip", "install", "--no-compile", *arguments, cwd=cwd, PATH=os.environ["PATH"])
+
+
+def versions_in(installation: Installation) -> dict[str, Version]:
+    found = (path.stem.split("-") for path in installation.site_packages.glob("*.dist-info"))
+    return {requirements.name_of(name): Version(version) for name, version in found}
+
+
+def assert_lessons_pass(installation: Installation, folder: Path, *numbers: str) -> None:
+    """Run solved lessons in a working folder, and verify that every exercise passes and the environment is sound."""
+    lessons = [catalogue.lesson(number) for number in numbers]
+    for lesson in lessons:
+        notebook = shutil.copy(ROOT / "solutions" / f"{lesson.notebook}.ipynb", folder / "lessons")
+        installation.run("python", "-c", RUN_NOTEBOOK, notebook, cwd=folder / "lessons", PATH=os.environ["PATH"])
+    progress = json.loads(installation.run("python", "-m", "labsupport", "progress", "--json", cwd=folder))
+    assert progress["done"] == sum(len(lesson.exercises) for lesson in lessons), progress
+    program = "from labsupport.environment import diagnosis; print(diagnosis.package_problems())"
+    assert installation.run("python", "-c", program, cwd=folder) == "[]\n"
+
+
+@pytest.mark.long
+def test_fresh_environment_from_requirements_txt(fresh, repository, tmp_path):
+    clone = tmp_path / "my clone"
+    subprocess.run(["git", "clone", "-q", repository, clone], check=True)
+    pip_install(fresh, "-r", "requirements.txt", cwd=clone)
+    assert_lessons_pass(fresh, clone, "00")
+    assert not (clone / ".venv").exists()
+
+
+@pytest.mark.long
+def test_fresh_environment_keeps_its_older_packages_beside_the_wheel(fresh, dist, tmp_path):
+    older = {"jupyterlab": Version("4.5.0"), "rich": Version("14.2.0"), "click": Version("8.3.0")}
+    pip_install(fresh, *(f"{name}=={version}" for name, version in older.items()), cwd=tmp_path)
+    pip_install(fresh, *dist.glob("*.whl"), cwd=tmp_path)
+    fresh.run("labsupport", "init", "work", cwd=tmp_path)
+    assert_lessons_pass(fresh, tmp_path / "work", "00")
+    # Celery depends on click, of which the lock has a newer version.
+    fresh.run("python", "-c", "from labsupport import environment; environment.add('celery')", cwd=tmp_path)
+
+    pip_install(fresh, "protobuf==5.29.6", cwd=tmp_path)
+    use_grpc = ["python", "-c", "import grpc_health.v1.health_pb2"]
+    assert "VersionError" in fresh.run(*use_grpc, cwd=tmp_path, status=1)
+    fresh.run("labsupport", "doctor", "--repair", cwd=tmp_path)
+    fresh.run(*use_grpc, cwd=tmp_path)
+    assert older.items() <= versions_in(fresh).items()
+
+
+@pytest.mark.long
+def test_fresh_environment_from_a_git_url(fresh, repository, tmp_path):
+    pip_install(fresh, f"git+{repository.as_uri()}", cwd=tmp_path)
+    fresh.run("labsupport", "init", "work", cwd=tmp_path)
+    assert_lessons_pass(fresh, tmp_path / "work", "00")
+
+
+@pytest.mark.long
+def test_the_lower_bounds_run_jupyterlab_and_a_lesson_of_each_client(fresh, dist, tmp_path):
+    lowest = {
+        wanted.name: Version(bound.version)
+        for wanted in map(Requirement, requirements.dependencies())
+        for bound in wanted.specifier
+        if bound.operator == ">="
+    }
+    exact = [f"{name}=={version}" for name, version in lowest.items()]
+    uv("pip", "install", "--python", fresh.path, *dist.glob("*.whl"), *exact, cwd=tmp_path)
+    with jupyterlab(fresh, tmp_path) as printed:
+        assert "JupyterLab is ready" in printed
+    assert_lessons_pass(fresh, tmp_path / "distributed-systems", "00", "02", "04", "12")
+    assert lowest.items() <= versions_in(fresh).items()

@@ -1,0 +1,97 @@
+"""Read which packages the course needs: the version ranges in pyproject.toml, and the exact versions in the locks.
+
+The installer uses this module before any package is installed, so `packaging` is imported only where it is needed.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from importlib import metadata
+from pathlib import Path
+from typing import NamedTuple
+
+from labsupport import locations
+
+BASE_LOCK = locations.PACKAGE / "environment" / "base.txt"
+FULL_LOCK = locations.PACKAGE / "environment" / "everything.txt"  # This lock also includes all extras.
+
+
+class Locked(NamedTuple):
+    """One entry of a lock. `marker` is its environment marker or "", and `text` is the whole entry with its hashes."""
+
+    name: str
+    version: str
+    marker: str
+    text: str
+
+
+def dependencies() -> list[str]:
+    """Return the requirements that every installation of the course has."""
+    return _lists_in_pyproject(r"^(dependencies = \[.*?^\])").get("dependencies", [])
+
+
+def extras() -> dict[str, list[str]]:
+    """Return the requirements of each extra in pyproject.toml."""
+    return _lists_in_pyproject(r"^\[project\.optional-dependencies\]\n(.*?)(?=^\[|\Z)")
+
+
+def _lists_in_pyproject(pattern: str) -> dict[str, list[str]]:
+    """Parse the part of pyproject.toml that the first group of `pattern` matches.
+
+    Python 3.10 has no TOML parser, but a TOML table of lists of strings is also valid Python.
+    """
+    part = re.search(pattern, (locations.COURSE / "pyproject.toml").read_text("utf-8"), re.M | re.S)
+    lines = ast.parse(part[1]).body if part else []
+    return {
+        ast.unparse(line.targets[0]): ast.literal_eval(line.value) for line in lines if isinstance(line, ast.Assign)
+    }
+
+
+def read_lock(path: Path) -> list[Locked]:
+    """Return the entries of a lock, for all platforms and Pythons."""
+    entries = re.finditer(r"^([\w.-]+)==([^\s;#]+) *(?:;([^\\#\n]*))?(?:.*\\\n)*.*", path.read_text("utf-8"), re.M)
+    return [Locked(entry[1], entry[2], (entry[3] or "").strip(), entry[0]) for entry in entries]
+
+
+def locked_versions() -> dict[str, str]:
+    """Return the locked version of each package, including those of the extras, for this machine and this Python."""
+    return {entry.name: entry.version for entry in read_lock(FULL_LOCK) if _holds(entry.marker)}
+
+
+def name_of(requirement: str) -> str:
+    """Return the normalized name of the package that a requirement is about."""
+    return re.sub(r"[-_.]+", "-", re.split(r"[^\w.-]", requirement)[0]).lower()
+
+
+def installed_version(requirement: str) -> str | None:
+    """Return the version of a requirement's package in the running Python, or None if it is not installed."""
+    try:
+        return metadata.version(name_of(requirement))
+    except (metadata.PackageNotFoundError, KeyError):  # An interrupted installation can leave empty metadata.
+        return None
+
+
+def is_met(requirement: str) -> bool:
+    """Return whether the running Python has a requirement's package in a version within its range."""
+    try:
+        from packaging.requirements import Requirement
+    except ImportError:
+        return False
+    version = installed_version(requirement)
+    return version is not None and Requirement(requirement).specifier.contains(version, prereleases=True)
+
+
+def applies(requirement: str, extra: str = "") -> bool:
+    """Return whether a requirement applies to this machine and this Python, if its owner is installed with `extra`."""
+    return _holds(requirement.partition(";")[2].strip(), extra)
+
+
+def _holds(marker: str, extra: str = "") -> bool:
+    if not marker:
+        return True
+    try:
+        from packaging.markers import Marker
+    except ImportError:
+        return False  # This is not the course's Python, which its other missing packages will show.
+    return Marker(marker).evaluate({"extra": extra})
