@@ -66,6 +66,8 @@ class InProcessChild(contextlib.AbstractContextManager["InProcessChild"]):
     """A private copy of the learner's code, which stands in for a child process. See `Child` for its attributes."""
 
     running = False
+    has_started = True
+    start_failure = ""
 
     def __init__(self, answer: Answer, driver: Callable[..., Any], args: dict[str, Any]) -> None:
         self.failure: Failure | None = None

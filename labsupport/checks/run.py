@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import random
 import textwrap
 import threading
@@ -16,7 +17,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.child.failures import ChildEnded, Gone, Interrupted, Stuck
 from labsupport.checks.child.process import POLL_INTERVAL_S
 from labsupport.checks.exercise import Exercise
-from labsupport.errors import LabError
+from labsupport.errors import DISK_ERRORS, LabError
 from labsupport.node.trace import Trace
 from labsupport.node.verdict import Outcome, Verdict
 
@@ -34,6 +35,9 @@ ENDED = {Outcome.PASS: PASSED, Outcome.FAIL: "failed", Outcome.UNKNOWN: "unknown
 MAX_TRACE_EVENTS = 400  # A verdict keeps only this many events from the end of a trace.
 MAX_ERROR_CHARACTERS = 300  # A verdict's summary quotes only this much of an exception from the check.
 CHECK_FAILED = "the check itself failed; this is a bug in the check, not in your code"
+NOT_RUN = "the check could not start a process for your code"
+# These errors of the operating system mean that the machine lacks a resource.
+RESOURCE_ERRORS = {errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EAGAIN, *DISK_ERRORS}
 
 
 def situation(title: str, *, formerly: str = "") -> Callable[[Callable[..., None]], Callable[..., None]]:
@@ -240,7 +244,10 @@ def run_check(
     decided: list[Decided] = []
     # The check runs in its own thread, so that this thread can show its progress and receive KeyboardInterrupt.
     worker = threading.Thread(target=lambda: decided.append(_decide(exercise, answer, run)), name="check", daemon=True)
-    worker.start()
+    try:
+        worker.start()
+    except RuntimeError as error:  # The limit on threads has been reached.
+        return _verdict(exercise, answer, run, _lacks_resource(error))
     try:
         while worker.is_alive():
             worker.join(POLL_INTERVAL_S)
@@ -273,6 +280,8 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
     except LabError as error:
         return Decided(Outcome.UNKNOWN, str(error))
     except Exception as bug:
+        if isinstance(bug, OSError) and bug.errno in RESOURCE_ERRORS:
+            return _lacks_resource(bug)
         # First look for a crashed child process. If the learner's server has crashed, the exception probably comes from
         # the client library that was calling it, and is not a bug in the check.
         for child in answer.children:
@@ -284,6 +293,10 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
             f"{CHECK_FAILED}: {textwrap.shorten(f'{type(bug).__name__}: {bug}', MAX_ERROR_CHARACTERS)}",
             evidence=tuple("".join(lines).splitlines()[-12:]),
         )
+
+
+def _lacks_resource(error: Exception) -> Decided:
+    return Decided(Outcome.UNKNOWN, f"this machine could not run the check ({error}); `doctor()` tests its limits")
 
 
 def _call_check(exercise: Exercise, answer: Answer, run: Run) -> str | None:
@@ -328,8 +341,28 @@ def _ended(ended: ChildEnded) -> Decided:
     )
 
 
+def _failed_start(answer: Answer, decided: Decided) -> Decided | None:
+    """Return an unknown result if a child process failed before it loaded the answer, and otherwise None.
+
+    The check has then observed something other than the learner's code, so neither a pass nor a failure stands. An
+    answer that keeps one of its later processes from starting therefore cannot pass by doing so.
+    """
+    if decided.outcome is Outcome.UNKNOWN and answer.interrupted.is_set():
+        return None
+    for child in answer.children:
+        if cause := child.start_failure:
+            evidence = child.failure.lines if child.failure else ()
+            summary = f"{NOT_RUN}: {cause[:MAX_ERROR_CHARACTERS]}"
+            return Decided(Outcome.UNKNOWN, summary, evidence=evidence)
+    if decided.outcome is Outcome.FAIL and answer.children and not any(child.has_started for child in answer.children):
+        return Decided(Outcome.UNKNOWN, f"{NOT_RUN}: it did not start in time")
+    return None
+
+
 def _verdict(exercise: Exercise, answer: Answer, run: Run, decided: Decided) -> Verdict:
-    if (missing := answer.not_started) and decided.outcome is not Outcome.PASS:
+    if failed_start := _failed_start(answer, decided):
+        decided = failed_start
+    elif (missing := answer.not_started) and decided.outcome is not Outcome.PASS:
         place = ""
         if missing.frames:
             place = f" (line {missing.frames[-1].line}, in {missing.frames[-1].function})"

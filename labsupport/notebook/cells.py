@@ -21,7 +21,9 @@ from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import debugger, record
 from labsupport.notebook.answer_file import AnswerFile
+from labsupport.notebook.causes import with_cause_in_environment
 from labsupport.notebook.progress import course_map, standing
+from labsupport.notebook.shown_once import ShownOnce
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.view.cards import Table, VerdictCard
@@ -36,6 +38,10 @@ _warm_servers = WarmServers()
 # `replay` also accepts alternative titles for some test cases. The structure is {exercise ID: {alternative title:
 # current title}}.
 CASE_ALIASES: dict[str, Mapping[str, str]] = {}
+
+
+class CheckResult(ShownOnce, VerdictCard):
+    """The card that `check` and `check_file` return."""
 
 
 def _find(exercise_id: str) -> Exercise:
@@ -70,7 +76,7 @@ def _require_objects(exercise: Exercise, objects: Sequence[Any]) -> None:
 
 
 def check(exercise_id: str, *objects: Any, seed: int = SEED) -> VerdictCard:
-    """Check your answer to an exercise. Return a result that a notebook can display, and that is truthy if the answer
+    """Check your answer to an exercise. The result is shown once, wherever the call is, and it is truthy if the answer
     passed.
 
     A wrong answer does not raise an exception, except under nbgrader, which awards points to any cell that does not
@@ -146,7 +152,8 @@ def _judge(exercise: Exercise, answer: Answer, seed: int) -> Verdict:
             forked = Answer(
                 answer.takes, answer.kind, answer.data, answer.name, files=answer.files, launch=server.launch
             )
-            return run_check(exercise, forked, seed=seed, lend=lend, watch=playing.tell, interactive=True)
+            verdict = run_check(exercise, forked, seed=seed, lend=lend, watch=playing.tell, interactive=True)
+        return with_cause_in_environment(verdict, forked)
     except KeyboardInterrupt:
         raise LearnerError("You stopped the check.", do=f"run {exercise.call} to start it again") from None
     finally:
@@ -156,7 +163,7 @@ def _judge(exercise: Exercise, answer: Answer, seed: int) -> Verdict:
 def _report(exercise: Exercise, verdict: Verdict) -> VerdictCard:
     """Add a verdict to the learner's progress file, and return the card that displays it."""
     record.add("check", exercise=exercise.id, outcome=verdict.outcome.value, misconception=verdict.misconception)
-    card = VerdictCard(
+    card = CheckResult(
         verdict,
         title=exercise.title,
         misconception=exercise.misconceptions.get(verdict.misconception, ""),
@@ -167,6 +174,7 @@ def _report(exercise: Exercise, verdict: Verdict) -> VerdictCard:
     )
     if NBGRADER in os.environ and not card:
         raise LearnerError(card.text())
+    card._ensure_shown()
     return card
 
 
@@ -212,7 +220,7 @@ def replay(exercise_id: str, *objects: Any, case: str, seed: int) -> Any:
     return exercise.replay(dict(zip(exercise.takes, objects, strict=True)), case, seed)
 
 
-class Hints(Table):
+class Hints(ShownOnce, Table):
     """The first `rung` hints of an exercise, as a table."""
 
     def __init__(self, exercise: str, rung: int, all_hints: Sequence[str]) -> None:
@@ -246,7 +254,9 @@ def hint(exercise_id: str, rung: int | None = None) -> Hints:
             f"Exercise {exercise.id} has no hint {rung!r}.", do=f"pass a number from 1 to {len(exercise.hints)}"
         )
     record.add("hint", exercise=exercise.id, rung=rung)
-    return Hints(exercise.id, rung, exercise.hints)
+    hints = Hints(exercise.id, rung, exercise.hints)
+    hints._ensure_shown()
+    return hints
 
 
 class Progress(Table):

@@ -37,7 +37,7 @@ def open_after_cell(exercise: Exercise, verdict: Verdict, answer: Answer) -> Non
         from IPython.display import display
 
         shell.events.unregister("post_run_cell", show)
-        # Show nothing for a check whose verdict the cell does not display, such as one of many in a loop.
+        # Show nothing for a check whose verdict is not the cell's value, such as one of many in a loop.
         if getattr(getattr(result, "result", None), "verdict", None) is not verdict:
             return
         with contextlib.suppress(KeyboardInterrupt):

@@ -23,11 +23,13 @@ import socket
 import subprocess
 import sys
 import threading
+import traceback
 from collections.abc import Sequence
 from typing import NamedTuple, NoReturn
 
 from labsupport.checks.child.main import main
 from labsupport.checks.child.process import child_environment, launch_process
+from labsupport.errors import SetupError
 from labsupport.processes import orphans, platforms
 from labsupport.processes.forked import MOST_FDS, ForkedProcess, place_descriptors, reap
 from labsupport.processes.owned import OwnedProcess
@@ -74,6 +76,8 @@ class ForkServer(contextlib.AbstractContextManager["ForkServer"]):
         if platforms.START_METHOD == "fork":
             try:
                 self._socket = self._start()
+            except (OSError, SetupError):
+                self._resources.close()  # Children start normally. If that fails too, the verdict gives the reason.
             except BaseException:
                 self._resources.close()
                 raise
@@ -163,17 +167,19 @@ def _fork_child(request: ForkRequest, fds: Sequence[int]) -> int:
 def _run_child(request: ForkRequest, fds: Sequence[int]) -> NoReturn:
     status = 1
     try:
+        os.dup2(fds[1], 2)  # The check must see the reason if one of the next steps fails.
         signal.set_wakeup_fd(-1)
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         os.setsid()
         place_descriptors(dict(zip([0, 1, request.report_fd, *request.other_fds], fds, strict=True)))
-        os.dup2(1, 2)
         os.chdir(request.directory)
         os.environ["TMPDIR"] = request.directory
         sys.path[0] = request.directory
         status = main(request.report_fd)
         sys.stdout.flush()
         sys.stderr.flush()
+    except Exception:
+        traceback.print_exc()
     finally:
         os._exit(status)  # Threads that the learner's code left running must not keep the process alive.
 

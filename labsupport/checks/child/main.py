@@ -24,8 +24,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport import locations
+from labsupport.checks.child.peer import run_with_peer
 from labsupport.checks.child.reporting import Tell, user_frames
-from labsupport.checks.child.reports import Result
+from labsupport.checks.child.reports import LOADING, Result
 from labsupport.node.messages import KNOWN
 from labsupport.processes.packing import EVERYWHERE, CopyingUnpickler, unpack
 
@@ -148,7 +149,10 @@ def main(report: int) -> int:
     try:
         module, _, function = request.driver.partition(":")
         driver = getattr(importlib.import_module(module), function)
+        if driver is run_with_peer:
+            importlib.import_module(request.args["target"].partition(":")[0])
         write_files(request.files, pathlib.Path.cwd())
+        tell(LOADING)
         given = load(request.kind, data, request.name, request.takes, request.number)
         value = driver(given, tell, **request.args)
         if inspect.iscoroutine(value):

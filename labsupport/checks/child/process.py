@@ -42,6 +42,7 @@ BUSY_LOOP_CPU_S = 2.0  # A child that uses this much CPU time without making pro
 TIMEOUT_FACTOR = 4  # A child that is waiting for a CPU gets its timeout extended by this factor.
 # After a wait for a child process times out, wait this much longer in case its report is still in the pipe.
 GRACE_PERIOD_S = 1.0
+SLOW_START_S = 5.0  # A child that has not begun to load the answer after this long may have caused a timeout.
 
 T = TypeVar("T")
 
@@ -91,6 +92,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
     Attributes:
         told: The events that the driver has reported, except those that `expect` has returned.
         failure: The exception that the process reported, if any.
+        has_started: Whether the process got as far as loading the answer.
         is_endless: Whether a wait timed out while the process kept using the CPU.
     """
 
@@ -100,8 +102,10 @@ class Child(contextlib.AbstractContextManager["Child"]):
         self.began = time.monotonic()
         self.failure: Failure | None = None
         self.exit_status: int | None = None
+        self.has_started = False
         self.is_endless = False
         self.told: list[dict[str, Any]] = []
+        self._lifetime_s = 0.0
         self._killed = False
         self._paused = False
         self._interrupted = interrupted
@@ -114,6 +118,10 @@ class Child(contextlib.AbstractContextManager["Child"]):
         report, child_report = os.pipe()
         try:
             self._process = launch(self._directory, child_report, fds)
+        except BaseException:
+            os.close(report)
+            orphans.discard(self._directory)
+            raise
         finally:
             os.close(child_report)
         self.pid = self._process.pid
@@ -239,6 +247,22 @@ class Child(contextlib.AbstractContextManager["Child"]):
         """
         return not self._killed and self._ended.wait(1) and (self.failure is not None or self.exit_status != 0)
 
+    @property
+    def start_failure(self) -> str:
+        """Return why the process, which must have ended, did not get as far as loading the answer.
+
+        Return "" if it did, or if the check killed it before it had the time.
+        """
+        if self.has_started:
+            return ""
+        if self.failure:
+            return self.failure.lines[-1]
+        status = self.exit_status
+        if status is None or (self._killed and status == -signal.SIGKILL):
+            return "it did not start in time" if self._lifetime_s > SLOW_START_S else ""
+        ending = f"it exited on signal {-status}" if status < 0 else f"it exited with status {status}"
+        return ": ".join([ending, *self.printed.strip().splitlines()[-1:]])
+
     def wait(self, timeout_s: float) -> bool:
         """Wait until the process has exited and all its reports have been read. Return False on timeout."""
         deadline = time.monotonic() + timeout_s
@@ -252,6 +276,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
     def kill(self) -> None:
         """Send SIGKILL to the whole process group, and wait until the process has exited."""
         self._killed |= self.running
+        self._lifetime_s = self._lifetime_s or time.monotonic() - self.began
         self._process.send_signal(signal.SIGKILL)
         self._process.wait()
         self._ended.wait(10)
@@ -300,7 +325,8 @@ class Child(contextlib.AbstractContextManager["Child"]):
         reader = Lines(report, MAX_EVENT_BYTES)
         reported_bytes = 0
         output = self._process.stdout.fileno()
-        with selectors.DefaultSelector() as selector:
+        # Unlike the default selector, this one needs no file descriptor, so it works when none is left.
+        with getattr(selectors, "PollSelector", selectors.SelectSelector)() as selector:
             selector.register(report, selectors.EVENT_READ)
             selector.register(output, selectors.EVENT_READ)
             while report in selector.get_map():
@@ -348,7 +374,9 @@ class Child(contextlib.AbstractContextManager["Child"]):
         # pipe.
         with contextlib.suppress(*MALFORMED_REPORT_ERRORS):
             report = reports.decode(line)
-            if isinstance(report, reports.Event):
+            if isinstance(report, reports.Event) and report.name == reports.LOADING:
+                self.has_started = True
+            elif isinstance(report, reports.Event):
                 with self._updated:
                     self.told.append(report.as_dict())
                     self._updated.notify_all()

@@ -13,6 +13,10 @@ import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
+# A child sends this event just before it loads the answer. Until then only the course's code has run, so the event and
+# all earlier reports can be trusted.
+LOADING = "loading the answer"
+
 
 class Event(NamedTuple):
     """The driver has called `tell`. Each check defines the names and the fields of its own events."""
