@@ -59,6 +59,8 @@ def main():
         return 2
     if not __package__:  # started as `python3 path/to/labsupport`, from any directory
         sys.path[0] = ROOT
+    if sys.argv[1:2] == ["doctor"]:  # It must report a learner's random.py or redis.py, and not import it.
+        sys.path.sort(key=lambda entry: entry in ("", os.getcwd(), ROOT))
     from labsupport.cli import main as run_command
 
     return run_command(sys.argv[1:])

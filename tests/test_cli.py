@@ -125,7 +125,19 @@ def test_commands_that_need_solutions_or_tests_are_hidden_without_those_folders(
     with pytest.raises(SystemExit):
         cli.main(["--help"])
     offered = re.findall(r"^    ([\w-]+)", capsys.readouterr().out, re.M)
-    assert offered == ["lab", "update", "doctor", "progress", "check", "up", "down", "fetch", "isolate", "maelstrom"]
+    assert offered == [
+        "lab",
+        "update",
+        "doctor",
+        "progress",
+        "check",
+        "up",
+        "down",
+        "fetch",
+        "clean",
+        "isolate",
+        "maelstrom",
+    ]
 
 
 def test_the_maelstrom_command_receives_its_arguments_unchanged(entered, monkeypatch):

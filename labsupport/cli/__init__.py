@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport import build, environment, locations
-from labsupport.cli import grading, testing
+from labsupport.cli import grading, terminal, testing
 from labsupport.environment import ROOT, programs
 from labsupport.errors import LabError
 
@@ -24,12 +24,14 @@ def main(argv: Sequence[str]) -> int:
 
     The status is 0 for success, 1 if the command found a problem, 2 if it could not run, and 130 after Ctrl-C.
     """
+    terminal.tolerate_any_encoding()
     parser = _parser()
     arguments, others = parser.parse_known_args(argv)
     if others and not arguments.passes_on:
         parser.error(f"unrecognized arguments: {' '.join(others)}")
     try:
-        environment.enter(argv)
+        if getattr(arguments, "needs_packages", True):
+            environment.enter(argv)
         if getattr(arguments, "extra", None):
             catalogue = importlib.import_module("labsupport.lessons.catalogue")
             catalogue.add_instructors_folder(arguments.extra)
@@ -143,6 +145,10 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
 
     words = "download everything that later lessons need, for a classroom without a network"
     command("fetch", "labsupport.services.prefetch", words)
+
+    clean = command("clean", "labsupport.environment.clean", "list or remove what the course has downloaded")
+    clean.add_argument("--yes", action="store_true", help="remove the downloads; your work is never touched")
+    clean.set_defaults(needs_packages=False)
 
     words = "keep other users of this machine away from the course's servers (Linux)"
     actions = command("isolate", "", words).add_subparsers(metavar="ACTION", required=True)

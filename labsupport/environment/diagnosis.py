@@ -50,6 +50,9 @@ class Problem(NamedTuple):
     do: str
     is_error: bool = True
 
+    def __str__(self) -> str:
+        return f"{self.what} → {self.do}"
+
 
 def problems() -> list[Problem]:
     """Return all faults of the running Python's environment."""

@@ -6,10 +6,11 @@ import argparse
 import os
 import signal
 import sys
+import sysconfig
 from pathlib import Path
 
 from labsupport import locations
-from labsupport.environment import isolate
+from labsupport.environment import diagnosis, isolate
 from labsupport.environment.packages import ROOT
 from labsupport.errors import SetupError
 from labsupport.processes import private_network
@@ -31,6 +32,8 @@ def main(arguments: argparse.Namespace, folder: Path | None = None) -> int:
     if is_isolated:
         private_network.require_support()
     prepare(os.environ)
+    for problem in diagnosis.shadowing_files():
+        print(f"Warning: {problem}", file=sys.stderr)
 
     from jupyterlab.labapp import LabApp
 
@@ -54,6 +57,8 @@ def prepare(environment) -> None:
     learner has set still comes first (https://jupyterlab.readthedocs.io/en/stable/user/directories.html).
     """
     paths = {"JUPYTER_CONFIG_PATH": Path(__file__).parent / "jupyter"}
+    paths["PATH"] = Path(sysconfig.get_path("scripts"))  # `!pip`, `!python` and `!pytest` are this environment's.
+    environment.setdefault("PATH", os.defpath)
     if not locations.INSTALLED:
         paths["PYTHONPATH"] = ROOT
     for variable, ours in paths.items():

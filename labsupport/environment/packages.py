@@ -39,6 +39,7 @@ from labsupport.processes import orphans, proxies, user_packages
 ROOT = locations.COURSE
 VENV = ROOT / ".venv"
 INSTALLED_LOCK = "labsupport-requirements.txt"
+RELOCATABLE = "relocatable = true\n"  # With this in pyvenv.cfg, uv writes scripts that survive moving the course.
 PACKAGES = Path(sysconfig.get_path("purelib"))  # The site-packages of the running Python.
 
 LOCKED_COMMANDS = {"test", "bench", "site"}  # These use the locks even if the user has an environment of their own.
@@ -239,7 +240,7 @@ def _python_of_venv() -> Path:
                     sys._base_executable = os.path.realpath(sys._base_executable)  # type: ignore[attr-defined]
                     _make_venv()
                 with open(VENV / "pyvenv.cfg", "a", encoding="utf-8") as settings:
-                    settings.write("relocatable = true\n")  # uv then writes scripts that survive moving the course.
+                    settings.write(RELOCATABLE)
     return python
 
 

@@ -11,6 +11,7 @@ import contextlib
 import os
 import shutil
 import stat
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -68,8 +69,11 @@ def user_cache() -> Path:
     """Return the directory for the course's downloads: LAB_CACHE_DIR if it is set, or the user's cache."""
     if chosen := os.environ.get("LAB_CACHE_DIR"):
         return Path(chosen).expanduser().absolute()
-    from platformdirs import user_cache_path
-
+    try:
+        from platformdirs import user_cache_path
+    except ImportError:  # `clean` runs without the course's packages.
+        default = Path.home() / ("Library/Caches" if sys.platform == "darwin" else ".cache")
+        return Path(os.environ.get("XDG_CACHE_HOME") or default, "labsupport")
     return user_cache_path("labsupport")
 
 

@@ -1,4 +1,4 @@
-"""Report which of the course's systems, such as Redis or Kafka, work on this machine, and how fast they start.
+"""Report the faults of the Python environment, and which systems, such as Redis or Kafka, work on this machine.
 
 Call ``doctor()`` in a notebook, or run ``python3 -m labsupport doctor [--json]`` in a terminal.
 """
@@ -10,9 +10,11 @@ import shlex
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from html import escape
 from typing import Any
 
 from labsupport import services
+from labsupport.environment import diagnosis
 from labsupport.errors import LabError
 from labsupport.services import thrift
 from labsupport.services.base import Service
@@ -112,6 +114,9 @@ def _examine(pin: Pin, to_come: str, find: Callable[[], FoundProgram], kind: typ
         found.ok = False
         found.error = f"{error.what} {error.cause}".strip()
         found.do = error.do
+    except Exception as error:  # A broken or shadowed client library can raise anything.
+        found.ok = False
+        found.error = f"{type(error).__name__}: {error}"
     return found
 
 
@@ -126,10 +131,40 @@ def table(found: Sequence[SystemReport], headings: Sequence[str] = HEADINGS) -> 
     return Table(title, headings, rows)
 
 
+class Checkup(Table):
+    """The table of the systems, followed by the problems of the Python environment."""
+
+    def __init__(self, systems: Table, problems: Sequence[diagnosis.Problem]) -> None:
+        errors = sum(problem.is_error for problem in problems)
+        caption = systems.caption + (f", but the environment has {errors} problem(s)" if errors else "")
+        super().__init__(caption, systems.header, systems.rows)
+        self.problems = tuple(problems)
+
+    def _lines(self) -> list[str]:
+        return [f"{'Problem' if problem.is_error else 'Note'}: {problem}" for problem in self.problems]
+
+    def html(self) -> str:
+        return super().html() + "".join(f"<p>{escape(line)}</p>" for line in self._lines())
+
+    def text(self) -> str:
+        return "\n".join([super().text(), *self._lines()])
+
+
+def _reports_despite(problems: Sequence[diagnosis.Problem], start: bool) -> Iterator[SystemReport]:
+    """Yield the systems' reports, as far as the environment's problems let the systems' modules load."""
+    try:
+        yield from report(start)
+    except Exception as error:
+        if not problems:
+            raise
+        yield SystemReport("Other systems", (), ok=False, error=f"not tested, because of {error!r}")
+
+
 def doctor(start: bool = True) -> Table:
     """Check which of the course's systems work on this machine, and return the results as a `Table`.
 
-    A missing or broken system is reported in the table, together with the remedy.
+    A missing or broken system is reported in the table, together with the remedy. Below it are the problems of the
+    Python environment: unsuitable packages, files that shadow a module, low limits and the wrong kernel.
 
     Args:
         start: Whether to test each system by starting and stopping it. If False, only locate its program.
@@ -138,24 +173,27 @@ def doctor(start: bool = True) -> Table:
     >>> "Redis" in [row[0] for row in doctor(start=False).rows]
     True
     """
-    return table([*report(start)])
+    problems = diagnosis.problems()
+    return Checkup(table([*_reports_despite(problems, start)]), problems)
 
 
 def main(arguments: Any) -> int:
     """Run the command ``python3 -m labsupport doctor``. It prints a table, or one JSON document with ``--json``. Return
-    the exit status, which is 0 if every system is ready.
+    the exit status, which is 0 if every system is ready and the environment is sound.
     """
+    problems = diagnosis.problems()
     found = []
-    for each in report():
+    for each in _reports_despite(problems, start=True):
         print(f"{each.system}: {each.state}", file=sys.stderr)
         found.append(each)
     if getattr(arguments, "json", False):
-        print(json.dumps({"systems": [each.as_json() for each in found]}, indent=1))
+        systems = [each.as_json() for each in found]
+        print(json.dumps({"systems": systems, "problems": [problem._asdict() for problem in problems]}, indent=1))
     else:
-        print(table(found, HEADINGS[:-1]))
+        print(Checkup(table(found, HEADINGS[:-1]), problems))
         for each in found:
             # Print the advice below the table instead of in a column, so that shell commands in it are not wrapped and
             # can be copied.
             if each.advice:
                 print(f"{each.system}: {each.advice}")
-    return 0 if all(each.ok for each in found) else 1
+    return 0 if all(each.ok for each in found) and not any(problem.is_error for problem in problems) else 1

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -79,6 +80,14 @@ def test_a_missing_first_lesson_is_an_error_that_explains_how_to_restore_it(tmp_
         lab.main(argparse.Namespace())
     # Restoring all of lessons/ would erase the learner's answers.
     assert f"`git checkout -- lessons/{lab.FIRST_LESSON}`" in caught.value.do
+
+
+def test_shell_commands_in_a_lesson_are_those_of_the_courses_environment():
+    variables = {"PATH": os.defpath}
+    lab.prepare(variables)
+    for command in ("python", "pip", "pytest"):
+        assert shutil.which(command, path=variables["PATH"]) == os.path.join(sys.prefix, "bin", command)
+    assert shutil.which("sh", path=variables["PATH"])
 
 
 def test_the_course_comes_first_on_the_kernels_python_path():
