@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from labsupport import locations
 from labsupport.checks import answer_files
 from labsupport.checks.answer import Answer
 from labsupport.checks.child.main import unload_files
@@ -28,7 +29,7 @@ class AnswerFile:
     """
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
-        self.path = Path(path)
+        self.path = locations.course_file(path)
         self.source = _read(self.path)
         stem = self.path.stem
         self.module = stem if stem.isidentifier() and stem not in EVERYWHERE else "answer"

@@ -53,6 +53,10 @@ def write_starter(lesson: Lesson, path: Path) -> None:
             f"Lesson {lesson.number} is not a project, so it has no starter file.", do="use its notebook"
         )
     notebook = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
+    if not notebook.exists():
+        raise LearnerError(
+            f"Lesson {lesson.number} is not in your copy of the course.", do="run `update` once it has been released"
+        )
     cells = json.loads(notebook.read_text("utf-8"))["cells"]
     sources = ["".join(cell["source"]).strip() for cell in cells if "exercise" in cell["metadata"].get("tags", [])]
     try:
@@ -68,7 +72,7 @@ def _project_file(lesson: Lesson) -> Path:
             f"Lesson {lesson.number} is not a project, so it has no default file.",
             do="pass the Python file that defines your answer, or run the check cell in the notebook",
         )
-    return Path(lesson.project_file)
+    return locations.course_file(lesson.project_file)
 
 
 def _check_each(exercises: Sequence[Exercise], path: Path, seed: int) -> list[VerdictCard]:

@@ -76,7 +76,7 @@ def _record_path() -> Path:
     if not locations.INSTALLED:
         return LESSONS / record.FILE_NAME
     # A notebook outside the course folder keeps its progress file in its own directory.
-    if Path(record.FILE_NAME).exists():
+    if Path(record.FILE_NAME).exists() and not locations.enclosing_course():
         return Path(record.FILE_NAME)
     return locations.working_folder() / "lessons" / record.FILE_NAME
 

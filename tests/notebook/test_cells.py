@@ -6,12 +6,14 @@ import json
 
 import pytest
 
+from labsupport import locations
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.node.contract import Node
 from labsupport.node.messages import message
 from labsupport.node.verdict import Outcome, Verdict
-from labsupport.notebook import cells, record
+from labsupport.notebook import cells, check_command, record
+from labsupport.notebook.answer_file import AnswerFile
 
 
 @pytest.fixture(autouse=True)
@@ -45,6 +47,20 @@ def test_the_error_for_too_many_arguments_shows_the_correct_call():
 def test_passing_none_instead_of_the_answer_is_explained():
     with pytest.raises(LearnerError, match=r"Echoer is None \(NoneType\)"):
         cells.check("00.1", None)
+
+
+def test_a_project_file_in_the_courses_folder_is_found_from_the_lessons(monkeypatch, tmp_path):
+    (tmp_path / locations.RECORD_FILE).write_text("{}")
+    (tmp_path / "raft.py").write_text("mine = 1")
+    (tmp_path / "lessons").mkdir()
+    monkeypatch.chdir(tmp_path / "lessons")
+    assert AnswerFile("raft.py").source == "mine = 1"
+
+
+def test_the_starter_of_a_lesson_that_is_not_released_yet_is_refused(monkeypatch, tmp_path):
+    monkeypatch.setattr(catalogue, "notebook_folder", lambda lesson: tmp_path)
+    with pytest.raises(LearnerError, match="Lesson 17 is not in your copy"):
+        check_command.write_starter(catalogue.lesson("17"), tmp_path / "raft.py")
 
 
 def test_a_check_is_recorded(fresh_record):

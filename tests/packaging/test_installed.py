@@ -354,6 +354,7 @@ def test_fresh_environment_from_a_git_url(fresh, repository, tmp_path):
 
 
 @pytest.mark.long
+@pytest.mark.timeout(3600)
 def test_the_lower_bounds_run_jupyterlab_and_a_lesson_of_each_client(fresh, dist, tmp_path):
     lowest = {
         wanted.name: Version(bound.version)
