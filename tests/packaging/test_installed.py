@@ -330,7 +330,7 @@ def test_fresh_environment_from_requirements_txt(fresh, repository, tmp_path):
 
 @pytest.mark.long
 def test_fresh_environment_keeps_its_older_packages_beside_the_wheel(fresh, dist, tmp_path):
-    older = {"jupyterlab": Version("4.5.0"), "rich": Version("14.2.0"), "click": Version("8.3.0")}
+    older = {"jupyterlab": Version("4.5.0"), "rich": Version("14.2.0"), "click": Version("8.3.1")}
     pip_install(fresh, *(f"{name}=={version}" for name, version in older.items()), cwd=tmp_path)
     pip_install(fresh, *dist.glob("*.whl"), cwd=tmp_path)
     fresh.run("labsupport", "init", "work", cwd=tmp_path)
