@@ -39,5 +39,5 @@ def tolerate_any_encoding() -> None:
 def _replace(error: UnicodeError) -> tuple[str, int]:
     if not isinstance(error, UnicodeEncodeError):
         raise error
-    plain = error.object[error.start : error.end].translate(str.maketrans(PLAIN))
+    plain = "".join(PLAIN.get(character, character) for character in error.object[error.start : error.end])
     return plain.encode("ascii", "backslashreplace").decode(), error.end

@@ -102,7 +102,7 @@ def _left_alone() -> Iterator[str]:
 
 def _size_mb(path: Path) -> float:
     size = 0
-    for file in (path, *(os.path.join(folder, name) for folder, _, names in os.walk(path) for name in names)):
+    for file in (path, *(Path(folder, name) for folder, _, names in os.walk(path) for name in names)):
         with contextlib.suppress(OSError):
             size += os.lstat(file).st_size
     return size / 1e6
