@@ -71,11 +71,18 @@ class Notebook:
 
 
 class Refused(NamedTuple):
-    """A file that cannot be graded, with the reason and what to do about it."""
+    """A file that cannot be graded, with the reason and what to do about it.
+
+    Attributes:
+        lesson: The number of its lesson if its contents or its name show that, or else an empty string.
+        digest: The SHA-256 of the submitted file, or an empty string if its bytes cannot be read.
+    """
 
     hand_in: HandIn
     name: str
     why: str
+    lesson: str = ""
+    digest: str = ""
 
     def __str__(self) -> str:
         return f"{self.hand_in.owner.name}: {self.name}: {self.why}"
@@ -121,6 +128,21 @@ def read(
     if submitter:
         found = [HandIn(Owner(submitter), path=one.path, member=one.member, download=submitter) for one in found]
     found, expected, warnings = identities.identify(found, roster, assigned)
+    notebooks, refused = parse(found, files)
+    if not submitter:
+        works = [mixups.Work(one.hand_in, one.name, one.lesson, one.digest) for one in notebooks]
+        doubts = mixups.doubts([*works, *(mixups.Work(one.hand_in, one.name) for one in refused)], lesson_names)
+
+        def doubted(file: HandIn) -> HandIn:
+            return dataclasses.replace(file, doubt=file.doubt or doubts.get(file.owner, ""))
+
+        notebooks = [dataclasses.replace(one, hand_in=doubted(one.hand_in)) for one in notebooks]
+        refused = [one._replace(hand_in=doubted(one.hand_in)) for one in refused]
+    return Collected(notebooks, refused, expected, warnings)
+
+
+def parse(found: Sequence[HandIn], files: _Files) -> tuple[list[Notebook], list[Refused]]:
+    """Read the submitted files. Return the notebooks and projects in them, and the files that cannot be graded."""
     python_files = _python_files(found, files)
     modules: dict[Owner, dict[str, str]] = {}
     for one, contents in python_files.items():
@@ -137,26 +159,19 @@ def read(
         available = modules.get(one.owner, {}) | contents.modules
         notebooks += [_notebook(one, parsed, available) for parsed in contents.notebooks]
         refused += _refusals(one, contents)
-    if not submitter:
-        works = [mixups.Work(one.hand_in, one.name, one.lesson, one.digest) for one in notebooks]
-        doubts = mixups.doubts([*works, *(mixups.Work(one.hand_in, one.name) for one in refused)], lesson_names)
-
-        def doubted(file: HandIn) -> HandIn:
-            return dataclasses.replace(file, doubt=file.doubt or doubts.get(file.owner, ""))
-
-        notebooks = [dataclasses.replace(one, hand_in=doubted(one.hand_in)) for one in notebooks]
-        refused = [one._replace(hand_in=doubted(one.hand_in)) for one in refused]
-    return Collected(notebooks, refused, expected, warnings)
+    return notebooks, refused
 
 
 def _refusals(file: HandIn, contents: FileContents) -> list[Refused]:
     reasons = contents.refused
     refused = [
-        Refused(file, printable(name), f"{why}; {advice.for_refusal(name, why)}")
-        for name, why in reasons[:MAX_REFUSALS]
+        Refused(file, printable(name), f"{why}; {advice.for_refusal(name, why)}", lesson, contents.digest)
+        for name, why, lesson in reasons[:MAX_REFUSALS]
     ]
     if len(reasons) > MAX_REFUSALS:
-        refused.append(Refused(file, file.name, f"{len(reasons) - MAX_REFUSALS} more of its files cannot be graded"))
+        why = f"{len(reasons) - MAX_REFUSALS} more of its files cannot be graded"
+        lessons = sorted({reason.lesson for reason in reasons[MAX_REFUSALS:]})
+        refused += [Refused(file, file.name, why, lesson, contents.digest) for lesson in lessons]
     return refused
 
 

@@ -9,7 +9,8 @@ Three rules protect a correct answer from a wrong verdict:
    both again. A local run judges each reference solution once, at its end. The grader cannot choose which remote worker
    takes a request, so there each request carries the reference solutions, and the worker judges one after each failure.
 
-A verdict stays in the journal when the course is updated, so marks never change unless the instructor asks for it.
+A result that the grader's environment may have caused is provisional, and every run judges that answer again. Any other
+verdict stays in the journal when the course is updated, so marks never change unless the instructor asks for it.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from labsupport.grading.verdicts import Job, Verdicts
 from labsupport.node.verdict import Outcome, Verdict
 
 CRASHED = "this answer crashed every grading process that ran it; please review it manually"
-BUSY = "the check timed out on a busy machine, so the result is unknown; regrade it with --learner"
+BUSY = "the check timed out on a busy machine, so the result is unknown; the next run judges it again"
 # An attempt is sent to the remote workers up to this many times while the reference solution fails with it.
 REMOTE_ROUNDS = 3
 
@@ -53,7 +54,7 @@ class Judge:
         again: Collection[str] = (),
         replace_outdated: bool = False,
     ) -> None:
-        """Judge every answer that has no verdict in the journal. Identical notebooks are judged once.
+        """Judge every answer that has no final verdict in the journal. Identical notebooks are judged once.
 
         Args:
             progress: Called with the number of judged answers and their total.
@@ -64,7 +65,7 @@ class Judge:
         for notebook, answer in self.verdicts.answers(notebooks):
             stored = self.verdicts.stored(notebook, answer.exercise)
             is_outdated = replace_outdated and stored is not None and stored.course != self.verdicts.course
-            is_needed = stored is None or is_outdated or stored.is_suspect or notebook.digest in again
+            is_needed = stored is None or is_outdated or stored.is_provisional or notebook.digest in again
             if is_needed and not answer.missing:
                 attempts = [Code(other.parts, other.files) for other in answer.alternatives]
                 pending[Job(notebook.digest, answer.exercise)] = [Code(answer.parts, answer.files), *attempts]
@@ -108,8 +109,7 @@ class Judge:
         best: dict[Job, Judgment] = {}
         while left:
             for job, judgment in self._confirmed({job: attempts.pop(0) for job, attempts in left.items()}, pool):
-                if job not in best or _rank(judgment) > _rank(best[job]):
-                    best[job] = judgment
+                best[job] = _better(best.get(job, judgment), judgment)
                 if judgment.verdict.outcome is Outcome.PASS or not left[job]:
                     del left[job]
                     yield job, best.pop(job)
@@ -169,10 +169,21 @@ class Judge:
         )
 
 
-def _rank(judgment: Judgment) -> int:
+def _better(first: Judgment, second: Judgment) -> Judgment:
+    """Return the better result of two attempts. Unless it is a pass, it keeps either attempt's reason for a review."""
+    best = max(first, second, key=_rank)
+    if best.verdict.outcome is Outcome.PASS:
+        return best
+    return dataclasses.replace(best, review=best.review or first.review or second.review)
+
+
+def _rank(judgment: Judgment) -> tuple[int, float, bool]:
     """Return a sort key that is higher for a better result of an attempt.
 
     An attempt that could not be judged, or whose failure is suspect, might have passed, so it ranks above a failure.
+    Attempts that did not pass are ranked by their share of passed test cases, which determines partial credit.
     """
     outcome = Outcome.UNKNOWN if judgment.is_suspect else judgment.verdict.outcome
-    return (Outcome.NOT_STARTED, Outcome.FAIL, Outcome.UNKNOWN, Outcome.PASS).index(outcome)
+    states = [state for _, state in judgment.verdict.situations]
+    share = states.count("passed") / len(states) if states else 0.0
+    return {Outcome.PASS: 2, Outcome.UNKNOWN: 1}.get(outcome, 0), share, outcome is Outcome.FAIL

@@ -84,6 +84,11 @@ class Judgment:
         """Return whether the machine or the seed may have caused this failure, because the reference did not pass."""
         return self.reference not in (None, Outcome.PASS)
 
+    @property
+    def is_provisional(self) -> bool:
+        """Return whether the grader's environment may have caused this result, so that the next run judges it again."""
+        return self.verdict.outcome is Outcome.UNKNOWN or self.is_suspect or bool(self.review)
+
 
 @dataclasses.dataclass(frozen=True)
 class Reply:

@@ -46,10 +46,11 @@ class ParsedNotebook:
 
 
 class Refusal(NamedTuple):
-    """A file that cannot be graded, and the reason."""
+    """A file that cannot be graded, the reason, and the number of its lesson if the file shows that."""
 
     name: str
     why: str
+    lesson: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -59,12 +60,14 @@ class FileContents:
     Attributes:
         modules: The source of its Python files, by path.
         members: The files in a listed archive, in their stored order. It is None if the archive is unreadable.
+        digest: The SHA-256 of its bytes, or an empty string if they were not read.
     """
 
     notebooks: tuple[ParsedNotebook, ...] = ()
     refused: tuple[Refusal, ...] = ()
     modules: dict[str, str] = dataclasses.field(default_factory=dict)
     members: tuple[str, ...] | None = None
+    digest: str = ""
 
     @classmethod
     def refusing(cls, request: FileRequest, why: str) -> FileContents:

@@ -16,6 +16,7 @@ import hashlib
 import importlib.util
 import io
 import os
+import re
 import socket
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import PurePosixPath
@@ -43,6 +44,8 @@ from labsupport.lessons import catalogue
 MAX_ARCHIVE_DEPTH = 3  # Archives may be nested this deeply.
 MAX_NOTEBOOKS = 60  # At most this many notebooks are read from one submission.
 OUT_OF_MEMORY = "reading the notebook exceeded the memory limit"
+CELL_ID = re.compile(rb'"(?:grade_)?id": ?"([\w-]{1,64})"')
+TITLE_BYTES = 400  # A notebook's title is within this many bytes of the start of its file.
 PRISTINE: list[Pristine] = []
 
 
@@ -97,6 +100,7 @@ class _Found:
     notebooks: list[ParsedNotebook] = dataclasses.field(default_factory=list)
     refused: list[Refusal] = dataclasses.field(default_factory=list)
     modules: dict[str, str] = dataclasses.field(default_factory=dict)
+    digest: str = ""
 
 
 class Reader:
@@ -119,12 +123,17 @@ class Reader:
                 return FileContents(members=tuple(self._opened(file).sizes))
             return FileContents()
         found = _Found()
-        data_of = functools.partial(self._data, file, request.member)
+
+        def data_of() -> bytes:
+            data = self._data(file, request.member)
+            found.digest = hashlib.sha256(data).hexdigest()
+            return data
+
         if request.as_module:
             _take_module(found, data_of, request.member or request.path)
         else:
             self._take(found, data_of, request.name)
-        return FileContents(tuple(found.notebooks), tuple(found.refused), found.modules)
+        return FileContents(tuple(found.notebooks), tuple(found.refused), found.modules, digest=found.digest)
 
     def close(self) -> None:
         """Close the archive that was kept open after the last read."""
@@ -148,6 +157,7 @@ class Reader:
 
     def _take(self, found: _Found, data_of: Callable[[], bytes], name: str, depth: int = 0) -> None:
         """Read a notebook or an archive, and add its contents to `found`. If it is unreadable, record the reason."""
+        data = b""
         try:
             data = data_of()
             if not archives.is_archive(data):
@@ -173,7 +183,7 @@ class Reader:
             if not found.notebooks and not found.refused:
                 raise Unreadable(f"the {archive.kind} contains no notebook, and its Python files answer no project")
         except Unreadable as error:
-            found.refused.append(Refusal(name, str(error)))
+            found.refused.append(Refusal(name, str(error), _lesson_in_fragment(data)))
         except MemoryError:
             found.refused.append(Refusal(name, OUT_OF_MEMORY))
 
@@ -212,8 +222,10 @@ def _take_module(found: _Found, data_of: Callable[[], bytes], name: str) -> None
             raise Unreadable(f"the file has {len(data):,} bytes, and the limit is {answer_files.MAX_MODULE_BYTES:,}")
         found.modules[name] = importlib.util.decode_source(data)
     except (Unreadable, MemoryError, SyntaxError, UnicodeError) as error:
-        if projects.lesson_of(name):
-            found.refused.append(Refusal(PurePosixPath(name).name, f"the project file cannot be read: {error}"))
+        if lesson := projects.lesson_of(name):
+            found.refused.append(
+                Refusal(PurePosixPath(name).name, f"the project file cannot be read: {error}", lesson.number)
+            )
         return
     found.notebooks += _projects(name, found.modules[name], files={})
 
@@ -262,6 +274,14 @@ def _lesson_of(name: str, cells: Sequence[Cell]) -> tuple[Pristine, list[Cell]]:
         numbers = " and ".join(pristine.lesson.number for pristine, _ in fitting)
         raise Unreadable(f"the notebook has no check cell, and fits lessons {numbers} equally well")
     return fitting[0]
+
+
+def _lesson_in_fragment(data: bytes) -> str:
+    """Return the number of the lesson that a damaged notebook's title or exercise cells show, or an empty string."""
+    ids = {match[1].decode() for match in CELL_ID.finditer(data)}
+    fitting = [one for one in PRISTINE if any(cell.id in ids for cell in one.answers.values())]
+    fitting = fitting or [one for one in PRISTINE if ids and one.lesson.title.encode() in data[:TITLE_BYTES]]
+    return fitting[0].lesson.number if len(fitting) == 1 else ""
 
 
 def _likely_notebooks(names: Sequence[str], kind: str) -> list[str]:

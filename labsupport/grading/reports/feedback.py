@@ -1,7 +1,8 @@
 """Pack the learners' result pages into the zip file that Canvas or Moodle distributes as feedback.
 
 Canvas ignores the extension of a feedback file and shows it under the name of the file that the learner submitted. The
-page is therefore wrapped in the format of that file: a notebook for a notebook, an archive for an archive.
+page is therefore wrapped in the format of that file: a notebook for a notebook, an archive for an archive, and
+comments for a Python file.
 """
 
 from __future__ import annotations
@@ -14,7 +15,9 @@ import zipfile
 from pathlib import Path
 
 from labsupport.checks.exercise import Lesson
+from labsupport.files import write_atomically
 from labsupport.grading.intake.lms_names import System
+from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reports import pages
 from labsupport.grading.results import Learner, Results
@@ -35,9 +38,11 @@ def write(results: Results, lesson: Lesson, path: Path) -> int:
             extension, data = _wrapped(dataclasses.replace(learner, papers=(paper,)), results.seed, submitted)
             files[f"{submitted.reply}feedback{extension}"] = data
     if files:
-        with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
+        buffer = io.BytesIO()
+        with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:
             for name, data in files.items():
                 archive.writestr(name, data)
+        write_atomically(path, buffer.getvalue())
     return len(files)
 
 
@@ -47,6 +52,8 @@ def _wrapped(learner: Learner, seed: int, submitted: HandIn) -> tuple[str, bytes
     tar_extension = next((extension for extension in TAR_MODES if name.endswith(extension)), "")
     if ".ipynb" in name and not tar_extension and not name.endswith((".zip", ".html")):
         return ".ipynb", _notebook(learner, seed)
+    if name.endswith((".py", ".txt")):
+        return Path(name).suffix, _comments(learner)
     page = pages.learner_page(learner, seed).encode()
     buffer = io.BytesIO()
     if name.endswith(".zip"):
@@ -60,6 +67,15 @@ def _wrapped(learner: Learner, seed: int, submitted: HandIn) -> tuple[str, bytes
             tar.addfile(member, io.BytesIO(page))
         return tar_extension, buffer.getvalue()
     return ".html", page
+
+
+def _comments(learner: Learner) -> bytes:
+    """Return a learner's feedback as a Python file that has only comments."""
+    lines = ["This file holds the feedback on your submission. Do not save it over your own code.", ""]
+    for line in pages.learner_text(learner).splitlines():
+        text = line.lstrip(" ")
+        lines.append(line.removesuffix(text) + printable(text) if text else "")
+    return "".join(f"# {line}".rstrip() + "\n" for line in lines).encode()
 
 
 def _notebook(learner: Learner, seed: int) -> bytes:
