@@ -17,7 +17,7 @@ import pytest
 from labsupport import LearnerError, check_file, replay
 from labsupport.environment import ROOT
 from labsupport.grading import collect
-from labsupport.grading.assembly import projects
+from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.intake import submissions
 from labsupport.lessons import catalogue
 from labsupport.notebook.answer_file import AnswerFile
@@ -147,7 +147,7 @@ def test_a_file_gets_another_hash_function_in_each_process(project):
 
 def test_a_project_file_that_another_project_imports_does_not_make_its_lesson_assigned():
     def work(learner, number, source, modules=()):
-        answers = projects.answers(catalogue.lesson(number), source, dict(modules))
+        answers = [Assembled(f"{number}.1", files=dict(modules), code=source)]
         hand_in = submissions.HandIn(submissions.Owner(learner), download="canvas")
         return collect.Notebook(hand_in, "file.py", "digest", number, (), answers)
 
@@ -235,4 +235,4 @@ def test_the_grader_accepts_files_notebooks_and_archives(course, tmp_path):
     assert {name for name, marks in points.items() if marks == [3, 4]} == solved
     assert points["ben"] == [0, 0]
     assert "the project file cannot be read" in graded.stdout
-    assert "a file with the name and the classes that the lesson states" in graded.stdout
+    assert "a file that defines the classes that the lesson states" in graded.stdout

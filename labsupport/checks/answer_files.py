@@ -6,6 +6,7 @@ Only regular expressions look at the submitted text here, so this code is safe t
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import PurePosixPath
 
@@ -18,13 +19,28 @@ WRITEFILE = re.compile(r"\s*%%(?:writefile|file)[ \t]+(?P<append>(?:-a|--append)
 IMPORT = re.compile(r"\b(?:from|import)[ \t]+([\w., \t]{1,200})|[\"' ]([\w/]{1,100})\.py\b")
 # This matches the number that a browser or an LMS appends to a duplicate file name, as in "util (1)" or "util-1".
 COPY_NUMBER = re.compile(r"(?: ?\(\d+\)|-\d+)$")
+# An LMS puts the learner's name and a number or a time before a file's own name. This matches the end of that prefix.
+LMS_PREFIX_END = re.compile(r"(?:_\d+|-\d\d|_assignsubmission_file)(?=_.)")
+# Editors and mail programs can change the case of the extension, or append a second one.
+PYTHON_EXTENSION = re.compile(r"\.py(?:\.py|\.txt)?$", re.IGNORECASE)
 
 
 def is_module(path: str) -> bool:
     """Return whether a submitted file may be one of the learner's own modules."""
     # The course's own solutions/ has no Python files, so any file in a folder of that name is the learner's.
     folders = set(PurePosixPath(path).parts[:-1]) - {"solutions"}
-    return path.endswith(".py") and not COURSE_FOLDERS & folders
+    return bool(PYTHON_EXTENSION.search(path)) and not COURSE_FOLDERS & folders
+
+
+def as_python_file(path: str) -> str:
+    """Return a Python file's path with the plain extension ".py", and any other path unchanged."""
+    return PYTHON_EXTENSION.sub(".py", path)
+
+
+def module_names(stem: str) -> list[str]:
+    """Return the names that a file may have had before a browser or an LMS renamed it, longest first."""
+    original = COPY_NUMBER.sub("", stem)
+    return [stem, original, *(original[prefix.end() + 1 :] for prefix in LMS_PREFIX_END.finditer(original))]
 
 
 def written(sources: Iterable[str]) -> dict[str, str]:
@@ -38,42 +54,52 @@ def written(sources: Iterable[str]) -> dict[str, str]:
     return files
 
 
-def needed(code: str, files: Mapping[str, str]) -> dict[str, str]:
+def needed(code: str, files: Mapping[str, str], home: str = "", own: Mapping[str, str] | None = None) -> dict[str, str]:
     """Return the submitted files that `code` imports or mentions by name, directly or through other such files.
 
     Args:
         code: The source that will run.
-        files: The available files, by their paths in the submission. Of two files with one name, the later one is used.
+        files: The available files, by their paths in the submission.
+        home: The folder in which the code ran. Of several modules with one name, the nearest to this folder is used.
+        own: Files that take precedence, by their paths relative to `home`.
 
     Returns:
         Their contents, by the relative path under which the code expects them.
     """
-    return read_needed(code, files, files.get)
+    placed = {str(PurePosixPath(home, path)): text for path, text in (own or {}).items() if _is_harmless(path)}
+    # Python prefers a package to a module of the same name, but here the module in `own` must win.
+    hidden = {f"{path.removesuffix('.py')}/__init__.py" for path in placed}
+    available = {path: text for path, text in files.items() if path not in hidden} | placed
+    return read_needed(code, available, available.get, home)
 
 
-def read_needed(code: str, paths: Collection[str], read: Callable[[str], str | None]) -> dict[str, str]:
+def read_needed(code: str, paths: Collection[str], read: Callable[[str], str | None], home: str = "") -> dict[str, str]:
     """Return the same files as `needed`, but read only those that the code refers to.
 
     Args:
         code: The source that will run.
         paths: The paths of the available files.
         read: Returns the contents of the file with a given path, or None if it is unreadable.
+        home: The folder in which the code ran.
     """
     found: dict[str, str] = {}
     seen: set[str] = set()
-    unread = [code]
+    data_files = {path.removeprefix(f"{home}/"): path for path in paths if not path.endswith(".py")}
+    importable = providers(paths)
+    start = PurePosixPath(home)
+    unread = [(code, start)]
     while unread:
-        text = unread.pop()
-        wanted = [(path, path) for path in paths if not path.endswith(".py") and path in text]
-        for name in imported_names(text) - seen:
+        text, importer = unread.pop()
+        wanted = [(place, path, start) for place, path in data_files.items() if place in text]
+        for name in sorted((imported_names(text) & importable.keys()) - seen):
             seen.add(name)
-            wanted += [(place, path) for path in paths if (place := _as_module(name, path))]
-        more = {}
-        for place, path in wanted:
+            root = _nearest(importable[name], start, importer, text)
+            if root == start or name not in sys.stdlib_module_names:
+                wanted += [(place, path, root) for place, path in _module(root, name, paths).items()]
+        for place, path, root in wanted:
             if place not in found and _is_harmless(place) and (content := read(path)) is not None:
-                more[place] = content
-        found |= more
-        unread += more.values()
+                found[place] = content
+                unread.append((content, root))
     return found
 
 
@@ -82,27 +108,63 @@ def imported_names(code: str) -> set[str]:
     return {name for match in IMPORT.finditer(code) for name in re.findall(r"(?<![\w.])\w+", match[1] or match[2])}
 
 
-def _as_module(name: str, path: str) -> str:
-    """Return the relative path that the submitted file `path` must have so that ``import name`` finds it.
+def distance(start: PurePosixPath, folder: PurePosixPath) -> tuple[int, int]:
+    """Return how many levels up, and then down, lead from `start` to another folder."""
+    shared = max((len(above.parts) for above in (start, *start.parents) if folder.is_relative_to(above)), default=0)
+    return len(start.parts) - shared, len(folder.parts) - shared
 
-    Return an empty string if the file is neither the module `name` nor part of the package `name`.
+
+def package(folder: PurePosixPath, name: str, paths: Collection[str]) -> dict[str, str]:
+    """Map the paths that the Python files in `folder` have as the package `name` to their submitted paths."""
+    files = sorted(file for file in map(PurePosixPath, paths) if file.suffix == ".py" and folder in file.parents)
+    exact = {name / file.relative_to(folder): str(file) for file in files}
+    restored = {place.with_name(f"{module_names(place.stem)[-1]}.py"): path for place, path in exact.items()}
+    return {str(place): path for place, path in (restored | exact).items()}
+
+
+def providers(paths: Collection[str]) -> dict[str, dict[PurePosixPath, bool]]:
+    """Map each module name to the folders that provide it. The flag is False for a mere subfolder of that name."""
+    found: dict[str, dict[PurePosixPath, bool]] = {}
+    for file in map(PurePosixPath, paths):
+        if file.suffix != ".py":
+            continue
+        for folder in file.parents:
+            found.setdefault(folder.name, {}).setdefault(folder.parent, False)
+        if file.stem == "__init__":
+            found[file.parent.name][file.parent.parent] = True
+        for name in module_names(file.stem):
+            found.setdefault(name, {})[file.parent] = True
+    return found
+
+
+def _nearest(
+    roots: Mapping[PurePosixPath, bool], home: PurePosixPath, importer: PurePosixPath, code: str
+) -> PurePosixPath:
+    """Return the folder from which `code` most likely imported a module that each of `roots` provides.
+
+    That is the working directory, or a folder that the code names (to add it to ``sys.path``), or else the nearest to
+    the folder from which the code itself was imported.
     """
-    file = PurePosixPath(path)
-    if file.suffix != ".py":
-        return ""
-    if COPY_NUMBER.sub("", file.stem) == name:
-        return f"{name}.py"
-    # An LMS puts the learner's name and a number or a time before the file's own name.
-    if re.fullmatch(rf".*(?:_\d+|-\d\d|_assignsubmission_file)_{name}", COPY_NUMBER.sub("", file.stem)):
-        return f"{name}.py"
-    if name in file.parts[:-1]:
-        return "/".join(file.parts[file.parts.index(name) :])
-    return ""
+
+    def rank(root: PurePosixPath) -> tuple[object, ...]:
+        is_named = "sys.path" in code and re.search(rf"""["'/]{re.escape(root.name)}/?["']""", code)
+        return not (root == home and roots[root]), not is_named, distance(importer, root), root
+
+    return min(roots, key=rank)
+
+
+def _module(root: PurePosixPath, name: str, paths: Collection[str]) -> dict[str, str]:
+    """Map the relative paths that ``import name`` may read from the folder `root` to their submitted paths."""
+    found = package(root / name, name, paths)
+    beside = [file for file in map(PurePosixPath, paths) if file.parent == root and file.suffix == ".py"]
+    if named := [file for file in beside if name in module_names(file.stem)]:
+        found[f"{name}.py"] = str(max(named, key=lambda file: (file.stem == name, file.stem)))
+    return found
 
 
 def _is_harmless(path: str) -> bool:
     """Return whether a path stays inside the answer's working directory and does not shadow the course's files."""
     parts = PurePosixPath(path).parts
-    if not parts or len(path) > 200 or not path.isprintable() or parts[0] == "/" or ".." in parts:
+    if not parts or len(path) > 200 or not path.isprintable() or path.startswith("/") or ".." in parts:
         return False
     return parts[0].removesuffix(".py") not in COURSE_FOLDERS

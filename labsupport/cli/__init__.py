@@ -125,6 +125,13 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     check.add_argument("--starter", action="store_true", help="create FILE from the project's exercise cells instead")
     grading.add_extra_option(check)
 
+    pack = command("pack", "labsupport.grading.pack", "write one file to submit, and show what the grader finds in it")
+    pack.add_argument("lesson", metavar="LESSON", help="the lesson's number")
+    words = "your notebook, project file or project folder (default: search the course's folder)"
+    pack.add_argument("files", nargs="*", type=Path, metavar="FILE", help=words)
+    pack.add_argument("--out", type=Path, metavar="ZIP", help="default: NOTEBOOK_submission.zip in this directory")
+    grading.add_extra_option(pack)
+
     words = "run systems outside a notebook, and print their addresses"
     up = command("up", "labsupport.services.up:up", words)
     up.add_argument("systems", nargs="+", metavar="SYSTEM", help="nats, redis, rabbitmq, etcd and so on")

@@ -5,28 +5,25 @@ from __future__ import annotations
 import collections
 import dataclasses
 import hashlib
-import json
 import os
 import stat
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 from labsupport.checks import answer_files
 from labsupport.grading import records
 from labsupport.grading.assembly import projects
 from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.assembly.attempts import Attempt
 from labsupport.grading.execution.orders import Order, Runner
-from labsupport.grading.intake import advice, identities, mixups, submissions
-from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook
+from labsupport.grading.intake import advice, identities, linking, mixups, submissions
+from labsupport.grading.intake.contents import FileContents, FileRequest
 from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.roster import Roster
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal
 
 T = TypeVar("T")
-A = TypeVar("A", Assembled, Attempt)
 BATCH_SIZE = 8  # A grading process is asked to read this many submitted files per request.
 # An archive may contain thousands of files that cannot be graded, so at most this many are reported per submitted file.
 MAX_REFUSALS = 3
@@ -144,22 +141,15 @@ def read(
 def parse(found: Sequence[HandIn], files: _Files) -> tuple[list[Notebook], list[Refused]]:
     """Read the submitted files. Return the notebooks and projects in them, and the files that cannot be graded."""
     python_files = _python_files(found, files)
-    modules: dict[Owner, dict[str, str]] = {}
-    for one, contents in python_files.items():
-        modules.setdefault(one.owner, {}).update(contents.modules)
-    project_files = {
-        one: contents
-        for one, contents in python_files.items()
-        if projects.lesson_of(one.name) and (contents.notebooks or contents.refused)
-    }
-    notebooks: list[Notebook] = []
-    refused: list[Refused] = []
+    project_files = {one for one, contents in python_files.items() if contents.notebooks or contents.refused}
     requests = {one: FileRequest(one.path, one.name, one.member) for one in _worth_reading(found, project_files)}
-    for one, contents in (files.read(requests) | project_files).items():
-        available = modules.get(one.owner, {}) | contents.modules
-        notebooks += [_notebook(one, parsed, available) for parsed in contents.notebooks]
-        refused += _refusals(one, contents)
-    return notebooks, refused
+    contents = python_files | files.read(requests)
+    by_owner: dict[Owner, dict[HandIn, FileContents]] = {}
+    for one in found:
+        if not (one.lms and one.lms.is_receipt) or one in contents:
+            by_owner.setdefault(one.owner, {})[one] = contents.get(one) or FileContents(unread=(_own_path(one),))
+    notebooks = [_notebook(work) for submitted in by_owner.values() for work in linking.link(submitted)]
+    return notebooks, [refusal for one, inside in contents.items() for refusal in _refusals(one, inside)]
 
 
 def _refusals(file: HandIn, contents: FileContents) -> list[Refused]:
@@ -179,47 +169,27 @@ def _python_files(submitted: Sequence[HandIn], files: _Files) -> dict[HandIn, Fi
     """Read the Python files that the learners submitted, as projects or beside their notebooks."""
     by_owner: dict[Owner, list[HandIn]] = {}
     for one in submitted:
-        # Only the last three parts of the path decide whether this is a learner's module. The outer folders are
-        # ignored, because the instructor chose their names.
-        own_path = one.member or str(Path(*Path(one.path).parts[-3:]))
-        if answer_files.is_module(own_path):
+        if answer_files.is_module(_own_path(one)):
             by_owner.setdefault(one.owner, []).append(one)
     asked = {
-        one: FileRequest(one.path, one.name, one.member, as_module=True)
+        one: FileRequest(one.path, _own_path(one), one.member, as_module=True)
         for theirs in by_owner.values()
         for one in sorted(theirs, key=lambda one: projects.priority(one.member or one.path))[: answer_files.MAX_MODULES]
     }
     return files.read(asked)
 
 
-def _notebook(hand_in: HandIn, parsed: ParsedNotebook, modules: Mapping[str, str]) -> Notebook:
-    """Build a `Notebook` from `parsed`, and attach to each answer the submitted files that its code needs.
+def _own_path(file: HandIn) -> str:
+    """Return the part of a file's path that the learner chose."""
+    return printable("/".join(file.below)) or file.name
 
-    The notebook's digest covers those files, so it changes when one of the learner's modules changes.
-    """
 
-    by_preference = list(modules)
-    if parsed.folder is not None:
-        # Of several modules with one name, the last is used. That must be the one beside this version of the project.
-        folder = PurePosixPath(parsed.folder)
-        by_preference.sort(key=lambda path: (folder in PurePosixPath(path).parents, -path.count("/")))
-
-    def completed(attempt: A) -> A:
-        code = "\n".join(part.source for part in attempt.parts)
-        # The attempt's own files come last, so that they take precedence over other versions with the same name.
-        others = {path: modules[path] for path in by_preference if path not in attempt.files}
-        return dataclasses.replace(attempt, files=answer_files.needed(code, others | attempt.files))
-
-    exercises = [
-        dataclasses.replace(completed(answer), alternatives=tuple(map(completed, answer.alternatives)))
-        for answer in parsed.exercises
-    ]
-    files = [own for answer in exercises for own in (answer.files, *(other.files for other in answer.alternatives))]
-    digest = parsed.digest
-    if any(files):
-        digest = hashlib.sha256(json.dumps([digest, files], sort_keys=True).encode()).hexdigest()
+def _notebook(work: linking.Work) -> Notebook:
+    parsed = work.parsed
     name = printable(parsed.name)
-    return Notebook(hand_in, name, digest, parsed.lesson, parsed.warnings, exercises, file_digest=parsed.digest)
+    return Notebook(
+        work.hand_in, name, work.digest, parsed.lesson, parsed.warnings, parsed.exercises, file_digest=parsed.digest
+    )
 
 
 class _Files:

@@ -23,8 +23,8 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.checks.exercise import Lesson
-from labsupport.errors import LabBug, LearnerError
-from labsupport.grading import grade
+from labsupport.errors import LabBug, LabError, LearnerError
+from labsupport.grading import collect, grade, judging
 from labsupport.grading.intake import advice
 from labsupport.grading.intake.names import printable
 from labsupport.grading.reports import tables
@@ -109,6 +109,12 @@ def graded(place: Path, lesson: Lesson, seed: int | None = None) -> dict[str, An
     print(*found.weaknesses, *map(printable, found.problems), f"seed {found.seed}", sep="\n")
     [learner] = found.learners
     lines = [*(line.removeprefix(f"{learner.name}: ") for line in found.problems), *learner.open]
+    if any(crash in line for line in lines for crash in (collect.CRASHED, judging.CRASHED)):
+        raise LabError(
+            "The grading processes crashed, so no mark was recorded.",
+            cause="this machine may lack memory, or a system call that the sandbox needs",
+            do="read their output above, and run the autograder again",
+        )
     if learner.open:
         lines.append(f"This mark is not final. If you did submit {wanted}, ask your instructor to review it.")
     output = advice.to_learner("\n".join(dict.fromkeys(lines)))

@@ -62,18 +62,23 @@ class Judge:
             replace_outdated: Whether to judge answers again if their verdicts come from another version of the course.
         """
         pending = {}
+        too_new = {}
         for notebook, answer in self.verdicts.answers(notebooks):
             stored = self.verdicts.stored(notebook, answer.exercise)
             is_outdated = replace_outdated and stored is not None and stored.course != self.verdicts.course
             is_needed = stored is None or is_outdated or stored.is_provisional or notebook.digest in again
             if is_needed and not answer.missing:
-                attempts = [Code(other.parts, other.files) for other in answer.alternatives]
-                pending[Job(notebook.digest, answer.exercise)] = [Code(answer.parts, answer.files), *attempts]
+                job = Job(notebook.digest, answer.exercise)
+                attempts = [Code(other.parts, other.files, answer.python) for other in answer.alternatives]
+                pending[job] = [Code(answer.parts, answer.files, answer.python), *attempts]
+                too_new[job] = answer.too_new
         progress(0, len(pending))
         # A local failure enters the journal only with the reference solution's outcome. After an interruption, it could
         # otherwise be confirmed on another machine, or on one that has been repaired since.
         unconfirmed = {}
         for done, (job, judgment) in enumerate(self._best_attempts(pending, pool), 1):
+            if too_new[job] and judgment.verdict.outcome is not Outcome.PASS:
+                judgment = dataclasses.replace(judgment, review=too_new[job])
             if judgment.verdict.outcome is Outcome.FAIL and not self.is_remote and self._references([job.exercise]):
                 unconfirmed[job] = judgment
             else:

@@ -56,7 +56,7 @@ class Verdicts:
     def judged(self, notebook: Notebook, answer: Assembled) -> Judged:
         """Return the final verdict on one answer in a notebook, and any reason why the instructor must review it."""
         exercise = answer.exercise
-        unanswered = Judgment(Verdict(exercise, answer.outcome, answer.missing, seed=self.seed))
+        unanswered = Judgment(Verdict(exercise, answer.outcome, answer.missing, seed=self.seed), review=answer.too_new)
         judgment = self.stored(notebook, exercise) or unanswered
         verdict = apply_exemption(judgment.verdict, answer)
         if verdict.outcome is Outcome.FAIL and judgment.is_suspect:

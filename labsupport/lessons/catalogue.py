@@ -77,7 +77,7 @@ def add_instructors_folder(folder: Path) -> None:
 def add_lessons_beside_notebook() -> None:
     """Add the lessons whose checks lie in the current directory, in lessons/, or in ../lessons for a solved notebook.
 
-    This runs their code. The only command that calls it is ``check``, which runs the learner's code anyway. An
+    This runs their code. Only ``check`` and ``pack`` call it, which learners run in their own folder. An
     instructor may run the other commands in a folder that a learner submitted.
     """
     candidates = [Path(CHECKS_FOLDER), Path("lessons", CHECKS_FOLDER), Path("..", "lessons", CHECKS_FOLDER)]

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from labsupport.grading.assembly.assemble import Assembled
-from labsupport.grading.assembly.attempts import Part
+from labsupport.grading.assembly.attempts import Attempt, Part
 from labsupport.grading.execution.orders import Judgment, Reply
 from labsupport.grading.journal import Journal
 from labsupport.grading.judging import Judge
@@ -100,3 +100,29 @@ def test_an_answer_that_only_faulty_workers_judged_is_unknown_and_names_the_work
     assert verdict.outcome is Outcome.UNKNOWN
     assert "on worker lab2-77" in verdict.summary
     assert outcomes_of_a_run(tmp_path, workers(PASSED), is_remote=True) == [Outcome.PASS]
+
+
+UNKNOWN = Judgment(Verdict("12.1", Outcome.UNKNOWN, "the server did not start"))
+DOUBTED = Judgment(CONFIRMED.verdict, review="a newer Python", reference=Outcome.PASS)
+
+
+@pytest.mark.parametrize(("first", "later"), [(UNKNOWN, PASSED), (DOUBTED, PASSED), (CONFIRMED, CONFIRMED)])
+def test_only_a_result_that_the_environment_may_have_caused_is_judged_again(first, later, tmp_path):
+    assert outcomes_of_a_run(tmp_path, workers(first), is_remote=True) == [first.verdict.outcome]
+    assert outcomes_of_a_run(tmp_path, HEALTHY) == [later.verdict.outcome]
+
+
+@pytest.mark.parametrize("order", list(itertools.permutations(range(3))))
+def test_the_attempt_with_most_passed_cases_counts_and_no_doubt_is_lost(order, tmp_path):
+    best = Verdict("12.1", Outcome.FAIL, "", situations=(("first", "passed"), ("second", "failed")))
+    judgments = [CONFIRMED, DOUBTED, Judgment(best, reference=Outcome.PASS)]
+    parts = [(Part("x-12-1", str(index)),) for index in order]
+    answer = Assembled("12.1", parts[0], alternatives=tuple(Attempt(other, {}, "") for other in parts[1:]))
+    submitted = [SimpleNamespace(digest="ann", file_digest="ann", exercises=[answer])]
+
+    def run(orders):
+        for key, request in orders.items():
+            yield key, Reply(judgments={"12.1": judgments[int(request.exercises["12.1"].parts[0].source)]})
+
+    assert verdicts_of_a_run(tmp_path, SimpleNamespace(run=run), submitted, is_remote=True) == [best]
+    assert outcomes_of_a_run(tmp_path, HEALTHY, submitted) == [Outcome.PASS]

@@ -29,6 +29,7 @@ MAX_ATTEMPTS = 6  # At most this many distinct attempts at one exercise are judg
 # A notebook can yield many attempts at one exercise, most of them identical. The grader examines at most this many of
 # them when it removes the duplicates.
 MAX_EXAMINED_ATTEMPTS = 40
+NO_EXERCISE_CELLS = "the notebook has lost all its exercise cells; ask the learner to submit the complete notebook"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -48,6 +49,10 @@ class Assembled:
         excused: The ID of a misconception that is not penalized, because the exercise's description in this notebook
             did not rule it out. See `later_requirements`.
         runs: Checksums of the token sequences in `code`, which are used to find similar answers.
+        takes: The names of the objects that the exercise asks for.
+        checked_file: The Python file that holds the answer according to the notebook, until that file has been found.
+        python: The version of Python that the notebook states, such as "3.13", or an empty string.
+        too_new: Why a cell that the answer may need seems to require a newer Python, or an empty string.
     """
 
     exercise: str
@@ -63,6 +68,10 @@ class Assembled:
     is_waived: bool = False
     runs: tuple[int, ...] = ()
     excused: str = ""
+    takes: tuple[str, ...] = ()
+    checked_file: str = ""
+    python: str = ""
+    too_new: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -76,8 +85,13 @@ class Pristine:
 
     @classmethod
     def of(cls, lesson: Lesson, folder: pathlib.Path = release.LESSONS) -> Pristine:
-        """Read a lesson's notebook from `folder`, and find the answer cell and the check cell of each exercise."""
+        """Read a lesson's notebook from `folder`."""
         cells, _ = read((folder / f"{lesson.notebook}.ipynb").read_bytes())
+        return cls.of_cells(lesson, cells)
+
+    @classmethod
+    def of_cells(cls, lesson: Lesson, cells: Sequence[Cell]) -> Pristine:
+        """Find the answer cell and the check cell of each exercise among a lesson's unedited code cells."""
         answers, checks = {}, {}
         latest = None
         for cell in cells:
@@ -168,10 +182,24 @@ class Pristine:
         """Return the answer to each exercise of the lesson, given a submission's cells."""
         submission = Submission(cells, self.cells)
         saved = {verdict for cell in cells for verdict in cell.saved_verdicts}
-        return [
-            dataclasses.replace(self._answer(exercise, submission), saved_pass=(exercise.id, "pass") in saved)
+        answers = [
+            dataclasses.replace(
+                self._answer(exercise, submission),
+                saved_pass=(exercise.id, "pass") in saved,
+                takes=tuple(exercise.takes),
+                checked_file=submission.checked_file(exercise),
+            )
             for exercise in self.lesson.exercises
         ]
+        has_exercise_cell = any(submission.copies(cell.id) for cell in self.answers.values())
+        if has_exercise_cell or any(one.parts or one.checked_file for one in answers):
+            return answers
+        return [dataclasses.replace(one, review=one.review or NO_EXERCISE_CELLS) for one in answers]
+
+    def is_starter(self, source: str) -> bool:
+        """Return whether a Python file has only the unchanged code of the lesson's exercise cells."""
+        starter = "\n".join(cell.source for cell in self.cells if "exercise" in cell.tags)
+        return statements.form(source) == statements.form(starter)
 
     def _answer(self, exercise: Exercise, submission: Submission) -> Assembled:
         name = self.answers[exercise.id].id

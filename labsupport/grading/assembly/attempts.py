@@ -8,6 +8,7 @@ positions. A notebook without a check call is taken as it stands after the last 
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
@@ -16,6 +17,9 @@ from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise
 from labsupport.grading.assembly.notebooks import Cell
 from labsupport.grading.assembly.slicing import Position, Program
+
+CHECK_COMMAND = re.compile(r"^!.{0,40}labsupport check ([\d.]+) (\S+\.py)", re.MULTILINE)
+PYTHON_FILE = re.compile(r"""["']([^"'\n]{1,200}\.py)["']""")
 
 
 class Part(NamedTuple):
@@ -98,6 +102,23 @@ class Submission:
             for call in statement.course_calls
             if position.cell in self.submitted and (call.function, call.exercise) == ("check", exercise.id)
         ]
+
+    def checked_file(self, exercise: Exercise) -> str:
+        """Return the last file that the notebook checks for an exercise, or an empty string.
+
+        If the path is computed, the result is its last literal part, or else the expression itself.
+        """
+        found = ""
+        for index in self.submitted:
+            source = self.cells[index].source
+            for checked, path in CHECK_COMMAND.findall(source):
+                if checked in (exercise.id, exercise.id.partition(".")[0]):
+                    found = path
+            for call in (call for statement in statements.statements(source) for call in statement.course_calls):
+                if (call.function, call.exercise) == ("check_file", exercise.id):
+                    argument = call.arguments[0] if call.arguments else "path"
+                    found = [argument, *PYTHON_FILE.findall(source), *PYTHON_FILE.findall(argument)][-1]
+        return found[:200]
 
     def attempts(self, exercise: Exercise, cell_name: str) -> Iterator[Attempt]:
         """Yield the attempts at an exercise, starting with the one that best represents the learner's answer.

@@ -60,11 +60,12 @@ class Cell:
 
 
 class Document(NamedTuple):
-    """A parsed notebook: its code cells, warnings about the file, and the format version in its metadata, if any."""
+    """A parsed notebook: its code cells, warnings about the file, and any stated versions of its format and Python."""
 
     cells: list[Cell]
     warnings: list[str]
     stamp: int | None
+    python: str = ""
 
 
 def refuse_if_too_large(size: int) -> None:
@@ -118,7 +119,9 @@ def parse(data: bytes) -> Document:
     strange = sum(not isinstance(cell, dict) or not isinstance(cell.get("cell_type"), str) for cell in cells)
     if strange:
         odd.append(f"{strange} of the notebook's {len(cells)} cells are damaged and were skipped")
-    return Document(found, odd, stamp)
+    language = _dictionary(_dictionary(whole.get("metadata")).get("language_info"))
+    python = re.match(r"3\.[0-9]{1,2}\b", _text(language.get("version")))
+    return Document(found, odd, stamp, python[0] if python else "")
 
 
 def _stamp(whole: dict[str, Any]) -> int | None:

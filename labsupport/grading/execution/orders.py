@@ -28,10 +28,11 @@ class Settings:
 
 @dataclasses.dataclass(frozen=True)
 class Code:
-    """One attempt at an exercise: the cells to run, and the learner's own files by relative path."""
+    """One attempt at an exercise: the cells to run, the learner's files by path, and their version of Python."""
 
     parts: tuple[Part, ...]
     files: dict[str, str] = dataclasses.field(default_factory=dict)
+    python: str = ""
 
 
 @dataclasses.dataclass(frozen=True)

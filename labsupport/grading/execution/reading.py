@@ -7,6 +7,7 @@ quadratic time.
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import os
 import socket
 from typing import IO
@@ -33,6 +34,7 @@ class SandboxedReader:
         """Return the contents of one submitted file, or a reply that explains why the file cannot be read."""
         is_new = self._connection is None
         contents = FileContents.refusing(request, "reading the notebook exceeded the time or memory limit")
+        contents = dataclasses.replace(contents, is_provisional=True)
         with open(request.path, "rb", opener=_without_following_links) as file:
             try:
                 contents = self._request(request, file)

@@ -26,6 +26,7 @@ from labsupport.checks.run import Run, run_check
 from labsupport.grading import records
 from labsupport.grading.assembly import kernel
 from labsupport.grading.assembly.attempts import Part
+from labsupport.grading.execution import causes
 from labsupport.grading.execution.orders import Judgment, Order, Reply, Settings
 from labsupport.grading.execution.pace import is_scarce, watched, work
 from labsupport.grading.execution.reading import SandboxedReader
@@ -40,9 +41,6 @@ TOGETHER_S = 2.0
 MAX_EVIDENCE_LINES = 100  # If a verdict is too large to send, only this many entries of its `evidence` list are kept.
 TRIES = 2  # A check that gives no result runs up to this many times, because the machine may have been busy.
 LONG_TEXTS = ("summary", "expected", "got", "again", "replay", "printed")
-CELLS_TOO_SLOW = "your cells were still running after"
-# These errors usually mean that the learner's machine has a module or a file that the grader does not have.
-MISSING_IN_THE_SANDBOX = ("ModuleNotFoundError", "ImportError", "FileNotFoundError")
 
 Cells = Sequence[Part]
 
@@ -61,6 +59,7 @@ class Grader:
         self.zygote = Zygote(modules, settings.modules, isolated=settings.isolated, shown=shown)
         self.servers = Servers()
         self._reader = SandboxedReader(self.zygote)
+        self._node_exceeded_memory = False
 
     def execute(self, order: Order) -> Reply:
         """Execute a grading request: read the files that it lists, and judge the exercises that it contains."""
@@ -99,6 +98,7 @@ class Grader:
         code = order.exercises[exercise_id]
         for attempt in range(TRIES):
             sandbox.clear()
+            self._node_exceeded_memory = False
             answer = Answer(
                 exercise.takes,
                 "pickle",
@@ -118,7 +118,8 @@ class Grader:
         may_be_late = verdict.outcome in (Outcome.FAIL, Outcome.UNKNOWN) and not (order.alone and answer.is_endless)
         is_undecided = verdict.outcome is Outcome.UNKNOWN or answer.interrupted.is_set()
         starved = may_be_late and is_scarce(samples, is_undecided)
-        return Judgment(_short(verdict), starved=starved, review=_reason_for_review(verdict))
+        verdict = causes.with_memory_limit(_short(verdict), self._node_exceeded_memory or sandbox.exceeded_memory())
+        return Judgment(verdict, starved=starved, review=causes.reason_for_review(verdict, code))
 
     @contextlib.contextmanager
     def _apart(self) -> Iterator[Any]:
@@ -127,7 +128,10 @@ class Grader:
         That process shares neither files nor a network with the answer's other processes.
         """
         with Sandbox(self.zygote, alone=True) as sandbox:
-            yield sandbox.launch
+            try:
+                yield sandbox.launch
+            finally:
+                self._node_exceeded_memory |= sandbox.exceeded_memory()
 
     def _together(self, sandbox: Sandbox, exercises: Mapping[str, Cells], limit_s: float) -> dict[str, bytes]:
         """Run the cells of several exercises in one process, and return each exercise's pickled objects."""
@@ -156,7 +160,7 @@ def _define(answer: Answer, run: Run, cells: Cells, path: Sequence[str], cell_s:
             answer.data = base64.b64decode(packed.get("data", ""))
             lacking = str(packed.get("lacking", ""))[:MAX_LINE_LENGTH]
         except Stuck:
-            run.reject(misconception="", summary=f"{CELLS_TOO_SLOW} {cell_s:g} seconds", evidence=child.where())
+            run.reject(misconception="", summary=f"{causes.CELLS_TOO_SLOW} {cell_s:g} seconds", evidence=child.where())
         except MALFORMED_REPORT_ERRORS:
             lacking = "the objects that your cells define cannot be loaded"
     if lacking and child.failure:
@@ -181,21 +185,6 @@ def _result(child: Child, limit_s: float, what: str) -> Any:
                 raise
             child.is_endless = False
             wait_s = limit_s / 2
-
-
-def _reason_for_review(verdict: Verdict) -> str:
-    """Return a message if the grader's environment may have caused the failure, or else an empty string.
-
-    Such causes are the time limit for cells, and a module or a file that the grader does not have.
-    """
-    if verdict.outcome is not Outcome.FAIL:
-        return ""
-    if verdict.summary.startswith(CELLS_TOO_SLOW):
-        return f"the answer's cells exceeded the grader's time limit ({verdict.summary})"
-    if any(error in f"{verdict.summary} {verdict.got}" for error in MISSING_IN_THE_SANDBOX):
-        error = (verdict.got or verdict.summary)[:200]
-        return f"the answer needs a module or file that the grader does not have ({error})"
-    return ""
 
 
 def _short(verdict: Verdict) -> Verdict:

@@ -43,7 +43,7 @@ def for_refusal(name: str, reason: str) -> str:
     if name.lower().endswith(UNSUPPORTED_ARCHIVES):
         return f"{ASK}submit the notebook itself or a zip file"
     if name.lower().endswith(".py") and "not valid JSON" in reason:
-        return f"{SUBMIT_NOTEBOOK} or, for a project, a file with the name and the classes that the lesson states"
+        return f"{SUBMIT_NOTEBOOK} or, for a project, a file that defines the classes that the lesson states"
     is_named_notebook = ".ipynb" in name.lower() and PurePosixPath(name).suffix.lower() not in (".pdf", ".html")
     if "not valid JSON" in reason and not is_named_notebook:
         return SUBMIT_NOTEBOOK

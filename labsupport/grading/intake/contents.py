@@ -34,7 +34,10 @@ class ParsedNotebook:
         lesson: The number of its lesson.
         warnings: What the instructor should know about the file, one line each.
         exercises: Its answer to each exercise of the lesson.
-        folder: The folder of a project file, as it appears in the paths of the modules. It is None for a notebook.
+        path: Its path in the submitted archive, or an empty string if it is the submitted file itself.
+        is_project: Whether its lesson is a project.
+        is_python_file: Whether it is a Python file. `intake.linking` then adds the code that imports its answers.
+        written: The files that the notebook writes with ``%%writefile``, if an answer is in one of them.
     """
 
     name: str
@@ -42,7 +45,10 @@ class ParsedNotebook:
     lesson: str
     warnings: tuple[str, ...]
     exercises: tuple[Assembled, ...]
-    folder: str | None = None
+    path: str = ""
+    is_project: bool = False
+    is_python_file: bool = False
+    written: dict[str, str] = dataclasses.field(default_factory=dict)
 
 
 class Refusal(NamedTuple):
@@ -58,9 +64,11 @@ class FileContents:
     """The reply to a `FileRequest`.
 
     Attributes:
-        modules: The source of its Python files, by path.
+        modules: The source of its Python files, by `ParsedNotebook.path`.
         members: The files in a listed archive, in their stored order. It is None if the archive is unreadable.
         digest: The SHA-256 of its bytes, or an empty string if they were not read.
+        unread: The names of some files in it that were not read, Python files first.
+        is_provisional: Whether the machine may have caused the refusal, so that the next run reads the file again.
     """
 
     notebooks: tuple[ParsedNotebook, ...] = ()
@@ -68,6 +76,8 @@ class FileContents:
     modules: dict[str, str] = dataclasses.field(default_factory=dict)
     members: tuple[str, ...] | None = None
     digest: str = ""
+    unread: tuple[str, ...] = ()
+    is_provisional: bool = False
 
     @classmethod
     def refusing(cls, request: FileRequest, why: str) -> FileContents:

@@ -16,9 +16,10 @@ import hashlib
 import importlib.util
 import io
 import os
+import posixpath
 import re
 import socket
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import PurePosixPath
 from typing import IO, Any
 
@@ -31,6 +32,7 @@ from labsupport.grading.assembly import (
     later_requirements,
     notebooks,
     projects,
+    python_versions,
     similarity,
 )
 from labsupport.grading.assembly.assemble import EXERCISE_CELL_SCORE, Assembled, Pristine
@@ -43,6 +45,8 @@ from labsupport.lessons import catalogue
 
 MAX_ARCHIVE_DEPTH = 3  # Archives may be nested this deeply.
 MAX_NOTEBOOKS = 60  # At most this many notebooks are read from one submission.
+MAX_UNREAD_NAMES = 5
+MAX_PATH_LENGTH = 500  # A Python file with a longer path in an archive is not read.
 OUT_OF_MEMORY = "reading the notebook exceeded the memory limit"
 CELL_ID = re.compile(rb'"(?:grade_)?id": ?"([\w-]{1,64})"')
 TITLE_BYTES = 400  # A notebook's title is within this many bytes of the start of its file.
@@ -101,6 +105,7 @@ class _Found:
     refused: list[Refusal] = dataclasses.field(default_factory=list)
     modules: dict[str, str] = dataclasses.field(default_factory=dict)
     digest: str = ""
+    unread: list[str] = dataclasses.field(default_factory=list)
 
 
 class Reader:
@@ -108,9 +113,13 @@ class Reader:
 
     Reading all members of an archive therefore takes linear time. For a compressed tar file, which cannot seek
     backward without starting over, that holds if the members are requested in their stored order.
+
+    Args:
+        lessons: The lessons that the files may belong to. The default is those that `warm` has loaded.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, lessons: Sequence[Pristine] | None = None) -> None:
+        self._lessons = PRISTINE if lessons is None else lessons
         self._archive: Archive | None = None
         self._archive_state: tuple[int, ...] = ()
         self._archive_file = contextlib.ExitStack()
@@ -130,10 +139,13 @@ class Reader:
             return data
 
         if request.as_module:
-            _take_module(found, data_of, request.member or request.path)
+            self._take_module(found, data_of, request.name)
         else:
             self._take(found, data_of, request.name)
-        return FileContents(tuple(found.notebooks), tuple(found.refused), found.modules, digest=found.digest)
+        unread = sorted(found.unread, key=lambda name: not answer_files.is_module(name))[:MAX_UNREAD_NAMES]
+        return FileContents(
+            tuple(found.notebooks), tuple(found.refused), found.modules, digest=found.digest, unread=tuple(unread)
+        )
 
     def close(self) -> None:
         """Close the archive that was kept open after the last read."""
@@ -155,13 +167,13 @@ class Reader:
             self._archive_state = state
         return self._archive
 
-    def _take(self, found: _Found, data_of: Callable[[], bytes], name: str, depth: int = 0) -> None:
+    def _take(self, found: _Found, data_of: Callable[[], bytes], name: str, path: str = "", depth: int = 0) -> None:
         """Read a notebook or an archive, and add its contents to `found`. If it is unreadable, record the reason."""
         data = b""
         try:
             data = data_of()
             if not archives.is_archive(data):
-                found.notebooks += self._notebooks(name, data)
+                found.notebooks += [dataclasses.replace(one, path=path) for one in self._notebooks(name, data)]
                 return
             if depth == MAX_ARCHIVE_DEPTH:
                 raise Unreadable(
@@ -169,21 +181,25 @@ class Reader:
                 )
             archive = Archive(io.BytesIO(data))
             names = [name for name in archive.sizes if not set(PurePosixPath(name).parts) & SKIPPED]
-            modules = sorted(filter(answer_files.is_module, names), key=projects.priority)[: answer_files.MAX_MODULES]
-            candidates = _likely_notebooks(names, archive.kind)
+            modules = [name for name in names if answer_files.is_module(name) and len(name) <= MAX_PATH_LENGTH]
+            modules = sorted(modules, key=projects.priority)[: answer_files.MAX_MODULES]
+            earlier = len(found.notebooks)
+            for inner in modules:
+                self._take_module(found, functools.partial(archive.read, inner), inner, posixpath.join(path, inner))
+            candidates = _likely_notebooks(names, archive.kind, has_project=len(found.notebooks) > earlier)
+            others = sorted(set(names) - {*modules, *candidates})
+            found.unread += [name for name in others if not posixpath.basename(name).startswith(".")]
             for inner in candidates:
                 if len(found.notebooks) + len(found.refused) >= MAX_NOTEBOOKS:
                     raise Unreadable(
                         f"the archive has {len(candidates):,} notebooks, and only {MAX_NOTEBOOKS} per submission "
                         "are read"
                     )
-                self._take(found, functools.partial(archive.read, inner), inner, depth + 1)
-            for inner in modules:
-                _take_module(found, functools.partial(archive.read, inner), inner)
+                self._take(found, functools.partial(archive.read, inner), inner, posixpath.join(path, inner), depth + 1)
             if not found.notebooks and not found.refused:
                 raise Unreadable(f"the {archive.kind} contains no notebook, and its Python files answer no project")
         except Unreadable as error:
-            found.refused.append(Refusal(name, str(error), _lesson_in_fragment(data)))
+            found.refused.append(Refusal(name, str(error), _lesson_in_fragment(data, self._lessons)))
         except MemoryError:
             found.refused.append(Refusal(name, OUT_OF_MEMORY))
 
@@ -191,15 +207,50 @@ class Reader:
         """Parse a notebook. Return it, followed by any project file that it writes with ``%%writefile``."""
         document = notebooks.parse(data)
         self._bound_caches(sum(len(cell.source) for cell in document.cells))
-        pristine, cells = _lesson_of(name, document.cells)
+        pristine, cells = _lesson_of(name, document.cells, self._lessons)
         answers = [editions.with_waiver(answer, cells, document.stamp) for answer in pristine.assemble(cells)]
         answers = [later_requirements.with_exemption(answer, cells, document.stamp) for answer in answers]
-        found = [_parsed(name, data, pristine.lesson.number, answers, document.warnings)]
+        answers = [python_versions.with_version(answer, cells, document.python) for answer in answers]
+        notebook = _parsed(name, data, pristine, answers, document.warnings)
         written = answer_files.written(cell.source for cell in cells)
-        if source := written.get(pristine.lesson.project_file):
-            project = _projects(pristine.lesson.project_file, source, written)
-            found += [dataclasses.replace(one, name=f"{name}/{one.name}") for one in project]
+        if any(answer.checked_file for answer in answers):
+            notebook = dataclasses.replace(notebook, written=written)
+        found = [notebook]
+        for path in [*filter(answer_files.is_module, written)][: answer_files.MAX_MODULES]:
+            for project in _projects(path, written[path], [pristine]):
+                answers = [dataclasses.replace(one, checked_file=path) for one in project.exercises if not one.missing]
+                if answers:
+                    project = dataclasses.replace(project, exercises=tuple(answers), written=written)
+                    found.append(dataclasses.replace(project, name=f"{name}/{project.name}"))
         return found
+
+    def _take_module(self, found: _Found, data_of: Callable[[], bytes], name: str, path: str = "") -> None:
+        """Add a Python file to `found`, or skip the file if it is unreadable.
+
+        An answer that imports a skipped file is later flagged for review. A project file also counts as a submission of
+        its own, so it is reported if it is unreadable.
+        """
+        data = b""
+        try:
+            data = data_of()
+            if len(data) > answer_files.MAX_MODULE_BYTES:
+                raise Unreadable(
+                    f"the file has {len(data):,} bytes, and the limit is {answer_files.MAX_MODULE_BYTES:,}"
+                )
+            source = importlib.util.decode_source(data)
+        except (Unreadable, MemoryError, SyntaxError, UnicodeError, LookupError) as error:
+            # Without its zero bytes, UTF-16 is legible enough to show what the file defines.
+            legible = data[: notebooks.MAX_CODE_LENGTH].replace(b"\0", b"").decode("ascii", "ignore")
+            answered = (one.lesson for one in self._lessons if projects.is_project(one.lesson, name, legible))
+            if lesson := next(answered, projects.lesson_of(name)):
+                why = f"the project file cannot be read: {error}"
+                found.refused.append(Refusal(PurePosixPath(name).name, why, lesson.number))
+            else:
+                found.unread.append(name)
+            return
+        self._bound_caches(len(source))
+        found.modules[path] = source
+        found.notebooks += [dataclasses.replace(one, path=path) for one in _projects(name, source, self._lessons)]
 
     def _bound_caches(self, characters: int) -> None:
         """Clear the parser's caches when they grow large, so that enough memory is left to parse the next notebook."""
@@ -210,50 +261,31 @@ class Reader:
             statements.form.cache_clear()
 
 
-def _take_module(found: _Found, data_of: Callable[[], bytes], name: str) -> None:
-    """Add a Python file to `found`, or skip the file if it is unreadable.
-
-    An answer that imports a skipped file is later flagged for review. A project file also counts as a submission of its
-    own, so it is reported if it is unreadable.
-    """
-    try:
-        data = data_of()
-        if len(data) > answer_files.MAX_MODULE_BYTES:
-            raise Unreadable(f"the file has {len(data):,} bytes, and the limit is {answer_files.MAX_MODULE_BYTES:,}")
-        found.modules[name] = importlib.util.decode_source(data)
-    except (Unreadable, MemoryError, SyntaxError, UnicodeError) as error:
-        if lesson := projects.lesson_of(name):
-            found.refused.append(
-                Refusal(PurePosixPath(name).name, f"the project file cannot be read: {error}", lesson.number)
-            )
-        return
-    found.notebooks += _projects(name, found.modules[name], files={})
-
-
-def _projects(path: str, source: str, files: Mapping[str, str]) -> list[ParsedNotebook]:
-    """Return a list that holds a Python file as a submitted project, or an empty list if it is not one.
-
-    `files` are the other files that the same notebook writes.
-    """
-    lesson = projects.lesson_of(path)
-    if lesson is None or all(pristine.lesson.number != lesson.number for pristine in PRISTINE):
-        return []
-    answers = projects.answers(lesson, source, files)
-    if not answers:
-        return []
-    file = PurePosixPath(path)
-    return [dataclasses.replace(_parsed(file.name, source.encode(), lesson.number, answers), folder=str(file.parent))]
+def _projects(path: str, source: str, lessons: Sequence[Pristine]) -> list[ParsedNotebook]:
+    """Return a Python file as a submission to each of the projects that it answers."""
+    found = []
+    for pristine in lessons:
+        if not projects.is_project(pristine.lesson, path, source):
+            continue
+        answers = [Assembled(one.id, code=source, takes=tuple(one.takes)) for one in pristine.lesson.exercises]
+        if pristine.is_starter(source):
+            answers = [dataclasses.replace(one, code="", missing="the starter file is unchanged") for one in answers]
+        parsed = _parsed(PurePosixPath(path).name, source.encode(), pristine, answers)
+        found.append(dataclasses.replace(parsed, is_python_file=True))
+    return found
 
 
 def _parsed(
-    name: str, data: bytes, lesson: str, answers: Sequence[Assembled], warnings: Sequence[str] = ()
+    name: str, data: bytes, pristine: Pristine, answers: Sequence[Assembled], warnings: Sequence[str] = ()
 ) -> ParsedNotebook:
     """Build the record of a submitted file, with its digest and the checksums that the similarity search needs."""
     exercises = tuple(dataclasses.replace(one, runs=tuple(sorted(similarity.runs(one.code)))) for one in answers)
-    return ParsedNotebook(name, hashlib.sha256(data).hexdigest(), lesson, tuple(warnings), exercises)
+    digest = hashlib.sha256(data).hexdigest()
+    lesson = pristine.lesson
+    return ParsedNotebook(name, digest, lesson.number, tuple(warnings), exercises, is_project=bool(lesson.project_file))
 
 
-def _lesson_of(name: str, cells: Sequence[Cell]) -> tuple[Pristine, list[Cell]]:
+def _lesson_of(name: str, cells: Sequence[Cell], lessons: Sequence[Pristine]) -> tuple[Pristine, list[Cell]]:
     """Identify a notebook's lesson from its cell IDs, or else from the exercises that the notebook checks or answers.
 
     Returns:
@@ -262,7 +294,7 @@ def _lesson_of(name: str, cells: Sequence[Cell]) -> tuple[Pristine, list[Cell]]:
     Raises:
         Unreadable: No lesson fits, or several fit equally well.
     """
-    recognized = [(pristine, pristine.recognized(cells)) for pristine in PRISTINE]
+    recognized = [(pristine, pristine.recognized(cells)) for pristine in lessons]
     best = max(recognized, key=lambda one: one[0].likeness(one[1], name))
     if best[0].likeness(best[1]) >= EXERCISE_CELL_SCORE:
         return best
@@ -276,21 +308,21 @@ def _lesson_of(name: str, cells: Sequence[Cell]) -> tuple[Pristine, list[Cell]]:
     return fitting[0]
 
 
-def _lesson_in_fragment(data: bytes) -> str:
+def _lesson_in_fragment(data: bytes, lessons: Sequence[Pristine]) -> str:
     """Return the number of the lesson that a damaged notebook's title or exercise cells show, or an empty string."""
     ids = {match[1].decode() for match in CELL_ID.finditer(data)}
-    fitting = [one for one in PRISTINE if any(cell.id in ids for cell in one.answers.values())]
-    fitting = fitting or [one for one in PRISTINE if ids and one.lesson.title.encode() in data[:TITLE_BYTES]]
+    fitting = [one for one in lessons if any(cell.id in ids for cell in one.answers.values())]
+    fitting = fitting or [one for one in lessons if ids and one.lesson.title.encode() in data[:TITLE_BYTES]]
     return fitting[0].lesson.number if len(fitting) == 1 else ""
 
 
-def _likely_notebooks(names: Sequence[str], kind: str) -> list[str]:
+def _likely_notebooks(names: Sequence[str], kind: str, has_project: bool) -> list[str]:
     """Return the archive members that are named like notebooks or archives.
 
     If there are none and no project file either, return the members that have no extension or end in .json or .txt.
     """
     named = [name for name in names if ".ipynb" in name.lower() or name.lower().endswith(archives.SUFFIXES)]
-    if any(projects.lesson_of(name) for name in filter(answer_files.is_module, names)):
+    if has_project or any(projects.lesson_of(name) for name in filter(answer_files.is_module, names)):
         return named
     found = named or [name for name in names if PurePosixPath(name).suffix.lower() in ("", ".json", ".txt")]
     if not found:

@@ -34,7 +34,17 @@ SKIPPED = {"__MACOSX", ".ipynb_checkpoints", ".git", ".venv", "site-packages", "
 UNSUPPORTED_ARCHIVES = (".7z", ".rar")
 # A file counts as a submission if it is a notebook or has one of these extensions. Any other file next to the learners'
 # folders, such as the class list, is assumed to be the instructor's.
-SUBMITTED_TYPES = (*archives.SUFFIXES, *UNSUPPORTED_ARCHIVES, ".gz", ".html", ".pdf", ".json", ".py", ".docx")
+SUBMITTED_TYPES = (
+    *archives.SUFFIXES,
+    *UNSUPPORTED_ARCHIVES,
+    ".gz",
+    ".html",
+    ".pdf",
+    ".json",
+    ".py",
+    ".py.txt",
+    ".docx",
+)
 DEEPEST_CONTAINER = 20
 # File names are shortened to this length, because an archive can hold names so long that regular expressions would be
 # slow on them.

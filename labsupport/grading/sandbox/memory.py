@@ -21,17 +21,22 @@ QUEUEING_SOCKETS = re.compile(r"^\w+: \w+ \w+ \w+ (?:0002|\w+ 02 +0) ", re.MULTI
 INIT_PID = "1"
 
 
-def enforce(limit_mb: int) -> None:
+def enforce(limit_mb: int) -> bool:
     """If the sandbox uses more than `limit_mb` of memory in total, kill all of its processes except the caller.
 
     The quick estimate counts a page that forked processes share once for each of them. The exact measurement is slow,
     so it is made only when the estimate is over the limit.
+
+    Returns:
+        Whether processes were killed.
     """
     if _used_mb(exact=False) > limit_mb and _used_mb(exact=True) > limit_mb:
         # The limit can be exceeded although this sandbox has no process to kill. The total includes socket buffers, and
         # sandboxes that share a network see each other's sockets.
         with contextlib.suppress(ProcessLookupError):
             os.kill(-1, signal.SIGKILL)
+            return True
+    return False
 
 
 def _used_mb(*, exact: bool) -> float:

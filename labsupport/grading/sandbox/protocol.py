@@ -4,10 +4,11 @@ The zygote is the process from which the sandboxes are forked.
 
 The zygote receives its `Settings` on the command line, and sends READY on a Unix socket. For each new sandbox it then
 receives one byte, ONLINE or OFFLINE, with one end of a new socket attached. That socket leads to the sandbox's init
-process, which first sends a `Started` for itself and then serves two requests:
+process, which first sends a `Started` for itself and then serves three requests:
 
 - A `Launch`, with file descriptors attached. The reply is a `Started`.
 - IS_CLEAN. The reply is CLEAN or DIRTY.
+- EXCEEDED_MEMORY. The reply is DIRTY if processes were killed for their memory since IS_CLEAN, or else CLEAN.
 
 Closing the socket ends the sandbox.
 """
@@ -16,6 +17,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import struct
 from typing import Any
 
 from labsupport.grading.sandbox.limits import ResourceLimits
@@ -24,8 +26,10 @@ READY = b"ready\n"
 ONLINE = b"n"  # This requests a sandbox that shares the grading process's loopback interface.
 OFFLINE = b"o"  # This requests a sandbox that has no network.
 IS_CLEAN = b"clean?\n"
+EXCEEDED_MEMORY = b"memory?\n"
 CLEAN = b"clean"
 DIRTY = b"dirty"
+CREDENTIALS = struct.Struct("iII")  # This is Linux's `struct ucred`: a PID, a user ID and a group ID.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -83,7 +87,8 @@ class Launch:
 class Started:
     """The PID of a new process, or the error that prevented its start.
 
-    The PID is valid only inside the sandbox, so on Linux a pidfd of the process is attached.
+    The PID is valid only inside the sandbox, so a pidfd of the process is attached. Where `pidfd_open` is missing, the
+    PID is attached as SCM_CREDENTIALS instead, which the kernel translates into the receiver's PID namespace.
     """
 
     pid: int = 0

@@ -43,6 +43,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 from collections.abc import Iterator, Sequence
 
 import psutil
@@ -53,7 +54,7 @@ from labsupport.errors import LabBug
 from labsupport.grading.sandbox import isolation, protocol
 from labsupport.grading.sandbox.limits import ResourceLimits
 from labsupport.lessons import EXTRA_CHECKS_VARIABLE, catalogue
-from labsupport.processes import linux, orphans
+from labsupport.processes import linux, orphans, platforms
 from labsupport.processes.forked import ForkedProcess
 from labsupport.processes.owned import OwnedProcess
 
@@ -88,7 +89,10 @@ PASSED_ON = (
     "LD_LIBRARY_PATH",
     "SSL_CERT_FILE",
     EXTRA_CHECKS_VARIABLE,
+    platforms.PORTABLE_VARIABLE,
 )
+EXIT_POLL_INTERVAL_S = 0.002
+ANCILLARY_BYTES = 128  # This is enough for one file descriptor and one set of credentials.
 NO_SUCH_PID = 2**22  # This PID stands for a process that has exited. Linux assigns only smaller PIDs.
 
 
@@ -146,9 +150,12 @@ class Sandbox(contextlib.AbstractContextManager["Sandbox"]):
         """Ask the zygote process to fork the init process of a new sandbox, and connect to that init process."""
         self._connection, theirs = socket.socketpair()
         self._connection.settimeout(REPLY_TIMEOUT_S)
+        if self._zygote.isolated:
+            self._connection.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
         with theirs:
             socket.send_fds(self._zygote.connection, [self._network], [theirs.fileno()])
-        _, self._init_pidfd = self._receive_started()
+        pid, self._init_pidfd = self._receive_started()
+        self._init_process = psutil.Process(pid) if self._init_pidfd is None and self._zygote.isolated else None
 
     def launch(self, directory: pathlib.Path, report: int, fds: Sequence[int] = ()) -> ForkedProcess:
         """Start a process for an answer inside the sandbox.
@@ -181,10 +188,18 @@ class Sandbox(contextlib.AbstractContextManager["Sandbox"]):
 
     def is_clean(self) -> bool:
         """Return whether no process is left in the sandbox and its scratch directory has enough free space."""
+        return self._query(protocol.IS_CLEAN) == protocol.CLEAN
+
+    def exceeded_memory(self) -> bool:
+        """Return whether the sandbox has killed its processes for their total memory since it was last cleared."""
+        return self._query(protocol.EXCEEDED_MEMORY) == protocol.DIRTY
+
+    def _query(self, request: bytes) -> bytes:
+        """Return the init process's reply to a request, which is empty if that process has exited."""
         with self._lock, contextlib.suppress(OSError):
-            self._connection.sendall(protocol.IS_CLEAN)
-            return self._connection.recv(16) == protocol.CLEAN
-        return False
+            self._connection.sendall(request)
+            return self._connection.recv(16)
+        return b""
 
     def clear(self) -> None:
         """Replace the sandbox with a fresh one, unless `is_clean` reports that it can be reused."""
@@ -206,19 +221,26 @@ class Sandbox(contextlib.AbstractContextManager["Sandbox"]):
             select.select([self._init_pidfd], [], [], REPLY_TIMEOUT_S)  # A pidfd is readable once its process exits.
             os.close(self._init_pidfd)
             self._init_pidfd = None
+        elif self._init_process is not None:
+            _kill_and_wait(self._init_process)
 
     def _receive_started(self) -> tuple[int, int | None]:
-        """Wait for the sandbox to report a new process. Return its PID outside the sandbox, and on Linux its pidfd."""
+        """Wait for the sandbox to report a new process. Return its PID outside the sandbox, and any pidfd of it."""
         reply = protocol.Started(error="it sent no response")
-        fds: list[int] = []
+        attached: dict[int, bytes] = {}
         with contextlib.suppress(TimeoutError):
-            data, fds, _, _ = socket.recv_fds(self._connection, 1 << 16, 1)
+            data, ancillary, _, _ = self._connection.recvmsg(1 << 16, ANCILLARY_BYTES)
+            attached = {kind: value for _, kind, value in ancillary}
             if data.endswith(b"\n"):
                 reply = protocol.Started(**json.loads(data))
         if reply.error:
             raise LabBug(f"the sandbox did not start a process: {reply.error}")
-        if fds:
-            return _pid_of(fds[0]), fds[0]
+        if socket.SCM_RIGHTS in attached:
+            pidfd = int.from_bytes(attached[socket.SCM_RIGHTS], sys.byteorder)
+            return _pid_of(pidfd), pidfd
+        if self._zygote.isolated:
+            pid, _, _ = protocol.CREDENTIALS.unpack(attached[socket.SCM_CREDENTIALS])
+            return pid or NO_SUCH_PID, None
         return reply.pid, None
 
 
@@ -347,6 +369,15 @@ def _user(isolated: bool) -> int | None:
     # Adding the PID gives different grading processes different user IDs. The counter does the same for several zygotes
     # of one grading process.
     return FIRST_UID + (os.getpid() + next(_zygote_numbers) * USERS // 8) % USERS
+
+
+def _kill_and_wait(process: psutil.Process) -> None:
+    """Kill a process that is not our child, and wait until it has exited. psutil detects a reused PID."""
+    deadline = time.monotonic() + REPLY_TIMEOUT_S
+    with contextlib.suppress(psutil.NoSuchProcess):
+        process.kill()
+        while process.status() != psutil.STATUS_ZOMBIE and time.monotonic() < deadline:
+            time.sleep(EXIT_POLL_INTERVAL_S)
 
 
 def _pid_of(pidfd: int) -> int:

@@ -29,14 +29,11 @@ from labsupport.grading.assembly import kernel
 from labsupport.grading.intake import reader
 from labsupport.grading.sandbox import isolation, memory, protocol, seccomp
 from labsupport.grading.sandbox.protocol import Launch, Settings, Started
-from labsupport.processes import linux
+from labsupport.processes import platforms
 from labsupport.processes.forked import MOST_FDS, place_descriptors, reap
 
 MEMORY_POLL_INTERVAL_S = 0.1
 OPEN_FILES = 4096  # The limit on open files is raised to this value, because the default on macOS is only 256.
-# The memory limit of a sandbox without a network is divided by this number, because one answer can have a dozen such
-# sandboxes at once.
-OFFLINE_MEMORY_DIVISOR = 4
 RECEIVE_BYTES = 1 << 20
 
 
@@ -90,7 +87,9 @@ class _InitProcess:
         self.settings = settings
         self.limits = settings.limits
         if offline:
-            self.limits = dataclasses.replace(self.limits, total_mb=self.limits.total_mb // OFFLINE_MEMORY_DIVISOR)
+            # Such a sandbox runs one simulated node, so it gets the memory of one process.
+            self.limits = dataclasses.replace(self.limits, total_mb=self.limits.memory_mb)
+        self.exceeded_memory = False
         # This maps the PID of each running child to the pipe that will receive its exit status.
         self.status_pipes: dict[int, int] = {}
 
@@ -132,7 +131,10 @@ class _InitProcess:
             while not request.endswith(b"\n"):
                 request += self.connection.recv(RECEIVE_BYTES)
             if request == protocol.IS_CLEAN:
+                self.exceeded_memory = False
                 self.connection.sendall(protocol.CLEAN if self._is_clean() else protocol.DIRTY)
+            elif request == protocol.EXCEEDED_MEMORY:
+                self.connection.sendall(protocol.DIRTY if self.exceeded_memory else protocol.CLEAN)
             else:
                 self._launch(Launch(**json.loads(request)), fds)
 
@@ -186,17 +188,20 @@ class _InitProcess:
 
     def _send_started(self, pid: int) -> None:
         reply = protocol.encode(Started(pid=pid))
-        if sys.platform != "linux":
+        pidfd = platforms.open_pidfd(pid)
+        if pidfd is not None:
+            socket.send_fds(self.connection, [reply], [pidfd])
+            os.close(pidfd)
+        elif self.settings.isolated:
+            credentials = protocol.CREDENTIALS.pack(pid, os.getuid(), os.getgid())
+            self.connection.sendmsg([reply], [(socket.SOL_SOCKET, socket.SCM_CREDENTIALS, credentials)])
+        else:
             self.connection.sendall(reply)
-            return
-        pidfd = linux.libc_call("syscall", linux.SYS_PIDFD_OPEN, pid, 0)
-        socket.send_fds(self.connection, [reply], [pidfd])
-        os.close(pidfd)
 
     def _enforce_memory_limit(self) -> None:
         # Without a PID namespace, the sandbox's processes cannot be told apart from the machine's other processes.
         if self.settings.isolated:
-            memory.enforce(self.limits.total_mb)
+            self.exceeded_memory |= memory.enforce(self.limits.total_mb)
 
     def _is_clean(self) -> bool:
         """Return whether the sandbox can be reused: no process is left, and over half of the scratch space is free."""

@@ -1,0 +1,163 @@
+"""Combine the files that one learner submitted: give each answer its modules, and account for the files left over.
+
+`intake.reader` parses each file alone. Here they form one tree again, with the paths that the learner gave them. An
+unanswered exercise gets a final 0 only if no other file in that tree could hold the answer.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import json
+import posixpath
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import PurePosixPath
+from typing import NamedTuple, TypeVar
+
+from labsupport.checks import answer_files
+from labsupport.grading.assembly import projects
+from labsupport.grading.assembly.assemble import Assembled
+from labsupport.grading.assembly.attempts import Attempt
+from labsupport.grading.intake.contents import FileContents, ParsedNotebook
+from labsupport.grading.intake.names import printable
+from labsupport.grading.intake.submissions import HandIn
+
+A = TypeVar("A", Assembled, Attempt)
+NOT_ATTACHED = "the notebook checks the file {name}, which was not submitted; ask the learner to submit that file"
+UNRECOGNIZED = (
+    "no answer was found, but {name} may hold one; ask the learner to submit the file that `labsupport pack` writes"
+)
+
+
+class Work(NamedTuple):
+    """A notebook or a project file, with the submitted file that holds it and its path in the learner's tree."""
+
+    hand_in: HandIn
+    path: str
+    parsed: ParsedNotebook
+
+    @property
+    def is_begun(self) -> bool:
+        return any(not answer.missing for answer in self.parsed.exercises)
+
+    @property
+    def files(self) -> list[dict[str, str]]:
+        """The files of each attempt."""
+        answers = self.parsed.exercises
+        return [own for answer in answers for own in (answer.files, *(other.files for other in answer.alternatives))]
+
+    @property
+    def sources(self) -> set[str]:
+        """The contents of all files that its answers use."""
+        return {text for files in self.files for text in files.values()}
+
+    @property
+    def digest(self) -> str:
+        """The SHA-256 of its contents and of the files that its answers use."""
+        if not any(self.files):
+            return self.parsed.digest
+        return hashlib.sha256(json.dumps([self.parsed.digest, self.files], sort_keys=True).encode()).hexdigest()
+
+    def answering(self, answers: Sequence[Assembled]) -> Work:
+        return self._replace(parsed=dataclasses.replace(self.parsed, exercises=tuple(answers)))
+
+
+def link(submitted: Mapping[HandIn, FileContents]) -> list[Work]:
+    """Return the notebooks and projects in one learner's files, ready to be judged."""
+    modules: dict[str, str] = {}
+    works = []
+    unread: list[str] = []
+    for file, contents in submitted.items():
+        modules |= {_path(file, inner): source for inner, source in contents.modules.items()}
+        works += [Work(file, _path(file, parsed.path), parsed) for parsed in contents.notebooks]
+        unread += contents.unread
+    works = [_linked(work, modules) for work in works]
+    works = [work for work in works if not any(_is_part_of(work, other, modules) for other in works)]
+    used = {text for work in works for text in work.sources} | {modules.get(work.path) for work in works}
+    unused = {path: text for path, text in modules.items() if text.strip() and text not in used}
+    return [work.answering(list(_accounted(work, works, unused, unread))) for work in works]
+
+
+def _path(file: HandIn, inner: str) -> str:
+    """Return the path of a submitted file, or of a file inside it, whatever the location of the download."""
+    outer = [file.place.removeprefix(file.download), *file.below] if file.place else [file.member or file.path]
+    return posixpath.normpath("/".join(["", *outer, inner]).replace("\\", "/")).lstrip("/")
+
+
+def _linked(work: Work, submitted: Mapping[str, str]) -> Work:
+    """Return `work` with the code that imports an answer from a Python file, and the files that each attempt needs."""
+    home = posixpath.dirname(work.path)
+    written = {posixpath.normpath(posixpath.join(home, path)): text for path, text in work.parsed.written.items()}
+    modules = {answer_files.as_python_file(path): text for path, text in {**submitted, **written}.items()}
+    beside = {answer_files.as_python_file(path): text for path, text in submitted.items()}
+
+    def completed(attempt: A, folder: str = home) -> A:
+        code = "\n".join(part.source for part in attempt.parts)
+        return dataclasses.replace(attempt, files=answer_files.needed(code, beside, folder, own=attempt.files))
+
+    answers = []
+    for answer in work.parsed.exercises:
+        if work.parsed.is_python_file and not answer.missing:
+            path = posixpath.normpath(posixpath.join(home, answer.checked_file)) if written else work.path
+            # A file named "raft.py.txt" must not be confused with a "raft.py" beside it.
+            path = answer_files.as_python_file(path)
+            answers.append(projects.imported(answer, path, modules | {path: answer.code}))
+            continue
+        answer = dataclasses.replace(completed(answer), alternatives=tuple(map(completed, answer.alternatives)))
+        if answer.checked_file:
+            answer = _with_checked_file(answer, work, modules)
+        answers.append(answer)
+    return work.answering(answers)
+
+
+def _with_checked_file(answer: Assembled, work: Work, modules: Mapping[str, str]) -> Assembled:
+    """Add the file that a notebook passes to `check_file` as an attempt, if it was submitted."""
+    wanted = PurePosixPath(posixpath.normpath(posixpath.join(posixpath.dirname(work.path), answer.checked_file)))
+    named = [file for file in map(PurePosixPath, modules) if wanted.stem in answer_files.module_names(file.stem)]
+    if not named:
+        return answer
+    path = str(min(named, key=lambda file: (file != wanted, answer_files.distance(wanted.parent, file.parent), file)))
+    answer = dataclasses.replace(answer, checked_file="")
+    if work.parsed.is_project and projects.defined(modules[path]) >= set(answer.takes):
+        return answer  # The file is graded as a project of its own.
+    from_file = projects.imported(dataclasses.replace(answer, code=modules[path], missing=""), path, modules)
+    if from_file.missing:
+        return answer
+    if answer.missing:
+        return from_file
+    attempt = Attempt(from_file.parts, from_file.files, from_file.code)
+    return dataclasses.replace(answer, alternatives=(*answer.alternatives, attempt))
+
+
+def _is_part_of(work: Work, other: Work, modules: Mapping[str, str]) -> bool:
+    """Return whether a Python file that defines a project's class is only a module of another answer."""
+    if work is other or not work.parsed.is_python_file or projects.lesson_of(work.path):
+        return False
+    if not other.parsed.is_project:
+        return modules.get(work.path) in other.sources
+    return projects.is_main_file(other.path, work.parsed.lesson) and all(
+        own.missing or own.code in theirs.files.values()
+        for own, theirs in zip(work.parsed.exercises, other.parsed.exercises, strict=False)
+    )
+
+
+def _accounted(
+    work: Work, works: Sequence[Work], unused: Mapping[str, str], unread: Sequence[str]
+) -> Iterator[Assembled]:
+    """Yield the answers of `work`, flagging for review each one whose real code may be in a file that is not graded."""
+    begun = [other for other in works if other.is_begun and other.parsed.lesson == work.parsed.lesson]
+    has_project_file = any(other.parsed.is_python_file for other in begun)
+    suspects = []
+    if not any(other.is_begun for other in works):
+        suspects = [*unused, *unread]
+    elif work.parsed.is_project and not begun:
+        suspects = [path for path in (*unused, *unread) if answer_files.is_module(path) and not projects.is_test(path)]
+    for answer in work.parsed.exercises:
+        review = ""
+        if answer.checked_file and not has_project_file:
+            review = NOT_ATTACHED.format(name=printable(answer.checked_file))
+        elif answer.missing and not answer.is_waived:
+            defining = [path for path, text in unused.items() if projects.defined(text) & set(answer.takes)]
+            if files := defining or suspects:
+                review = UNRECOGNIZED.format(name=printable(posixpath.basename(min(files))))
+        yield dataclasses.replace(answer, review=answer.review or review)

@@ -1,0 +1,239 @@
+"""Run ``labsupport pack``, which writes one file for a learner to submit, and shows what the grader will find in it.
+
+The grader's own reader and linker select the files. They then read the finished archive, so the report describes the
+bytes that the learner submits. None of the answers' code runs.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import dataclasses
+import importlib.util
+import io
+import os
+import re
+import sys
+import zipfile
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+
+from labsupport import locations, statements
+from labsupport.checks import answer_files
+from labsupport.checks.exercise import Lesson
+from labsupport.environment import packages
+from labsupport.errors import LabBug, LearnerError, disk_errors_explained
+from labsupport.files import write_atomically
+from labsupport.grading.assembly import notebooks
+from labsupport.grading.assembly.assemble import Assembled, Pristine
+from labsupport.grading.intake import advice, linking, submissions
+from labsupport.grading.intake.contents import FileContents, FileRequest
+from labsupport.grading.intake.names import printable
+from labsupport.grading.intake.reader import Reader
+from labsupport.grading.intake.submissions import HandIn, Owner
+from labsupport.lessons import catalogue
+from labsupport.publish import edition, release
+
+SIGNATURE = b"labsupport pack"  # This zip comment marks an archive that the command may replace.
+UNEDITED = locations.PACKAGE / "publish" / "unedited"  # A learners' edition has a copy of each notebook here.
+NOT_SEARCHED = {*answer_files.COURSE_FOLDERS, *submissions.SKIPPED, "backups", "build", "node_modules"}
+MAX_DEPTH = 4  # Python files are searched in this many levels of subfolders.
+TOP_LEVEL_IMPORT = re.compile(r"^(?:from (\w+)[\w.]* import|import (\w+))", re.MULTILINE)
+
+
+def main(arguments: argparse.Namespace) -> int:
+    """Pack one lesson. Return 0, or 1 if the archive has no answer or something in it needs the learner's attention."""
+    number = arguments.lesson.zfill(2)
+    if number not in {lesson.number for lesson in catalogue.lessons()}:
+        catalogue.add_lessons_beside_notebook()
+    lesson = catalogue.lesson(number)
+    target = arguments.out or Path()
+    if target.is_dir():
+        target /= f"{lesson.notebook}_submission.zip"
+    _require_replaceable(target)
+    lessons = [_pristine(lesson)]
+    # The other lessons are needed to recognize a notebook that was named by mistake.
+    if any(path.suffix == ".ipynb" for path in arguments.files):
+        for other in catalogue.lessons():
+            with contextlib.suppress(LearnerError):  # The lesson has not been released yet.
+                lessons += [_pristine(other)] if other.number != number else []
+    reader = Reader(lessons)
+    paths = _select(reader, lesson, [Path(os.path.abspath(path)) for path in arguments.files])
+    root = Path(os.path.commonpath([path.parent for path in paths]))
+    if any(path.suffix == ".py" for path in paths) and not (root / "lessons").is_dir():
+        root = root.parent  # The folder may be a package, whose name the imports need.
+    files = {path.relative_to(root).as_posix(): path.read_bytes() for path in paths}
+    with disk_errors_explained("writing the submission", target):
+        write_atomically(target, _zipped(files))
+    print(f"Wrote {target} with:", *map(printable, files), sep="\n  ")
+    is_ready = _report(lesson, _read(reader, [target]))
+    print(f"\nSubmit {target}." if is_ready else "\nCorrect this, and run the command again.")
+    print("Only saved changes are packed, and no check was run.")
+    return int(not is_ready)
+
+
+def _pristine(lesson: Lesson) -> Pristine:
+    """Return the lesson as the grader has it, although the learner may have edited the notebook in lessons/."""
+    solved = catalogue.solved_notebook(lesson)
+    unedited = UNEDITED / f"{lesson.notebook}.json"
+    given = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
+    if solved.is_file():
+        return Pristine.of_cells(lesson, notebooks.read(release.learners_text(solved.read_text("utf-8")).encode())[0])
+    if unedited.is_file():
+        return Pristine.of_cells(lesson, notebooks.read(unedited.read_bytes())[0])
+    if locations.PACKAGE in given.parents:
+        return Pristine.of(lesson, given.parent)
+    # Learners have no second copy of an instructor's own lesson, so every exercise cell counts as an answer.
+    try:
+        cells, _ = notebooks.read(given.read_bytes())
+        blank = [dataclasses.replace(cell, source="") if "exercise" in cell.tags else cell for cell in cells]
+        pristine = Pristine.of_cells(lesson, blank)
+    except (OSError, notebooks.Unreadable, LabBug):
+        pristine = None
+    if pristine is None or len(pristine.answers) < len(lesson.exercises):
+        raise LearnerError(
+            f"{given} is missing, or its check cells have been changed, so it cannot be packed.",
+            do="run `labsupport update` to get a new lesson, or submit the notebook itself",
+        )
+    return pristine
+
+
+def _select(reader: Reader, lesson: Lesson, named: Sequence[Path]) -> list[Path]:
+    """Return the files that answer a lesson, with their modules. `named` replaces the search for answers."""
+    folders = [path if path.is_dir() else _above_packages(path.parent) for path in named]
+    chosen = [path for path in named if not path.is_dir()]
+    if not named:
+        folders = [locations.working_folder()]
+        own_lessons = catalogue.extra_checks()
+        places = [folders[0] / "lessons", *([own_lessons.parent] if own_lessons else [])]
+        copies = [place / f"{lesson.notebook}.ipynb" for place in places]
+        chosen = [path for path in copies if path.is_file()][:1]
+        folders += [path.parent for path in chosen]
+    modules = [path for folder in folders for path in _python_files(folder)]
+    if not named:
+        modules += filter(Path.is_file, Path.cwd().glob("*.py"))  # `check --starter` writes to the current directory.
+    read = _read(reader, sorted({*chosen, *modules}))
+
+    def is_wanted(file: HandIn) -> bool:
+        return not named or any(Path(file.path).is_relative_to(path) for path in named)
+
+    for file in filter(is_wanted, read):
+        for name, why, number in read[file].refused:
+            if number == lesson.number or Path(file.path) in chosen:
+                do = advice.to_learner(advice.for_refusal(name, why))
+                raise LearnerError(f"{file.path} cannot be graded as lesson {lesson.number}: {why}.", do=do)
+    works = [work for work in linking.link(read) if is_wanted(work.hand_in)]
+    for work in works:
+        if work.parsed.lesson != lesson.number and not work.parsed.is_python_file:
+            number = work.parsed.lesson
+            raise LearnerError(f"{work.hand_in.path} belongs to lesson {number}.", do=f"run: labsupport pack {number}")
+    works = [work for work in works if work.parsed.lesson == lesson.number]
+    if not works:
+        raise LearnerError(
+            f"No file of lesson {lesson.number} was found in {', '.join(map(str, named or folders))}.",
+            do=f"name your file, as in: labsupport pack {lesson.number} FILE",
+        )
+    # An empty __init__.py looks like any other, so files are matched by the end of their path too.
+    used = {(place, text) for work in works for files in work.files for place, text in files.items()}
+    needed = [
+        file
+        for file, contents in read.items()
+        for place, text in used
+        if text in contents.modules.values() and (text.strip() or file.path.endswith(f"/{place}"))
+    ]
+    return sorted({*chosen, *(Path(file.path) for file in (*needed, *(work.hand_in for work in works)))})
+
+
+def _above_packages(folder: Path) -> Path:
+    """Return the outermost package that contains `folder`, or the folder itself."""
+    while folder != folder.parent and (folder.parent / "__init__.py").is_file():
+        folder = folder.parent
+    return folder
+
+
+def _python_files(folder: Path) -> Iterator[Path]:
+    for here, subfolders, names in os.walk(folder):
+        subfolders[:] = [name for name in subfolders if name not in NOT_SEARCHED and not name.startswith(".")]
+        if "pyvenv.cfg" in names or len(Path(here).relative_to(folder).parts) == MAX_DEPTH:
+            subfolders.clear()
+        paths = [Path(here, name) for name in names if answer_files.is_module(name) and not name.startswith(".")]
+        yield from (path for path in paths if path.is_file() and os.access(path, os.R_OK))
+
+
+def _read(reader: Reader, paths: Sequence[Path]) -> dict[HandIn, FileContents]:
+    found = {}
+    for path in paths:
+        name = f"{path.parent.name}/{path.name}"
+        request = FileRequest(str(path), name, as_module=answer_files.is_module(path.name))
+        try:
+            with path.open("rb") as file:
+                found[HandIn(Owner("learner"), path=str(path))] = reader.read(request, file)
+        except OSError as error:
+            raise LearnerError(f"{path} cannot be read: {error.strerror}.", do="check the file's path") from None
+    return found
+
+
+def _require_replaceable(target: Path) -> None:
+    """Raise `LearnerError` unless `target` names a new zip file, or one that this command wrote."""
+    if target.suffix.lower() != ".zip" or not target.parent.is_dir():
+        raise LearnerError(
+            f"{target} is not a zip file in an existing folder.", do="pass a name such as --out work.zip"
+        )
+    with disk_errors_explained("writing the submission", target):
+        if target.exists() and not target.read_bytes().endswith(SIGNATURE):
+            raise LearnerError(f"{target} exists, and `pack` did not write it.", do="choose another name with --out")
+
+
+def _zipped(files: Mapping[str, bytes]) -> bytes:
+    """Return a zip file whose bytes depend only on `files`, so that packing the same work twice changes nothing."""
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        archive.comment = SIGNATURE
+        for name, data in files.items():
+            archive.writestr(zipfile.ZipInfo(name, edition.ZIP_EPOCH), data, zipfile.ZIP_DEFLATED)
+    return buffer.getvalue()
+
+
+def _report(lesson: Lesson, archive: Mapping[HandIn, FileContents]) -> bool:
+    """Print what the grader finds for each exercise. Return whether there is an answer and no problem."""
+    works = [work for work in linking.link(archive) if work.parsed.lesson == lesson.number]
+    begun = [work for work in works if work.is_begun]
+    problems = [f"{one.name}: {one.why}" for contents in archive.values() for one in contents.refused]
+    for work in begun or works[:1]:
+        print(f"\nIn {printable(work.parsed.path)}, the grader finds:")
+        problems += work.parsed.warnings
+        for exercise, answer in zip(lesson.exercises, work.parsed.exercises, strict=True):
+            found = f"no answer ({answer.missing})" if answer.missing else ", ".join(answer.takes)
+            modules = f", using {', '.join(sorted(answer.files))}" if answer.files else ""
+            print(f"  {exercise.id} {exercise.title}: {found}{modules}")
+            problems += _problems(answer)
+    if len(begun) > 1:
+        print("\nOf these versions, the one with the most points counts.")
+    if not begun:
+        problems.append("no exercise has an answer; save the notebook, or name the file that has your answers")
+    for problem in dict.fromkeys(problems):
+        print(f"Warning: {printable(advice.to_learner(problem))}")
+    return not problems
+
+
+def _problems(answer: Assembled) -> Iterator[str]:
+    """Yield the reasons why the grader may be unable to run an answer."""
+    if answer.review:
+        yield answer.review
+    packed = {Path(place).parts[0].removesuffix(".py") for place in answer.files}
+    modules = [(place, text) for place, text in answer.files.items() if place.endswith(".py")]
+    for name, source in (*answer.parts, *modules):
+        if not statements.is_valid(source):
+            yield f"{name} is not valid Python"
+    for source in (answer.code, *(text for _, text in modules)):
+        for module in sorted({first or second for first, second in TOP_LEVEL_IMPORT.findall(source)} - packed):
+            if not _is_installed(module):
+                yield f"your code imports {module}, which is neither installed nor in the archive"
+
+
+def _is_installed(module: str) -> bool:
+    """Return whether the grader can be expected to have a module, given that it is not one of the learner's files."""
+    if module in sys.modules or module in packages.EXTRA_OF_MODULE or module.endswith(("_pb2", "_pb2_grpc")):
+        return True
+    spec = importlib.util.find_spec(module)
+    return spec is not None and Path(spec.origin or "").parent != Path.cwd()
