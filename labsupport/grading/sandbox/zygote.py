@@ -22,6 +22,7 @@ import select
 import signal
 import socket
 import sys
+import traceback
 from typing import NoReturn
 
 from labsupport.checks.child import main as child
@@ -165,6 +166,7 @@ class _InitProcess:
         uid = self.settings.uid
         exit_code = 1
         try:
+            os.dup2(descriptors[1], 2)  # The verdict can then quote an error in the following steps.
             signal.set_wakeup_fd(-1)
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
             os.setsid()
@@ -183,6 +185,8 @@ class _InitProcess:
             exit_code = child.main(request.report_fd)
             sys.stdout.flush()
             sys.stderr.flush()
+        except Exception:
+            traceback.print_exc()
         finally:
             os._exit(exit_code)  # A normal exit would wait for threads that the submitted code left running.
 
