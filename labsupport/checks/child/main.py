@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import functools
 import importlib
 import inspect
 import json
@@ -23,8 +24,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport import locations
+from labsupport.checks.child.peer import run_with_peer
 from labsupport.checks.child.reporting import Tell, user_frames
-from labsupport.checks.child.reports import Result
+from labsupport.checks.child.reports import LOADING, Result
 from labsupport.node.messages import KNOWN
 from labsupport.processes.packing import EVERYWHERE, CopyingUnpickler, unpack
 
@@ -65,7 +67,8 @@ class StartRequest:
 def load(kind: str, data: bytes, name: str, takes: Sequence[str], number: int) -> types.SimpleNamespace:
     """Load the learner's code, and return a namespace that holds the objects named in `takes`.
 
-    The namespace also holds a replacement for the built-in `hash`.
+    The namespace also holds a replacement for the built-in `hash`, and `load_again`, a function that repeats this call
+    and can be pickled. A spawned process needs that function, because it inherits nothing.
 
     Normally, Python's hash of a string differs between processes. All children share one hash seed, which would hide
     that from code that relies on `hash`. The learner's code therefore gets a `hash` that depends on the child's number.
@@ -74,11 +77,12 @@ def load(kind: str, data: bytes, name: str, takes: Sequence[str], number: int) -
     def salted_hash(value: Any) -> int:
         return hash(value if isinstance(value, int | float) else (number, value))
 
+    helpers = {"hash": salted_hash, "load_again": functools.partial(load, kind, data, name, takes, number)}
     if kind == "pickle":
         objects, messages = unpack(data, CopyingUnpickler)
         KNOWN.update(messages)
         _replace_hash(objects, salted_hash)
-        return types.SimpleNamespace(hash=salted_hash, **dict(zip(takes, objects, strict=True)))
+        return types.SimpleNamespace(**helpers, **dict(zip(takes, objects, strict=True)))
     source = data.decode()
     linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
     module = types.ModuleType("__main__")
@@ -91,7 +95,7 @@ def load(kind: str, data: bytes, name: str, takes: Sequence[str], number: int) -
         raise NameError(f"the answer does not define {', '.join(missing)}")
     found = {wanted: module.__dict__[wanted] for wanted in takes}
     _replace_hash(found.values(), salted_hash)  # The objects may come from a module that the source imports.
-    return types.SimpleNamespace(hash=salted_hash, **found)
+    return types.SimpleNamespace(**helpers, **found)
 
 
 def _replace_hash(objects: Iterable[Any], replacement: Callable[[Any], int]) -> None:
@@ -145,7 +149,10 @@ def main(report: int) -> int:
     try:
         module, _, function = request.driver.partition(":")
         driver = getattr(importlib.import_module(module), function)
+        if driver is run_with_peer:
+            importlib.import_module(request.args["target"].partition(":")[0])
         write_files(request.files, pathlib.Path.cwd())
+        tell(LOADING)
         given = load(request.kind, data, request.name, request.takes, request.number)
         value = driver(given, tell, **request.args)
         if inspect.iscoroutine(value):
