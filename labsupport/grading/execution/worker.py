@@ -110,7 +110,8 @@ class Grader:
             )
             with watched(order.timeout_s, answer.interrupted.set) as samples:
                 verdict = run_check(exercise, answer, seed=order.seed, full=True, lend=self.servers.lend)
-            if verdict.outcome is Outcome.UNKNOWN and answer.interrupted.is_set():
+            has_started = any(child.has_started for child in answer.children)
+            if verdict.outcome is Outcome.UNKNOWN and answer.interrupted.is_set() and has_started:
                 summary = f"your code did not finish the check within {order.timeout_s:g} seconds"
                 verdict = dataclasses.replace(verdict, outcome=Outcome.FAIL, summary=summary)
             if verdict.outcome is not Outcome.UNKNOWN:
