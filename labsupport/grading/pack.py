@@ -35,7 +35,6 @@ from labsupport.lessons import catalogue
 from labsupport.publish import edition, release
 
 SIGNATURE = b"labsupport pack"  # This zip comment marks an archive that the command may replace.
-UNEDITED = locations.PACKAGE / "publish" / "unedited"  # A learners' edition has a copy of each notebook here.
 NOT_SEARCHED = {*answer_files.COURSE_FOLDERS, *submissions.SKIPPED, "backups", "build", "node_modules"}
 MAX_DEPTH = 4  # Python files are searched in this many levels of subfolders.
 TOP_LEVEL_IMPORT = re.compile(r"^(?:from (\w+)[\w.]* import|import (\w+))", re.MULTILINE)
@@ -75,7 +74,7 @@ def main(arguments: argparse.Namespace) -> int:
 def _pristine(lesson: Lesson) -> Pristine:
     """Return the lesson as the grader has it, although the learner may have edited the notebook in lessons/."""
     solved = catalogue.solved_notebook(lesson)
-    unedited = UNEDITED / f"{lesson.notebook}.json"
+    unedited = locations.COURSE / edition.UNEDITED / f"{lesson.notebook}.json"
     given = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
     if solved.is_file():
         return Pristine.of_cells(lesson, notebooks.read(release.learners_text(solved.read_text("utf-8")).encode())[0])
