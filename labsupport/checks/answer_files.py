@@ -20,7 +20,8 @@ IMPORT = re.compile(r"\b(?:from|import)[ \t]+([\w., \t]{1,200})|[\"' ]([\w/]{1,1
 # This matches the number that a browser or an LMS appends to a duplicate file name, as in "util (1)" or "util-1".
 COPY_NUMBER = re.compile(r"(?: ?\(\d+\)|-\d+)$")
 # An LMS puts the learner's name and a number or a time before a file's own name. This matches the end of that prefix.
-LMS_PREFIX_END = re.compile(r"(?:_\d+|-\d\d|_assignsubmission_file)(?=_.)")
+# A single short number, as in "try_1_random", is part of the name that the learner chose.
+LMS_PREFIX_END = re.compile(r"(?:_\d{3,}|anon_[A-Za-z0-9]+_\d+|(?<=\d)_\d+|-\d\d|_assignsubmission_file)(?=_.)")
 # Editors and mail programs can change the case of the extension, or append a second one.
 PYTHON_EXTENSION = re.compile(r"\.py(?:\.py|\.txt)?$", re.IGNORECASE)
 

@@ -1,5 +1,6 @@
 """The grader's Python, kernel and memory limit never cost a correct answer its points without notice."""
 
+import argparse
 import ast
 import json
 import re
@@ -10,7 +11,10 @@ import zipfile
 import pytest
 
 from labsupport.environment import ROOT
+from labsupport.errors import LabError
+from labsupport.grading import gradescope
 from labsupport.grading.assembly import python_versions
+from labsupport.grading.execution.pool import Pool
 from labsupport.grading.sandbox import sandbox
 from labsupport.grading.sandbox.limits import ResourceLimits
 from labsupport.lessons import catalogue
@@ -100,6 +104,20 @@ def test_a_failure_that_the_environment_may_have_caused_is_reviewed(results):
 def test_a_mistake_in_every_version_is_final(results):
     for one in (mark(results, "typo"), mark(results, "broken", "17.1")):
         assert (one["verdict"], one.get("review")) == ("fail", None)
+
+
+@pytest.mark.parametrize("stage", ["reading", "judging"])
+def test_autograde_writes_no_score_if_the_grading_processes_crash(stage, tmp_path, monkeypatch):
+    execute = Pool._execute
+
+    def crash(pool, order):
+        return None if stage == "reading" or order.exercises else execute(pool, order)
+
+    monkeypatch.setattr(Pool, "_execute", crash)
+    write(tmp_path / "submission", {"work.ipynb": notebook("00", answer=ECHOER)})
+    with pytest.raises(LabError, match="no mark was recorded"):
+        gradescope.autograde(argparse.Namespace(lesson="00", prove=False, root=tmp_path, seed=1))
+    assert not list((tmp_path / "results").iterdir())
 
 
 def test_canvas_feedback_on_a_python_file_is_comments(results):

@@ -114,6 +114,13 @@ WAYS = {name: {name: RIGHT} for name in NAMES} | {
     "module named like a library's": {"raft.py": node("from rich import text\nVALUE = 1"), "text.py": "1 / 0"},
     "facade": {"raft.py": "from core import *", "core.py": RIGHT},
     "helper named raft": {"node.py": node("from raft import VALUE"), "raft.py": CONFIG},
+    "helper imports raft": {"my_raft.py": node("from a import VALUE"), "a.py": "from raft import *", "raft.py": CONFIG},
+    "numbered file": {"part_2_log.py": node("from log import VALUE"), "log.py": CONFIG},
+    "numbered experiment": {"raft.py": node("from colorsys import ONE_THIRD\nVALUE = 1"), "try_1_colorsys.py": ""},
+    "standard name in a package": {
+        "kv/node.py": node("from .colorsys import VALUE"),
+        "kv/colorsys.py": f"from colorsys import ONE_THIRD\n{CONFIG}",
+    },
     "demo and test": {"node.py": RIGHT, "demo.py": "from node import RaftNode\n1 / 0", "test_raft.py": "RaftNode"},
     "package": {"raft/__init__.py": "from .node import RaftNode", "raft/node.py": RIGHT},
     "package with star": {"raft/__init__.py": "from .node import *", "raft/node.py": RIGHT},
@@ -161,6 +168,21 @@ def test_a_helper_class_with_a_projects_name_is_not_a_project():
     answer = node("from util import VALUE", "Echoer")
     works, _ = parsed(in_zip({"work.ipynb": notebook("00", answer=answer), "util.py": node(name="Controller")}))
     assert [work.lesson for work in works] == ["00"]
+
+
+@pytest.mark.parametrize(
+    ("line", "beside"), [("'A reply from node a.'", {}), ("'A reply from node a.'", BLANK), ("import node", BLANK)]
+)
+def test_a_project_is_graded_although_another_lesson_mentions_its_file(line, beside):
+    other = notebook("00", answer=f"{node(name='Echoer')}    {line}")
+    works, _ = parsed(in_zip(beside | {"work.ipynb": other, "node.py": RIGHT}))
+    assert sorted(work.lesson for work in works if work.begun) == ["00", "17"]
+
+
+@pytest.mark.parametrize(("name", "is_reviewed"), [("raft.rar", True), ("raft.pdf", True), ("notes.pdf", False)])
+def test_an_unread_project_is_reviewed_although_another_lesson_is_answered(name, is_reviewed):
+    works, _ = parsed(in_zip(BLANK | {"work.ipynb": notebook("00", answer=node(name="Echoer")), name: "?"}))
+    assert [bool(work.exercises[0].review) for work in works if work.lesson == "17"] == [is_reviewed]
 
 
 UNACCOUNTED = {

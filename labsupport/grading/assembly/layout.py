@@ -39,14 +39,15 @@ def place(path: str, modules: Mapping[str, str], preferred_name: str = "") -> Pl
     """Return how to import the file `path`, which is one of the submitted `modules`.
 
     Args:
-        preferred_name: The name for a top-level module, unless the file imports another module of that name.
+        preferred_name: The name for a top-level module, unless the file imports that name or has it beside it.
     """
     file = PurePosixPath(path)
     source = modules[path]
     name = _importable(answer_files.module_names(file.stem)[-1])
     package = _package(file, modules)
     if package is None:
-        if preferred_name and preferred_name not in answer_files.imported_names(source):
+        taken = answer_files.imported_names(source) | _children(file.parent, modules.keys() - {path})
+        if preferred_name and preferred_name not in taken:
             name = preferred_name
         return Placed(name, {f"{name}.py": source})
     folder, package_name = package

@@ -12,6 +12,7 @@ import dataclasses
 import functools
 import posixpath
 import re
+import sys
 from collections.abc import Mapping, Sequence
 from pathlib import PurePosixPath
 
@@ -110,6 +111,10 @@ def imported(answer: Assembled, path: str, modules: Mapping[str, str]) -> Assemb
     packages = {place.partition("/")[0] for place in own if "/" in place}
     files = answer_files.needed(loader, modules, posixpath.dirname(path), own)
     files = {place: text for place, text in files.items() if place.removesuffix(".py") not in packages}
+    if packages:
+        # A package's folder is not on sys.path, so raft/logging.py does not hide the standard module either.
+        standard = sys.stdlib_module_names - packages
+        files = {place: text for place, text in files.items() if re.split(r"[/.]", place)[0] not in standard}
     return dataclasses.replace(answer, parts=(Part("import", loader),), files=files, checked_file="")
 
 

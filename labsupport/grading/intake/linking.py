@@ -10,7 +10,8 @@ import dataclasses
 import hashlib
 import json
 import posixpath
-from collections.abc import Iterator, Mapping, Sequence
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 from typing import NamedTuple, TypeVar
 
@@ -23,6 +24,7 @@ from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.submissions import HandIn
 
 A = TypeVar("A", Assembled, Attempt)
+IMPORT_STATEMENT = re.compile(r"^[ \t]*(?:from[ \t]+[\w.]+[ \t]+)?import\b[^#\n]*", re.MULTILINE)
 NOT_ATTACHED = "the notebook checks the file {name}, which was not submitted; ask the learner to submit that file"
 UNRECOGNIZED = (
     "no answer was found, but {name} may hold one; ask the learner to submit the file that `labsupport pack` writes"
@@ -58,6 +60,19 @@ class Work(NamedTuple):
             return self.parsed.digest
         return hashlib.sha256(json.dumps([self.parsed.digest, self.files], sort_keys=True).encode()).hexdigest()
 
+    def imports(self, source: str) -> bool:
+        """Return whether an import statement names the module with these contents, or its package.
+
+        `sources` is more generous: a comment such as "a reply from node a" is enough to attach node.py.
+        """
+        answers = self.parsed.exercises
+        parts = [part for answer in answers for part in answer.parts]
+        parts += [part for answer in answers for other in answer.alternatives for part in other.parts]
+        code = "\n".join([*(part.source for part in parts), *(self.sources - {source})])
+        names = answer_files.imported_names("\n".join(IMPORT_STATEMENT.findall(code)))
+        places = [place for files in self.files for place, text in files.items() if text == source]
+        return any(place.partition("/")[0].removesuffix(".py") in names for place in places)
+
     def answering(self, answers: Sequence[Assembled]) -> Work:
         return self._replace(parsed=dataclasses.replace(self.parsed, exercises=tuple(answers)))
 
@@ -72,7 +87,8 @@ def link(submitted: Mapping[HandIn, FileContents]) -> list[Work]:
         works += [Work(file, _path(file, parsed.path), parsed) for parsed in contents.notebooks]
         unread += contents.unread
     works = [_linked(work, modules) for work in works]
-    works = [work for work in works if not any(_is_part_of(work, other, modules) for other in works)]
+    lessons = {work.parsed.lesson for work in works if not work.parsed.is_python_file}
+    works = [work for work in works if not any(_is_part_of(work, other, modules, lessons) for other in works)]
     used = {text for work in works for text in work.sources} | {modules.get(work.path) for work in works}
     unused = {path: text for path, text in modules.items() if text.strip() and text not in used}
     return [work.answering(list(_accounted(work, works, unused, unread))) for work in works]
@@ -129,16 +145,29 @@ def _with_checked_file(answer: Assembled, work: Work, modules: Mapping[str, str]
     return dataclasses.replace(answer, alternatives=(*answer.alternatives, attempt))
 
 
-def _is_part_of(work: Work, other: Work, modules: Mapping[str, str]) -> bool:
-    """Return whether a Python file that defines a project's class is only a module of another answer."""
+def _is_part_of(work: Work, other: Work, modules: Mapping[str, str], lessons: Collection[str]) -> bool:
+    """Return whether a Python file that defines a project's class is only a module of another answer.
+
+    Args:
+        lessons: The numbers of the lessons whose notebooks were submitted.
+    """
     if work is other or not work.parsed.is_python_file or projects.lesson_of(work.path):
         return False
     if not other.parsed.is_project:
-        return modules.get(work.path) in other.sources
+        source = modules.get(work.path, "")
+        return work.parsed.lesson not in lessons and source in other.sources and other.imports(source)
     return projects.is_main_file(other.path, work.parsed.lesson) and all(
         own.missing or own.code in theirs.files.values()
         for own, theirs in zip(work.parsed.exercises, other.parsed.exercises, strict=False)
     )
+
+
+def _may_be_project(path: str, number: str) -> bool:
+    """Return whether a file is Python code other than a test, or is named after this project, as "raft.rar" is."""
+    if answer_files.is_module(path):
+        return not projects.is_test(path)
+    lesson = projects.lesson_of(f"{posixpath.splitext(path)[0]}.py")
+    return lesson is not None and lesson.number == number
 
 
 def _accounted(
@@ -151,7 +180,7 @@ def _accounted(
     if not any(other.is_begun for other in works):
         suspects = [*unused, *unread]
     elif work.parsed.is_project and not begun:
-        suspects = [path for path in (*unused, *unread) if answer_files.is_module(path) and not projects.is_test(path)]
+        suspects = [path for path in (*unused, *unread) if _may_be_project(path, work.parsed.lesson)]
     for answer in work.parsed.exercises:
         review = ""
         if answer.checked_file and not has_project_file:
