@@ -28,10 +28,11 @@ class Settings:
 
 @dataclasses.dataclass(frozen=True)
 class Code:
-    """One attempt at an exercise: the cells to run, and the learner's own files by relative path."""
+    """One attempt at an exercise: the cells to run, the learner's files by path, and their version of Python."""
 
     parts: tuple[Part, ...]
     files: dict[str, str] = dataclasses.field(default_factory=dict)
+    python: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -83,6 +84,11 @@ class Judgment:
     def is_suspect(self) -> bool:
         """Return whether the machine or the seed may have caused this failure, because the reference did not pass."""
         return self.reference not in (None, Outcome.PASS)
+
+    @property
+    def is_provisional(self) -> bool:
+        """Return whether the grader's environment may have caused this result, so that the next run judges it again."""
+        return self.verdict.outcome is Outcome.UNKNOWN or self.is_suspect or bool(self.review)
 
 
 @dataclasses.dataclass(frozen=True)
