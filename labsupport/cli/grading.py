@@ -12,9 +12,12 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     """Add the grading commands to the parser. `command` creates one subcommand."""
     grade = command("grade", "labsupport.grading.grade", "grade a class's submissions", needs_programs=True)
     grade.add_argument(
-        "places", nargs="+", metavar="SUBMISSIONS", help="folders, archives downloaded from an LMS, or notebooks"
+        "places",
+        nargs="*",
+        metavar="SUBMISSIONS",
+        help="folders, downloads from an LMS, or notebooks to add to the term",
     )
-    grade.add_argument("--out", required=True, type=Path, metavar="RESULTS", help="the folder for the results")
+    grade.add_argument("--out", required=True, type=Path, metavar="RESULTS", help="the folder for the term's results")
     words = "grading processes (default: one per core, and more while the cores are idle)"
     grade.add_argument("--jobs", type=_count, default=0, metavar="N", help=words)
     grade.add_argument(
@@ -23,8 +26,10 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
         metavar="N",
         help=("the random seed for the checks (default: the seed of the previous run in RESULTS, or a new one)"),
     )
-    words = "grade this lesson only; may be repeated (default: every lesson that was submitted)"
-    grade.add_argument("--lesson", action="append", default=[], dest="lessons", metavar="NN", help=words)
+    words = "count the submissions only for this lesson or assignment; may be repeated (default: all in them)"
+    grade.add_argument(
+        "--lesson", "--assignment", action="append", default=[], dest="lessons", metavar="NN", help=words
+    )
     grade.add_argument(
         "--only", action="append", default=[], metavar="ID", help="grade this exercise only; may be repeated"
     )
@@ -32,8 +37,8 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     grade.add_argument("--learner", action="append", default=[], dest="once_more", metavar="NAME", help=words)
     words = "judge again the answers whose verdicts come from another version of the course"
     grade.add_argument("--regrade", action="store_true", help=words)
-    words = "the time limit of one check, in seconds (default: %(default)s)"
-    grade.add_argument("--timeout", type=_seconds, default=300, dest="timeout_s", metavar="S", help=words)
+    words = "the time limit of one check, in seconds (default: 300)"
+    grade.add_argument("--timeout", type=_seconds, dest="timeout_s", metavar="S", help=words)
     words = "a table with the columns learner, lesson, points, late and comment (default: RESULTS/changes.csv)"
     grade.add_argument("--changes", type=Path, metavar="CSV", help=words)
     words = "a class list as CSV or .xlsx: a gradebook export, Moodle's grading worksheet, or a column of names"
@@ -43,15 +48,14 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
         "--canvas-column", action="append", default=[], dest="canvas_columns", metavar="NN=TITLE", help=words
     )
     words = "convert exported marks to the assignment's maximum in the class list"
-    grade.add_argument("--scale", action="store_true", help=words)
+    grade.add_argument("--scale", action=argparse.BooleanOptionalAction, help=words)
     words = "give partial credit: each test case of a check is worth the same"
-    grade.add_argument("--partial", action="store_true", help=words)
-    grade.add_argument(
-        "--late-percent", type=float, default=0, metavar="P", help="percentage deducted from a late lesson"
-    )
+    grade.add_argument("--partial", action=argparse.BooleanOptionalAction, help=words)
+    grade.add_argument("--late-percent", type=_percent, metavar="P", help="percentage deducted from a late lesson")
     words = "do not ask for confirmation where submitted code cannot be isolated"
     grade.add_argument("--allow-unsandboxed", action="store_true", help=words)
     grade.add_argument("--json", action="store_true", help="print one JSON document instead of a table")
+    _add_term_options(grade)
 
     words = "judge answers on this machine for `grade --broker`"
     worker = command("grade-worker", "labsupport.grading.remote.command", words, needs_programs=True)
@@ -82,6 +86,21 @@ def add_extra_option(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--extra", type=Path, metavar="FOLDER", help=words)
 
 
+def _add_term_options(parser: argparse.ArgumentParser) -> None:
+    words = "RESULTS keeps every submission, and RESULTS/term.toml keeps the options that affect marks."
+    group = parser.add_argument_group("over a term", f"{words} MARKS is LEARNER, ASSIGNMENT or LEARNER:ASSIGNMENT.")
+    words = "export marks that went down or differ from the LMS; may be repeated (default: all)"
+    group.add_argument("--accept", action="append", nargs="?", const="all", default=[], metavar="MARKS", help=words)
+    words = "apply your earlier lines in changes.csv to the resubmitted work too; may be repeated"
+    group.add_argument("--reconfirm", action="append", default=[], metavar="MARKS", help=words)
+    words = "stop counting a download, a file, an ID from submissions.csv, or the files of MARKS; may be repeated"
+    group.add_argument("--remove", action="append", default=[], metavar="WHAT", help=words)
+    words = "replace the earlier copy of the same folder, after you have renamed or deleted files in it"
+    group.add_argument("--replace", action="store_true", help=words)
+    words = 'when these submissions were made, such as "2027-03-14 18:30"'
+    group.add_argument("--submitted", default="", metavar="TIME", help=words)
+
+
 def _add_server_options(parser: argparse.ArgumentParser, required: bool) -> None:
     group = parser.add_argument_group("grading on many machines")
     words = "RabbitMQ, as amqp://USER:PASSWORD@HOST or amqps://...; the password may be in GRADING_PASSWORD instead"
@@ -100,6 +119,16 @@ def _seconds(text: str) -> float:
     if not 0 < seconds < 1e8:
         raise argparse.ArgumentTypeError(f"{text!r} is not a positive number of seconds")
     return seconds
+
+
+def _percent(text: str) -> float:
+    try:
+        percent = float(text.removesuffix("%"))
+    except ValueError:
+        percent = math.nan
+    if not 0 <= percent <= 100:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a percentage from 0 to 100")
+    return percent
 
 
 def _count(text: str) -> int:

@@ -1,4 +1,4 @@
-"""Collect a class's notebooks, find out who submitted each file, and explain why any file cannot be graded."""
+"""Read the notebooks in a download, choose the versions to grade, and explain why any file cannot be graded."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ import collections
 import dataclasses
 import hashlib
 import json
-import os
-import stat
+import math
+import sys
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple, TypeVar
@@ -18,10 +18,9 @@ from labsupport.grading.assembly import projects
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.attempts import Attempt
 from labsupport.grading.execution.orders import Order, Runner
-from labsupport.grading.intake import advice, identities, mixups, submissions
+from labsupport.grading.intake import advice, submissions
 from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook
 from labsupport.grading.intake.names import printable
-from labsupport.grading.intake.roster import Roster
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal
 
@@ -88,60 +87,7 @@ class Refused(NamedTuple):
         return f"{self.hand_in.owner.name}: {self.name}: {self.why}"
 
 
-class Collected(NamedTuple):
-    """The result of reading all submissions: notebooks, refused files, the learners on the class list, and warnings."""
-
-    notebooks: list[Notebook]
-    refused: list[Refused]
-    expected: list[Owner]
-    warnings: list[str]
-
-
-def read(
-    places: Sequence[str],
-    out: Path,
-    lessons: Collection[Pristine],
-    roster: Roster,
-    assigned: Mapping[str, str],
-    pool: Runner,
-    journal: Journal,
-    course: str,
-    submitter: str = "",
-) -> Collected:
-    """Read all submissions in these folders, archives and files.
-
-    Args:
-        out: The results folder, which is not searched.
-        lessons: The lessons that the notebooks may belong to.
-        assigned: Maps the name on a submission to the learner whom the instructor has named as its author.
-        pool: Reads the files that are not in the journal yet.
-        course: The fingerprint of the course. Files are read again when it or a lesson changes.
-        submitter: If given, all files belong to this one learner.
-
-    Raises:
-        LearnerError: A place does not exist.
-    """
-    cells = [(cell.id, cell.source) for one in lessons for cell in one.cells]
-    files = _Files(pool, journal, version=hashlib.sha256(repr([course, cells]).encode()).hexdigest()[:12])
-    lesson_names = [one.lesson.notebook for one in lessons]
-    found = submissions.find(places, files.list_archives, lesson_names, roster, ignored=out)
-    if submitter:
-        found = [HandIn(Owner(submitter), path=one.path, member=one.member, download=submitter) for one in found]
-    found, expected, warnings = identities.identify(found, roster, assigned)
-    notebooks, refused = parse(found, files)
-    if not submitter:
-        works = [mixups.Work(one.hand_in, one.name, one.lesson, one.digest) for one in notebooks]
-        doubts = mixups.doubts([*works, *(mixups.Work(one.hand_in, one.name) for one in refused)], lesson_names)
-
-        def doubted(file: HandIn) -> HandIn:
-            return dataclasses.replace(file, doubt=file.doubt or doubts.get(file.owner, ""))
-
-        notebooks = [dataclasses.replace(one, hand_in=doubted(one.hand_in)) for one in notebooks]
-        refused = [one._replace(hand_in=doubted(one.hand_in)) for one in refused]
-    return Collected(notebooks, refused, expected, warnings)
-
-
-def parse(found: Sequence[HandIn], files: _Files) -> tuple[list[Notebook], list[Refused]]:
+def parse(found: Sequence[HandIn], files: Files) -> tuple[list[Notebook], list[Refused]]:
     """Read the submitted files. Return the notebooks and projects in them, and the files that cannot be graded."""
     python_files = _python_files(found, files)
     modules: dict[Owner, dict[str, str]] = {}
@@ -175,7 +121,7 @@ def _refusals(file: HandIn, contents: FileContents) -> list[Refused]:
     return refused
 
 
-def _python_files(submitted: Sequence[HandIn], files: _Files) -> dict[HandIn, FileContents]:
+def _python_files(submitted: Sequence[HandIn], files: Files) -> dict[HandIn, FileContents]:
     """Read the Python files that the learners submitted, as projects or beside their notebooks."""
     by_owner: dict[Owner, list[HandIn]] = {}
     for one in submitted:
@@ -222,17 +168,22 @@ def _notebook(hand_in: HandIn, parsed: ParsedNotebook, modules: Mapping[str, str
     return Notebook(hand_in, name, digest, parsed.lesson, parsed.warnings, exercises, file_digest=parsed.digest)
 
 
-class _Files:
+class Files:
     """Reads submitted files in the pool of grading processes, and caches their contents in the journal.
 
     Args:
-        version: Changes with the code and the lessons that determine what is read from a file.
+        lessons, course: Files are read again when a lesson or the fingerprint of the course changes.
+        digests: The SHA-256 of each file by path. It is empty for a file that cannot be opened.
     """
 
-    def __init__(self, pool: Runner, journal: Journal, version: str) -> None:
+    def __init__(
+        self, pool: Runner, journal: Journal, lessons: Iterable[Pristine], course: str, digests: Mapping[str, str]
+    ) -> None:
+        cells = [(cell.id, cell.source) for one in lessons for cell in one.cells]
         self._pool = pool
         self._journal = journal
-        self._version = version
+        self._digests = digests
+        self._version = hashlib.sha256(repr([course, cells, sys.version_info[:2]]).encode()).hexdigest()[:12]
         self._positions: dict[tuple[str, str], int] = {}
 
     def list_archives(self, paths: Sequence[str]) -> dict[str, Sequence[str]]:
@@ -266,12 +217,10 @@ class _Files:
     def _state(self, request: FileRequest) -> str:
         """Return the key under which the journal caches a file's contents, or "" if the file cannot be opened.
 
-        The key includes the file's size and modification time, so a changed file is read again.
+        The key has the file's digest instead of its path, so a results folder can be moved.
         """
-        status = os.lstat(request.path)
-        if not stat.S_ISREG(status.st_mode) or not os.access(request.path, os.R_OK):
-            return ""
-        return records.dumps([request, self._version, status.st_size, status.st_mtime_ns])
+        digest = self._digests.get(request.path)
+        return records.dumps([dataclasses.replace(request, path=digest), self._version]) if digest else ""
 
     def _position(self, request: FileRequest) -> tuple[str, int]:
         return request.path, self._positions.get((request.path, request.member), 0)
@@ -329,13 +278,19 @@ def candidates(
             refused.append(Refused(one.hand_in, one.name, why))
         for lesson in sorted(graded):
             distinct: dict[str, Notebook] = {}
-            for one in sorted(lessons[lesson], key=lambda one: (-one.begun, one.hand_in.late, one.name)):
+            for one in sorted(lessons[lesson], key=_precedence):
                 if one.begun or not distinct:
                     distinct.setdefault(one.digest, one)
             not_graded = max(0, len(distinct) - MAX_VERSIONS)
             versions = list(distinct.values())[:MAX_VERSIONS]
             found[owner, lesson] = [dataclasses.replace(one, not_graded=not_graded) for one in versions]
     return found
+
+
+def _precedence(one: Notebook) -> tuple[object, ...]:
+    """Return a key that sorts the most complete versions first, and of equal ones the earliest."""
+    time = one.hand_in.time.timestamp() if one.hand_in.time else math.inf
+    return -one.begun, not any(answer.review for answer in one.exercises), time, one.hand_in.late, one.name
 
 
 def _worth_reading(files: Sequence[HandIn], project_files: Collection[HandIn]) -> list[HandIn]:

@@ -1,8 +1,8 @@
-"""Grade a class: collect the submissions, judge the answers, and write the results.
+"""Grade a class: add the submissions to the term's record, judge the new answers, and write the reports.
 
     python3 -m labsupport grade SUBMISSIONS... --out RESULTS
 
-RESULTS/journal.jsonl records the finished work, so the same command resumes after an interruption.
+`grading.term` describes the record. The same command resumes after an interruption.
 """
 
 from __future__ import annotations
@@ -15,39 +15,43 @@ import json
 import os
 import secrets
 import sys
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
 
-from labsupport import environment, formats, services
+from labsupport import environment, services
 from labsupport.checks.run import CHECK_FAILED
-from labsupport.errors import LearnerError
+from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.grading import collect, migration
-from labsupport.grading.assembly import editions
-from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.execution.orders import Runner, Settings
 from labsupport.grading.execution.pool import Pool
 from labsupport.grading.fingerprint import fingerprint
-from labsupport.grading.gradebook import Gradebook, Options
-from labsupport.grading.intake import instructor, roster
+from labsupport.grading.intake import instructor
 from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.reader import load_lessons
 from labsupport.grading.intake.submissions import Owner
-from labsupport.grading.journal import FIRST_FORMAT, SEED, Journal
+from labsupport.grading.journal import SEED, Journal
 from labsupport.grading.judging import Judge
+from labsupport.grading.options import Options, known
+from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.remote import addresses
-from labsupport.grading.reports import canvas, exports, pages, tables
+from labsupport.grading.reports import exports, pages, register, tables
 from labsupport.grading.results import Paper, Results
 from labsupport.grading.sandbox import sandbox
+from labsupport.grading.term.downloads import Downloads
+from labsupport.grading.term.record import Term
 from labsupport.grading.verdicts import Verdicts
+from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 from labsupport.view.cards import Table
+
+MAX_PRINTED_CHANGES = 50
 
 
 def grade(places: Sequence[str], out: Path, options: Options, progress: Callable[[int, int], None]) -> Results:
     """Grade a class and write all results into a folder.
 
     Args:
-        places: Folders, archives and notebooks.
+        places: Folders, archives and notebooks to add. Without any, the marks on record are computed again.
         out: The results folder, which also holds the journal.
         progress: Called with the number of judged answers and their total.
 
@@ -56,55 +60,63 @@ def grade(places: Sequence[str], out: Path, options: Options, progress: Callable
         SetupError: A program that a lesson needs cannot be installed.
         ServiceError: With `options.broker`, the servers or the workers do not respond.
     """
+    stored = PolicyFile(out)
+    if not options.extra and isinstance(extra := stored.get("extra"), str) and extra:
+        catalogue.add_instructors_folder((out / extra).resolve())
     modules, problems = load_lessons(options.modules)
-    exercises = [exercise.id for one in modules.values() for exercise in one.lesson.exercises]
-    chosen = _known(options.only, exercises, "exercise") or exercises
-    lessons = {one.lesson.number: one.only(chosen) for one in modules.values()}
-    asked = _known(options.lessons, lessons, "lesson")
-    if options.only and not asked:
-        asked = [number for number, one in lessons.items() if one.lesson.exercises]
-    class_list = roster.read(options.roster) if options.roster else roster.NO_ROSTER
-    canvas.validate_choices(options.canvas_columns, lessons, class_list)
+    pristine = {one.lesson.number: one for one in modules.values()}
+    lessons = {number: one.lesson for number, one in pristine.items()}
+    options.exercises(lessons, stored.policy(lessons))  # A mistake is reported before the folder is touched.
     weaknesses = sandbox.weaknesses()
     settings = Settings(tuple(modules), isolated=not weaknesses)
     course = fingerprint(settings.modules)
     servers = addresses.parse(options.broker, options.results, options.tls_ca) if options.broker else None
-    with migration.opened(out) as journal, contextlib.ExitStack() as pools:
-        changes = instructor.read_changes(out, options.changes)
-        seed = _seed(journal, options.seed)
+    with migration.opened(out) as journal, Downloads(out) as downloads, contextlib.ExitStack() as pools:
+        term = Term(out, options, lessons, journal, downloads)
         remote = _remote_pool(servers, course, journal, resume=not options.once_more) if servers else None
+        term.add(places)
         pool: Runner = pools.enter_context(Pool(settings, options.jobs))
-        notebooks, refused, expected, warnings = collect.read(
-            places, out, lessons.values(), class_list, changes.assigned, pool, journal, course, options.submitter
-        )
-        if not notebooks and not refused:
-            do = f"pass a folder, a zip file or notebooks; files in the results folder {out} are ignored"
-            raise LearnerError(f"No submissions were found in {', '.join(places)}.", do=do)
-        candidates = collect.candidates(notebooks, asked, refused)
-        owners = {owner for owner, _ in candidates} | {one.hand_in.owner for one in refused}
-        once_more = _named(options.once_more, owners)
-        graded = _as_assigned({number: lessons[number] for number in asked or lessons}, notebooks, journal)
-        verdicts = Verdicts(graded, journal, seed, course)
+        filed = term.read(collect.Files(pool, journal, pristine.values(), course, downloads.digests()), places)
+        once_more = _named(options.once_more, filed.owners)
+        verdicts = Verdicts(pristine, journal, _seed(journal, options.seed), course)
+        with disk_errors_explained("writing the term's record", out):
+            term.commit()
         if remote:
             pools.close()
             pool = pools.enter_context(remote)
             # This machine's missing protections do not matter: submitted code runs only on remote workers, which always
             # have a sandbox.
             weaknesses = []
-        to_judge = [one for versions in candidates.values() for one in versions]
-        again = {one.digest for one in to_judge if one.owner in once_more}
-        judge = Judge(verdicts, timeout_s=options.timeout_s, cell_s=options.cell_s, is_remote=remote is not None)
-        judge.judge(to_judge, pool, progress, again=again, replace_outdated=options.regrade)
+        judge = Judge(verdicts, timeout_s=term.policy.timeout, cell_s=options.cell_s, is_remote=remote is not None)
+        selected, others = _split(term.gradebook(verdicts).to_judge(filed, once_more), term.in_focus)
+        again = {one.digest for one in selected if one.owner in once_more}
+        if others:
+            judge.judge(others, pool, progress)
+        judge.judge(selected, pool, progress, again=again, replace_outdated=options.regrade)
         pools.close()
-        gradebook = Gradebook(verdicts, options, changes, class_list)
-        found = gradebook.results(candidates, refused, expected, [*problems, *warnings], weaknesses)
-        found = migration.review_new_late_penalties(out, found)
-        notes = migration.replace_earlier_results(out, found)
-        found = dataclasses.replace(found, problems=(*notes, *found.problems), changes_file=str(options.changes or ""))
-        found = exports.write(found, out, class_list, options.canvas_columns, options.scale)
-        tables.write(found, out)
-        pages.write(found, out)
+        with disk_errors_explained("writing the results", out):
+            found, sheets = term.results(filed, verdicts)
+            found = dataclasses.replace(found, problems=(*problems, *found.problems), weaknesses=tuple(weaknesses))
+            found = exports.write(found, out, term.lists.current, sheets, term.ledger.names)
+            tables.write(found, out)
+            register.write(filed.submissions, filed.unfiled, term.ledger.history, out)
+            pages.write(found, out)
+        term.reported()
     return found
+
+
+def _split(
+    notebooks: Sequence[collect.Notebook], exercises: Collection[str]
+) -> tuple[list[collect.Notebook], list[collect.Notebook]]:
+    """Return the notebooks with only their answers to `exercises`, and with only their other answers."""
+    selected = []
+    others = []
+    for one in notebooks:
+        if answers := [answer for answer in one.exercises if answer.exercise in exercises]:
+            selected.append(dataclasses.replace(one, exercises=answers))
+        if answers := [answer for answer in one.exercises if answer.exercise not in exercises]:
+            others.append(dataclasses.replace(one, exercises=answers))
+    return selected, others
 
 
 def _seed(journal: Journal, chosen: int | None) -> int:
@@ -129,36 +141,11 @@ def _remote_pool(
     return RemotePool(servers, course, journal, resume)
 
 
-def _as_assigned(
-    lessons: Mapping[str, Pristine], notebooks: Iterable[collect.Notebook], journal: Journal
-) -> dict[str, Pristine]:
-    """Return the lessons, leaving out any exercise that did not exist yet when the class received its notebooks.
-
-    Such an exercise is newer than both the results folder and all the submitted notebooks.
-
-    The assignment in the LMS does not include that exercise's points, so the marks must not be scaled.
-    """
-    first_format = journal.get(FIRST_FORMAT, int) or formats.RESULTS.current
-    newer = {exercise for edition in editions.EDITIONS if first_format <= edition.format for exercise in edition.lacks}
-    answers = [answer for notebook in notebooks for answer in notebook.exercises if answer.exercise in newer]
-    dropped = {one.exercise for one in answers} - {one.exercise for one in answers if not one.is_waived}
-    return {
-        number: one.only({exercise.id for exercise in one.lesson.exercises} - dropped)
-        for number, one in lessons.items()
-    }
-
-
 def _named(names: Sequence[str], owners: Collection[Owner]) -> set[Owner]:
     """Return the learners with these names or IDs."""
-    known = {name for owner in owners for name in (owner.name, owner.id) if name}
-    wanted = set(_known([printable(name) for name in names], known, "learner"))
+    choices = {name for owner in owners for name in (owner.name, owner.id) if name}
+    wanted = known([printable(name) for name in names], choices, "learner")
     return {owner for owner in owners if wanted & {owner.name, owner.id}}
-
-
-def _known(asked: Sequence[str], known: Collection[str], what: str) -> list[str]:
-    if unknown := sorted(set(asked) - set(known)):
-        raise LearnerError(f"There is no {what} {', '.join(unknown)}.", do=f"choose from {', '.join(sorted(known))}")
-    return list(asked)
 
 
 # ------------------------------------------------------------------------------------------------ the command
@@ -218,34 +205,50 @@ def _show(found: Results, out: Path) -> None:
         papers = [learner.paper(lesson.number) for lesson in found.lessons]
         total = "undecided" if learner.open else f"{learner.points:g} of {learner.of}"
         rows.append([learner.name, *map(_cell, papers), total])
-    print(Table("", ["learner", *(lesson.number for lesson in found.lessons), "points"], rows))
+        if found.has_totals:
+            rows[-1].append("" if learner.percent is None else f"{learner.percent:g}%")
+    header = ["learner", *(lesson.number for lesson in found.lessons), "points"]
+    print(Table("", [*header, "term"] if found.has_totals else header, rows))
+    _show_changes(found, out)
     # These lines can quote submitted text, so `printable` removes any terminal control characters.
     for line in (*found.weaknesses, *found.warnings):
         print(f"! {printable(line)}")
     print(f"Graded with seed {found.seed}. The results are in {out}; start with {out / 'index.html'}")
     if not found.needs_review:
-        print("All submissions were graded.")
+        print("All submissions were graded." if found.learners else f"There are no marks yet. See {out / 'term.toml'}.")
         return
     print("Please review:")
     for line in found.unresolved:
         print(f"- {printable(line)}")
     for reason, learners in pages.open_by_reason(found).items():
         print(f"- {printable('; '.join(learner.name for learner in learners))}: {printable(reason)}")
-    if found.open:
+    if found.held:
+        print("To export the waiting marks, add --accept for all, or --accept LEARNER:ASSIGNMENT for one.")
+    if found.needs_decisions:
         table = found.changes_file or out / instructor.CHANGES
         print(
             f"Undecided marks are not exported. To decide one, add a line to {table} with the "
             "learner, the lesson and the points to add (0 confirms the mark), and run the same command again."
         )
     if any(mark.verdict.summary.startswith(CHECK_FAILED) for mark in found.marks):
-        print("A check raised an exception. If it is your own, correct it, and run the same command with --regrade.")
+        print("A check raised an exception. If it is your own, correct it, and run the same command again.")
     if any(mark.verdict.outcome is Outcome.UNKNOWN and mark.code for mark in found.marks):
-        print("To repeat a check that gave no result, run the same command with --learner NAME.")
+        print("To repeat a check that gave no result, run the same command again.")
+
+
+def _show_changes(found: Results, out: Path) -> None:
+    changed = [one for one in found.changes if not one.is_new]
+    new = len(found.changes) - len(changed)
+    print(f"New marks: {new}. Changed marks: {len(changed)}." if found.changes else "No mark has changed.")
+    for one in changed[:MAX_PRINTED_CHANGES]:
+        print(printable(f"  {one.learner}, {one.assignment}: {one.before} -> {one.after}: {one.why}"))
+    if len(changed) > MAX_PRINTED_CHANGES:
+        print(f"  {out / register.HISTORY} lists the others.")
 
 
 def _cell(paper: Paper | None) -> str:
     if paper is None:
         return ""
     if paper.open:
-        return "undecided"
+        return "waiting" if paper.held else "undecided"
     return "excused" if paper.excused else f"{paper.points} of {paper.of}"

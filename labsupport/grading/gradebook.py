@@ -1,30 +1,36 @@
-"""Turn a class's verdicts and the instructor's changes into marks, and decide which marks need a review."""
+"""Compute the marks from the submissions, their verdicts, the instructor's decisions and the policy.
+
+Nothing here reads a file or knows a run's arguments. The current time matters in one way: nobody gets a 0 for missing
+work before their deadline.
+"""
 
 from __future__ import annotations
 
 import collections
 import dataclasses
+import datetime
+import functools
+import shlex
 from collections.abc import Collection, Mapping, Sequence
-from pathlib import Path
 
 from labsupport.checks.exercise import Exercise
+from labsupport.grading import totals
 from labsupport.grading.assembly import similarity
-from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.collect import MAX_VERSIONS, Notebook, Refused, assigned_lessons
-from labsupport.grading.intake.instructor import Adjustments
+from labsupport.grading.assembly.assemble import Assembled
+from labsupport.grading.collect import MAX_VERSIONS, Notebook, Refused
+from labsupport.grading.intake.instructor import Adjustment, Adjustments, Work
 from labsupport.grading.intake.lms_names import System
 from labsupport.grading.intake.names import sort_key
 from labsupport.grading.intake.roster import NO_ROSTER, Roster
 from labsupport.grading.intake.submissions import HandIn, Owner
+from labsupport.grading.policy.rules import Assignment, Lateness, Policy
 from labsupport.grading.reports import canvas
 from labsupport.grading.reports.upload import some
 from labsupport.grading.results import Learner, Mark, Paper, Results
 from labsupport.grading.verdicts import Verdicts
 from labsupport.node.verdict import Outcome
 
-# A `Key` identifies one learner's result for one lesson: it is the learner and the lesson's number.
-Key = tuple[Owner, str]
-
+NOTHING_SUBMITTED = "nothing was submitted"
 MAYBE_UNMATCHED = (
     "no submission was found for lesson {lesson}, but some submissions are not matched with the class list; "
     "the 0 is exported after those are settled"
@@ -33,161 +39,315 @@ ONLY_OLD_NOTEBOOK = (
     "the notebook comes from a release that lacked {exercises}, but most learners submitted a newer one; "
     "confirm the mark for lesson {lesson} to waive that, or add a line for {exercises} to count it"
 )
-ONLY_STRAY = "submitted lesson {other} instead of lesson {lesson}; ask the learner to submit the right notebook"
+REOPENED = (
+    "{line} ({points:+g} points) was written before the latest submission for {name}; "
+    "delete the line, change its points, or keep it with --reconfirm {selector}"
+)
+LAPSED = "{line} was written before the latest submission for {name}; to apply it again, pass --reconfirm {selector}"
+NEEDS_TIME = (
+    "the late penalty for {name} depends on the time of submission, which the download does not show; "
+    "add a line with that time in the column submitted, or with no in the column late{due}"
+)
+SET_DUE = "; a time also needs the assignment's due date in term.toml"
+UNFILED = "{file}: {why} (its assignment is not known, so grade it with --lesson NN, or discard it with --remove {id})"
 
 
 @dataclasses.dataclass(frozen=True)
-class Options:
-    """The settings of a grading run. `labsupport.cli.grading` describes the command-line options.
+class Carried(Notebook):
+    """A mark from the results of an earlier release, which stands in for its submission. See `term.earlier`."""
 
-    Args:
-        timeout_s: The time limit of one check.
-        cell_s: The time limit of the cells that define one answer.
-        modules: The modules that hold the lessons. If it is empty, the course's lessons are used.
-        submitter: If given, all files belong to this one learner.
-        changes: A table to read instead of the results folder's changes.csv.
-        regrade: Whether to judge answers again if their verdicts come from another version of the course.
-        broker, results, tls_ca: The servers for grading on other machines. See `remote.addresses`.
+    earned: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    misconceptions: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    undecided: tuple[str, ...] = ()
+    is_final: bool = False
+    is_excused: bool = False
+    is_absent: bool = False
+
+    @property
+    def begun(self) -> int:
+        return sum(one.outcome is not Outcome.NOT_STARTED for one in self.exercises)
+
+
+@dataclasses.dataclass
+class Folder:
+    """Everything that counts for one learner's mark in one assignment.
+
+    Attributes:
+        in_place: The files that were submitted to this assignment in the LMS, and not to another one.
+        doubts: Why a 0 for missing work would not be final.
+        seen, is_reconfirmed: See `Work`.
     """
 
-    jobs: int = 0
-    seed: int | None = None
-    lessons: Sequence[str] = ()
-    only: Sequence[str] = ()
-    once_more: Sequence[str] = ()
-    timeout_s: float = 300.0
-    cell_s: float = 20.0
-    late_percent: float = 0.0
-    partial: bool = False
-    roster: Path | None = None
-    modules: Sequence[str] = ()
-    canvas_columns: Sequence[str] = ()
-    scale: bool = False
-    submitter: str = ""
-    changes: Path | None = None
-    regrade: bool = False
-    broker: str = dataclasses.field(default="", repr=False)
-    results: str = dataclasses.field(default="", repr=False)
-    tls_ca: Path | None = None
+    submissions: list[Notebook | Refused] = dataclasses.field(default_factory=list)
+    in_place: list[HandIn] = dataclasses.field(default_factory=list)
+    doubts: list[str] = dataclasses.field(default_factory=list)
+    seen: frozenset[str] | None = None
+    is_reconfirmed: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
+class Filed:
+    """The submissions of a term, by assignment and learner.
+
+    Attributes:
+        expected: The learners who get a 0 for an assignment that they did not submit.
+        unfiled: The unreadable files whose assignment is not known.
+        without_zeros: The assignments for which an earlier release gave the other learners no mark.
+    """
+
+    folders: Sequence[tuple[Assignment, Mapping[Owner, Folder]]]
+    expected: Sequence[Owner] = ()
+    unfiled: Sequence[Refused] = ()
+    warnings: Sequence[str] = ()
+    without_zeros: Collection[str] = ()
+
+    @functools.cached_property
+    def submissions(self) -> list[tuple[Assignment, Notebook | Refused]]:
+        """Each submission, once for each of its assignments and authors."""
+        return [(each, one) for each, own in self.folders for folder in own.values() for one in folder.submissions]
+
+    @functools.cached_property
+    def owners(self) -> set[Owner]:
+        """All learners of the term."""
+        submitters = [one.hand_in.owner for _, one in self.submissions] + [one.hand_in.owner for one in self.unfiled]
+        return {*self.expected, *submitters}
+
+
+@dataclasses.dataclass
 class Gradebook:
     """Computes the marks of a class from its recorded verdicts.
 
     Args:
-        verdicts: The verdicts, and the lessons that are graded.
         changes: The instructor's decisions.
         roster: The class list. A Canvas export also says which learners are excused.
     """
 
     verdicts: Verdicts
-    options: Options
+    policy: Policy
     changes: Adjustments
+    now: datetime.datetime
     roster: Roster = NO_ROSTER
+    _warnings: list[str] = dataclasses.field(default_factory=list)
+    _counted: dict[tuple[str, str], tuple[Assignment, Notebook]] = dataclasses.field(default_factory=dict)
 
-    @property
-    def lessons(self) -> Mapping[str, Pristine]:
-        """The lessons by number, with the exercises that are graded."""
-        return self.verdicts.lessons
+    def to_judge(self, filed: Filed, regardless: Collection[Owner]) -> list[Notebook]:
+        """Return the notebooks with the answers that their assignments include.
 
-    def _exercises(self, one: Notebook) -> list[tuple[Exercise, Assembled]]:
-        """Return the exercises that are graded, each with the notebook's answer."""
-        answers = {answer.exercise: answer for answer in one.exercises}
-        return [(exercise, answers[exercise.id]) for exercise in self.lessons[one.lesson].lesson.exercises]
+        A provisional verdict that the instructor has decided on stays as it is, except for the learners `regardless`.
+        """
+        found = []
+        for assignment, folders in filed.folders:
+            for owner, folder in folders.items():
+                for one in (one for one in folder.submissions if isinstance(one, Notebook)):
+                    decided = () if owner in regardless else self._decided(assignment, one, folder)
+                    wanted = assignment.ids.difference(decided)
+                    found.append(
+                        dataclasses.replace(one, exercises=[each for each in one.exercises if each.exercise in wanted])
+                    )
+        return found
 
-    def results(
-        self,
-        candidates: Mapping[Key, Sequence[Notebook]],
-        refused: Sequence[Refused],
-        expected: Collection[Owner],
-        problems: Sequence[str],
-        weaknesses: Sequence[str],
-    ) -> Results:
-        """Return the marks of all learners who have submitted something or are on the class list (`expected`)."""
-        notebooks = [one for versions in candidates.values() for one in versions]
-        self._bind_changes([one.hand_in for one in notebooks] + [one.hand_in for one in refused], expected)
-        warnings = [*problems, *self.changes.warnings, *map(str, refused)]
-        if outdated := self.verdicts.count_outdated(notebooks):
-            warnings.append(
+    def _decided(self, assignment: Assignment, one: Notebook, folder: Folder) -> list[str]:
+        """Return the exercises whose provisional verdicts a line of changes.csv has settled."""
+        stored = {exercise: self.verdicts.stored(one, exercise) for exercise in assignment.ids}
+        provisional = [exercise for exercise, judgment in stored.items() if judgment and judgment.is_provisional]
+        if not provisional:
+            return []
+        paper = self._paper(
+            assignment, one, _work(folder, [each for each in folder.submissions if each.lesson == one.lesson])
+        )
+        is_decided = paper.change or self.changes.of(one.owner, assignment.name, work=_work(folder, folder.submissions))
+        return [
+            mark.exercise.id for mark in paper.marks if mark.exercise.id in provisional and (is_decided or mark.change)
+        ]
+
+    def results(self, filed: Filed) -> Results:
+        """Return the marks of all learners."""
+        self._warnings = [*filed.warnings, *self.changes.warnings, *totals.warnings(self.policy)]
+        if outdated := self.verdicts.count_outdated(self.to_judge(filed, filed.owners)):
+            self._warnings.append(
                 f"Another version of the course, whose checks may differ, judged {outdated} of the answers. "
                 "Those verdicts were kept. To judge them again, add --regrade."
             )
-        unreadable = self._by_lesson(refused, notebooks)
-        assignments = assigned_lessons(notebooks)
-        papers: dict[Key, Paper] = {}
-        counted = []
-        for (owner, lesson), versions in candidates.items():
-            best, paper = self._best(versions, unreadable.get((owner, lesson), ()), warnings)
-            # A learner may have submitted this lesson to several LMS assignments. The exported marks must use the IDs
-            # from the lesson's own assignment, so its files are listed first, even if a better notebook was submitted
-            # elsewhere.
-            in_place = [file for file in paper.files if (file.export, lesson) in assignments]
-            is_stray = not in_place and not self._lessons_are_chosen
-            hand_ins = tuple(dict.fromkeys([*in_place, *paper.files]))
-            papers[owner, lesson] = dataclasses.replace(paper, files=hand_ins, is_stray=is_stray)
-            counted.append(best)
-        submitted = {lesson for _, lesson in (*papers, *unreadable)}
-        assigned = {lesson for _, lesson in assignments} if notebooks and not self._lessons_are_chosen else submitted
-        for (owner, lesson), files in unreadable.items():
-            if (owner, lesson) not in papers:
-                paper = self._unreadable(lesson, files)
-                papers[owner, lesson] = dataclasses.replace(paper, is_stray=lesson not in assigned)
-        for lesson in sorted(submitted):
-            _report_waivers(lesson, papers, warnings)
-            papers |= self._absent(lesson, lesson in assigned, papers, expected, warnings)
-        self._mark_excused(papers)
-        graded = {"", *submitted}
-        mistyped = [line for line, scope in self.changes.unused.items() if self._should_apply(scope, graded)]
-        warnings += self.changes.unused
-
-        by_owner: dict[Owner, list[Paper]] = {}
-        for owner, lesson in sorted(papers, key=lambda key: (sort_key(key[0].name), key)):
-            by_owner.setdefault(owner, []).append(papers[owner, lesson])
-
-        def runs(one: Notebook) -> dict[str, Sequence[int]]:
-            return {exercise.id: answer.runs for exercise, answer in self._exercises(one)}
-
+        papers: dict[Owner, list[Paper]] = collections.defaultdict(list)
+        assignments = []
+        for assignment, folders in filed.folders:
+            expected = filed.expected if assignment.name not in filed.without_zeros else ()
+            if own := self._class_papers(assignment, folders, expected):
+                assignments.append(assignment)
+            for owner, paper in own.items():
+                papers[owner].append(paper)
+        unfiled: dict[Owner, list[str]] = collections.defaultdict(list)
+        for file in filed.unfiled:
+            unfiled[file.hand_in.owner].append(UNFILED.format(file=file.name, why=file.why, id=file.hand_in.id))
+        learners = []
+        for owner in sorted({*papers, *unfiled}, key=lambda owner: (sort_key(owner.name), owner)):
+            total = totals.total(papers[owner], self.policy)
+            lines = tuple(unfiled[owner])
+            learners.append(
+                Learner(owner.name, owner.id, tuple(papers[owner]), owner.listed, owner.is_group, lines, total)
+            )
+        unused = self.changes.unused
+        mistyped = [line for line, scope in unused.items() if self._should_apply(scope, assignments)]
+        answers = (
+            (
+                one.owner.name,
+                self.verdicts.lessons[one.lesson],
+                {each.id: own.runs for each, own in _answers(part, one)},
+            )
+            for part, one in self._counted.values()
+        )
         return Results(
-            tuple(Learner(one.name, one.id, tuple(own), one.listed, one.is_group) for one, own in by_owner.items()),
-            tuple(self.lessons[number].lesson for number in sorted(submitted)),
-            tuple(warnings),
+            tuple(learners),
+            tuple(assignments),
+            tuple(dict.fromkeys([*self._warnings, *unused])),
             self.verdicts.seed,
-            tuple(weaknesses),
-            similarity.groups((one.owner.name, self.lessons[one.lesson], runs(one)) for one in counted),
+            similar=similarity.groups(answers),
             unresolved=(*self.changes.unresolved, *mistyped),
         )
 
-    @property
-    def _lessons_are_chosen(self) -> bool:
-        return bool(self.options.lessons or self.options.only)
+    def _should_apply(self, scope: str, assignments: Sequence[Assignment]) -> bool:
+        """Return whether a line of changes.csv is meant for one of these assignments, and not for a later one."""
+        if any(scope == exercise.id for one in self.verdicts.lessons.values() for exercise in one.lesson.exercises):
+            return any(scope in one.ids for one in assignments)
+        return any(scope.partition(".")[0] in ("", one.name, *one.parts) for one in assignments)
 
-    def _bind_changes(self, files: Sequence[HandIn], expected: Collection[Owner]) -> None:
-        names: dict[Owner, set[str]] = {owner: set() for owner in expected}
-        for file in files:
-            names.setdefault(file.owner, set()).add(file.submitted_as)
-        self.changes.bind(names)
+    def _class_papers(
+        self, assignment: Assignment, folders: Mapping[Owner, Folder], expected: Collection[Owner]
+    ) -> dict[Owner, Paper]:
+        """Return the whole class's marks for one assignment."""
+        papers = {owner: self._whole(assignment, owner, own) for owner, own in folders.items() if own.submissions}
+        _report_waivers(assignment.name, papers, self._warnings)
+        absent = [owner for owner in expected if owner not in papers]
+        if self._gives_zeros(assignment, papers, absent):
+            is_unsettled = any(file.is_unmatched for one in papers.values() if not one.change for file in one.files)
+            unsettled = [MAYBE_UNMATCHED.format(lesson=assignment.name)] if is_unsettled else []
+            for owner in absent:
+                doubts = folders[owner].doubts if owner in folders else unsettled
+                papers[owner] = self._whole(assignment, owner, Folder(doubts=doubts))
+        if undated := [owner.name for owner, paper in papers.items() if _is_undated(paper)]:
+            self._warnings.append(
+                f"The work of these learners for {assignment.name} has no time of submission, so it counts as on "
+                f"time: {some(undated)}. To state a time, use --submitted, or the column submitted of changes.csv."
+            )
+        systems = {file.system for paper in papers.values() for file in paper.files}
+        if assignment.rules.has_penalty and not assignment.rules.due and systems - {None, System.CANVAS}:
+            self._warnings.append(
+                f"Assignment {assignment.name} has a late penalty but no due date in term.toml, and only Canvas flags "
+                "late files. Other work counts as on time unless changes.csv says otherwise."
+            )
+        column = canvas.column_of(assignment, self.roster)
+        for owner, paper in papers.items():
+            if owner.listed and all(map(column.is_excused, owner.listed)):
+                papers[owner] = dataclasses.replace(paper, excused=True)
+        return {owner: paper for owner, paper in papers.items() if not self._is_premature(paper)}
 
-    def _should_apply(self, scope: str, graded: Collection[str]) -> bool:
-        """Return whether this grading run covers `scope`, the lesson or exercise named in a line of changes.csv."""
-        if self.options.only and "." in scope:
-            return scope in self.options.only
-        return scope.partition(".")[0] in graded
+    def _gives_zeros(self, assignment: Assignment, papers: Mapping[Owner, Paper], absent: Sequence[Owner]) -> bool:
+        """Return whether the learners without a submission get a 0. If they do not, add a warning."""
+        lesson = assignment.name
+        files = [file for paper in papers.values() for file in paper.files]
+        if not assignment.is_assigned:
+            if absent or any(file.lms for file in files):
+                self._warnings.append(
+                    f"Lesson {lesson} does not seem to be assigned: {len(papers)} of the learners submitted it, and "
+                    f"term.toml does not list it. The others get no mark for it. To give them 0, add --lesson {lesson}."
+                )
+            return False
+        if absent and not assignment.rules.groups and any(map(_hides_learners, files)):
+            self._warnings.append(
+                f"Lesson {lesson} has anonymous or group submissions that do not name all their authors, so listed "
+                "learners without a submission get no mark instead of 0."
+            )
+            return False
+        return True
 
-    def _best(
-        self, versions: Sequence[Notebook], unreadable: Sequence[Refused], warnings: list[str]
-    ) -> tuple[Notebook, Paper]:
-        """Return the learner's notebook that earns the most points for a lesson, and the marks for that notebook.
+    def _is_premature(self, paper: Paper) -> bool:
+        """Return whether a mark is a 0 for work that is not due yet, such as a project's later milestone."""
+        if not paper.due or paper.due + paper.lesson.rules.grace < self.now or paper.points or any(paper.changes):
+            return False
+        is_milestone = not self._split_lessons.isdisjoint(paper.lesson.parts)
+        return not paper.files or (is_milestone and not paper.late and not paper.open)
 
-        Warnings about the notebook are added to `warnings`.
-        """
-        papers = [(one, self._paper(one)) for one in versions]
+    @functools.cached_property
+    def _split_lessons(self) -> set[str]:
+        """The lessons whose exercises belong to several assignments."""
+        counts = collections.Counter(number for one in self.policy.assignments for number in one.parts)
+        return {number for number, count in counts.items() if count > 1}
+
+    def _whole(self, assignment: Assignment, owner: Owner, folder: Folder) -> Paper:
+        """Return one learner's mark for an assignment."""
+        submissions = [one for one in folder.submissions if not (isinstance(one, Carried) and one.is_absent)]
+        work = _work(folder, submissions)
+        parts = [
+            self._part(assignment, lesson, owner, folder, [one for one in submissions if one.lesson == lesson])
+            for lesson in assignment.parts
+        ]
+        paper = parts[0]
+        if len(parts) > 1:
+            latest = max(parts, key=lambda part: (part.late_percent, part.late))
+            marks = tuple(mark for part in parts for mark in part.marks)
+            change = self.changes.of(owner, assignment.name, "", work=work)
+            paper = Paper(assignment, marks, latest.late, latest.late_percent, change, parts=tuple(parts))
+            paper = dataclasses.replace(paper, submitted=latest.submitted, due=latest.due)
+        files = [file for part in parts for file in part.files]
+        # The exports need the IDs of the learner's own file in this assignment of the LMS, so that one comes first.
+        files.sort(key=lambda file: (file.is_shared, file not in folder.in_place))
+        reopened = [reason for part in parts for reason in part.reopened]
+        for line, points in (lapsed for change in paper.changes for lapsed in change.lapsed):
+            selector = shlex.quote(f"{owner.name}:{assignment.name}")
+            if points or paper.open:
+                text = REOPENED if points else LAPSED
+                reopened.append(text.format(line=line, points=points, name=assignment.name, selector=selector))
+        was_excused = any(isinstance(one, Carried) and one.is_excused for one in folder.submissions)
+        return dataclasses.replace(
+            paper,
+            lesson=assignment,
+            files=tuple(dict.fromkeys(files)),
+            submissions=tuple(one.hand_in for one in submissions),
+            reopened=tuple(reopened),
+            excused=paper.change.excused or not paper.of or (was_excused and not paper.change),
+            is_stray=not assignment.is_assigned or bool(files and not folder.in_place),
+        )
+
+    def _part(
+        self, assignment: Assignment, lesson: str, owner: Owner, folder: Folder, own: Sequence[Notebook | Refused]
+    ) -> Paper:
+        """Return a learner's result for one lesson of an assignment, from their submissions for that lesson."""
+        work = _work(folder, own)
+        versions = [one for one in own if isinstance(one, Notebook)]
+        unreadable = [one for one in own if isinstance(one, Refused)]
+        if versions:
+            paper = self._best([(one, self._paper(assignment, one, work)) for one in versions], unreadable)
+        else:
+            # The instructor can still give points, so every exercise gets a mark.
+            files = tuple(one.hand_in for one in unreadable)
+            why = f"{unreadable[0].name}: {unreadable[0].why}" if files else NOTHING_SUBMITTED
+            outcome = Outcome.UNKNOWN if files else Outcome.NOT_STARTED
+            answers = [Assembled(exercise, missing=why, outcome=outcome) for exercise in assignment.ids]
+            empty = Notebook(files[0] if files else HandIn(owner), "", "", lesson, [], answers)
+            doubts = tuple(file.doubt for file in files if file.doubt)
+            paper = dataclasses.replace(self._paper(assignment, empty, work), files=files, review=doubts)
+        if folder.doubts and not any(one.begun for one in versions):
+            return dataclasses.replace(paper, review=(*paper.review, *dict.fromkeys(folder.doubts)))
+        return paper
+
+    def _best(self, papers: Sequence[tuple[Notebook, Paper]], unreadable: Sequence[Refused]) -> Paper:
+        """Return the result of the version that earns the most points, and add the warnings about it."""
+        warnings = self._warnings
+        dated = {one.digest for one, _ in papers if _is_dated(one.hand_in)}
+        # A copy without a time must not make the same work count as punctual.
+        papers = [(one, paper) for one, paper in papers if _is_dated(one.hand_in) or one.digest not in dated]
+        timed = {one.digest for one, _ in papers if one.hand_in.time}
+        papers = [(one, paper) for one, paper in papers if not paper.reopened or one.hand_in.time or one.digest not in timed]
         # An exercise is waived (not counted) if the notebook is older than the exercise. No waiver applies if the
         # learner also submitted a notebook that has every exercise.
         if not all(paper.waived for _, paper in papers):
             papers = [(one, paper.without_waivers()) for one, paper in papers]
-        ranked = sorted(papers, key=lambda pair: (-pair[1].points, bool(pair[1].open)))
-        (best, paper), *others = ranked
+        ranked = sorted(papers, key=_rank)
+        distinct: dict[str, tuple[Notebook, Paper]] = {}
+        for one, paper in ranked:
+            distinct.setdefault(one.digest, (one, paper))
+        (best, paper), *others = distinct.values()
+        self._counted.setdefault((paper.lesson.name, best.hand_in.id), (paper.lesson, best))
         name = best.owner.name
         if others:
             names = ", ".join(f"{one.name} ({other.points:g})" for one, other in others)
@@ -198,139 +358,130 @@ class Gradebook:
         warnings += [f"{name}: {line}" for line in best.odd]
         warnings += [f"{name}: {mark.exercise.id}: {line}" for mark in paper.marks for line in mark.lines]
         files = [one.hand_in for one, _ in ranked] + [one.hand_in for one in unreadable]
-        review = [file.doubt for file in files]
-        if not all(mark.verdict or mark.is_waived for mark in paper.marks) or (paper.late and paper.late_percent):
+        review = [*paper.review, *(file.doubt for file in files)]
+        if not all(mark.verdict or mark.is_excused for mark in paper.marks) or (paper.late and paper.late_percent):
             # Another notebook from this learner, which is unreadable or has undecided marks, might earn more points
             # than the best one.
             review += [f"{one.name}: {one.why}" for one in unreadable]
             review += [
                 f"{one.name}, another version, might earn more points: {undecided[0].open}"
-                for one, other in others
+                for one, other in ranked[1:]
                 if (undecided := [mark for mark in other.marks if mark.open and not mark.change])
                 and _best_case(other) > paper.points
                 and not paper.open
             ]
-            if best.not_graded:
+            if not_graded := max(one.not_graded for one, _ in papers):
                 review.append(
-                    f"submitted {len(versions) + best.not_graded} different notebooks for lesson {best.lesson}, and "
-                    f"only {MAX_VERSIONS} are graded; remove those that should not count"
+                    f"submitted {len(distinct) + not_graded} different notebooks for lesson {best.lesson}, and "
+                    f"only {MAX_VERSIONS} are graded; discard those that should not count with --remove"
                 )
         reasons = tuple(dict.fromkeys(filter(None, review)))
-        return best, dataclasses.replace(paper, files=tuple(dict.fromkeys(files)), review=reasons)
+        # A version whose time is not known might turn out to be on time, and then to be the best one.
+        rivals = [other for _, other in ranked if other.reopened]
+        rivals = [
+            one for one in rivals if one is paper or dataclasses.replace(one, late_percent=0).points > paper.points
+        ]
+        return dataclasses.replace(
+            paper,
+            files=tuple(dict.fromkeys(files)),
+            review=reasons,
+            reopened=rivals[0].reopened if rivals else (),
+            is_settled=paper.is_settled and not others and not unreadable,
+        )
 
-    def _paper(self, one: Notebook) -> Paper:
+    def _paper(self, assignment: Assignment, one: Notebook, work: Work) -> Paper:
+        """Return the result that one version earns."""
+        part = assignment.parts[one.lesson]
+        work = work._replace(version=one.hand_in.work)
+        # A lesson's number names a mark only if the lesson belongs to a single assignment.
+        own_scope = [] if one.lesson in (assignment.name, *self._split_lessons) else [one.lesson]
+        overall = self.changes.of(one.owner, *own_scope, assignment.name, "", work=work)
+        is_one_of_several = len(assignment.parts) > 1
+        change = self.changes.of(one.owner, *own_scope, work=work) if is_one_of_several else overall
         marks = []
-        for exercise, answer in self._exercises(one):
+        for exercise, answer in _answers(part, one):
             verdict, review = self.verdicts.judged(one, answer)
-            change = self.changes.of(one.owner, exercise.id)
-            is_waived = answer.is_waived and not change
-            marks.append(
-                Mark(exercise, verdict, answer.problems, answer.code, self.options.partial, change, review, is_waived)
-            )
-        change = self.changes.of(one.owner, one.lesson, "")
-        late = one.hand_in.late if change.late is None else change.late
-        lesson = self.lessons[one.lesson].lesson
-        excused = change.excused or (bool(marks) and all(mark.is_waived for mark in marks))
-        return Paper(lesson, tuple(marks), late, self.options.late_percent, change, excused=excused)
-
-    def _without_notebook(self, hand_in: HandIn, lesson: str, outcome: Outcome, why: str) -> Paper:
-        """Return a lesson's marks for a learner without a readable notebook. Every exercise gets `outcome`.
-
-        The instructor can still give points for the lesson.
-        """
-        exercises = self.lessons[lesson].lesson.exercises
-        answers = [Assembled(exercise.id, missing=why, outcome=outcome) for exercise in exercises]
-        return self._paper(Notebook(hand_in, "", "", lesson, [], answers))
-
-    def _unreadable(self, lesson: str, files: Sequence[Refused]) -> Paper:
-        first = files[0]
-        paper = self._without_notebook(first.hand_in, lesson, Outcome.UNKNOWN, f"{first.name}: {first.why}")
-        hand_ins = tuple(dict.fromkeys(one.hand_in for one in files))
-        return dataclasses.replace(paper, files=hand_ins, review=tuple(filter(None, [first.hand_in.doubt])))
-
-    def _absent(
-        self,
-        lesson: str,
-        is_assigned: bool,
-        papers: Mapping[Key, Paper],
-        expected: Collection[Owner],
-        warnings: list[str],
-    ) -> dict[Key, Paper]:
-        """Return marks of 0 for the learners on the class list who did not submit `lesson`.
-
-        Nobody gets a 0 for a lesson that was not assigned to the class.
-        """
-        submitted = {owner: paper for (owner, number), paper in papers.items() if number == lesson and paper.files}
-        covered = {entry for owner in submitted for entry in owner.listed}
-        absent = [owner for owner in expected if owner not in submitted and covered.isdisjoint(owner.listed)]
-        if not is_assigned:
-            if absent or any(file.lms for paper in submitted.values() for file in paper.files):
-                warnings.append(
-                    f"Lesson {lesson} does not seem to be assigned, because only {len(submitted)} of the learners "
-                    f"submitted it. The others get no mark for it. To give them 0, grade it with --lesson {lesson}."
-                )
-            return {}
-        if absent and any(_hides_learners(file) for paper in submitted.values() for file in paper.files):
-            warnings.append(
-                f"Lesson {lesson} has anonymous or group submissions that do not name all their authors, so listed "
-                "learners without a submission get no mark instead of 0."
-            )
-            return {}
-        is_unsettled = any(paper.files[0].is_unmatched and not paper.change for paper in submitted.values())
-        strays = {owner: number for (owner, number), paper in papers.items() if paper.is_stray and paper.files[0].lms}
-        found = {}
-        for owner in absent:
-            review = [MAYBE_UNMATCHED.format(lesson=lesson)] if is_unsettled else []
-            if owner in strays:
-                review = [ONLY_STRAY.format(other=strays[owner], lesson=lesson)]
-            paper = self._without_notebook(HandIn(owner), lesson, Outcome.NOT_STARTED, "nothing was submitted")
-            found[owner, lesson] = dataclasses.replace(paper, review=tuple(review))
-        return found
-
-    def _mark_excused(self, papers: dict[Key, Paper]) -> None:
-        """Excuse each learner from the lessons for which the Canvas gradebook export shows EX (excused)."""
-        columns = {
-            number: canvas.column_of(one.lesson, self.roster, self.options.canvas_columns)
-            for number, one in self.lessons.items()
-        }
-        for (owner, lesson), paper in papers.items():
-            if owner.listed and all(columns[lesson].is_excused(entry) for entry in owner.listed):
-                papers[owner, lesson] = dataclasses.replace(paper, excused=True)
-
-    def _by_lesson(self, refused: Sequence[Refused], notebooks: Sequence[Notebook]) -> dict[Key, list[Refused]]:
-        """Group the files that cannot be graded by learner and lesson.
-
-        A file belongs to the lesson that its name mentions, or else to the most common lesson in its LMS download.
-        """
-        overall = collections.Counter(one.lesson for one in notebooks)
-        by_export: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
-        for notebook in notebooks:
-            by_export[notebook.hand_in.export][notebook.lesson] += 1
-        found: dict[Key, list[Refused]] = {}
-        for file in refused:
-            names = f"{file.hand_in.name} {file.name}"
-            named = [number for number, one in self.lessons.items() if one.lesson.notebook in names]
-            common = [number for number, _ in (by_export[file.hand_in.export] or overall).most_common(1)]
-            lesson = [*named, *common, min(self.lessons)][0]
-            found.setdefault((file.hand_in.owner, lesson), []).append(file)
-        return found
+            own = self.changes.of(one.owner, exercise.id, work=work)
+            if is_one_of_several and change.excused:
+                own = dataclasses.replace(own, excused=True)
+            is_waived = answer.is_waived and not own
+            mark = Mark(exercise, verdict, answer.problems, answer.code, part.rules.partial, own, review, is_waived)
+            if isinstance(one, Carried):
+                verdict = dataclasses.replace(verdict, misconception=one.misconceptions.get(exercise.id, ""))
+                mark = dataclasses.replace(mark, verdict=verdict, carried=one.earned[exercise.id])
+            marks.append(mark)
+        lateness = _lateness(part, one.hand_in, overall)
+        needs_time = lateness.needs_time and not overall.confirmed and any(mark.earned for mark in marks)
+        return Paper(
+            part,
+            tuple(marks),
+            lateness.is_late,
+            lateness.percent,
+            change,
+            review=one.undecided if isinstance(one, Carried) else (),
+            reopened=(NEEDS_TIME.format(name=assignment.name, due="" if part.rules.due else SET_DUE),) if needs_time else (),
+            is_settled=isinstance(one, Carried) and one.is_final,
+            submitted=overall.submitted or one.hand_in.time,
+            due=part.rules.deadline(overall.due),
+        )
 
 
-def _report_waivers(lesson: str, papers: dict[Key, Paper], warnings: list[str]) -> None:
+def _work(folder: Folder, submissions: Sequence[Notebook | Refused]) -> Work:
+    files = [one.hand_in for one in submissions if not (isinstance(one, Carried) and one.is_absent)]
+    groups = tuple(sorted({file.submitted_as for file in files if file.is_shared or file.is_assigned}))
+    return Work(frozenset(file.work for file in files), folder.seen, "", groups, folder.is_reconfirmed)
+
+
+def _answers(part: Assignment, one: Notebook) -> list[tuple[Exercise, Assembled]]:
+    """Return the exercises that are graded, each with the notebook's answer."""
+    answers = {answer.exercise: answer for answer in one.exercises}
+    return [(exercise, answers[exercise.id]) for exercise in part.exercises]
+
+
+def _rank(version: tuple[Notebook, Paper]) -> tuple[object, ...]:
+    """Return a key that sorts the best version first, whatever the order of arrival."""
+    one, paper = version
+    return -paper.points, bool(paper.open), paper.late, paper.late_percent, -one.begun, one.name, one.digest
+
+
+def _lateness(assignment: Assignment, file: HandIn, change: Adjustment) -> Lateness:
+    rules = assignment.rules
+    if change.late is False:
+        return Lateness()
+    time = change.submitted or file.time
+    found = rules.lateness(time, file.late, change.due)
+    if change.late and not (found.is_late and time):
+        return dataclasses.replace(rules, grace=datetime.timedelta()).lateness(None, is_flagged=True)
+    if file.needs_time and not time and rules.has_penalty and rules.deadline(change.due):
+        return Lateness(needs_time=True)
+    return found
+
+
+def _is_dated(file: HandIn) -> bool:
+    """Return whether it is known if a file was on time. Canvas states no time, but flags every late file."""
+    return bool(file.time or file.late) or file.system is System.CANVAS
+
+
+def _is_undated(paper: Paper) -> bool:
+    if not paper.due or paper.submitted or paper.change.late is not None or paper.open:
+        return False
+    return not all(map(_is_dated, paper.files))
+
+
+def _report_waivers(lesson: str, papers: dict[Owner, Paper], warnings: list[str]) -> None:
     """Warn about notebooks that are older than one of the lesson's exercises.
 
     If such notebooks are a minority in the class, also flag their marks for review.
     """
-    submitted = {key: paper for key, paper in papers.items() if key[1] == lesson}
-    waived = {key: paper for key, paper in submitted.items() if paper.waived}
+    waived = {key: paper for key, paper in papers.items() if paper.waived}
     if not waived:
         return
     exercises = ", ".join(sorted({exercise for paper in waived.values() for exercise in paper.waived}))
     warnings.append(
         f"The notebooks of these learners come from a release that lacked {exercises}, so it does not count for them, "
-        f"and their exported marks are scaled to the lesson's points: {some([owner.name for owner, _ in waived])}."
+        f"and their exported marks are scaled to the lesson's points: {some([owner.name for owner in waived])}."
     )
-    if 2 * len(waived) < len(submitted):
+    if 2 * len(waived) < len(papers):
         reason = ONLY_OLD_NOTEBOOK.format(exercises=exercises, lesson=lesson)
         papers |= {key: dataclasses.replace(paper, review=(*paper.review, reason)) for key, paper in waived.items()}
 
@@ -342,7 +493,7 @@ def _best_case(paper: Paper) -> float:
 
 def _hides_learners(file: HandIn) -> bool:
     """Return whether a file is an anonymous or group submission whose authors cannot all be found on the class list."""
-    if file.lms is None or file.is_assigned:
+    if file.lms is None or file.is_assigned or file.is_shared:
         return False
     if file.lms.is_anonymous:
         return not file.owner.listed

@@ -22,6 +22,7 @@ FILE_NAME = "journal.jsonl"
 FORMAT = "format"
 SEED = "seed"
 FIRST_FORMAT = "migrated from format"
+REPORTED = "reported changes of marks"
 REMOTE_RUN = "unfinished run on other machines"
 
 

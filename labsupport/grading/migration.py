@@ -5,6 +5,7 @@ A migration keeps the random seed and the verdicts. A folder in a newer format i
     format 1   The journal's lines are objects. The instructor's changes were in a table outside the folder.
     format 2   The journal's lines are pairs of a key and a value. The changes are in changes.csv.
     format 3   The journal and grades.json state their format, and each verdict names the course that judged it.
+    format 4   The folder is a term's record, with term.toml and record/. `term.earlier` carries the old marks into it.
 
 A migration first copies the old files to ``format-N/``, and replaces the journal last, in one atomic step. If it is
 interrupted, the folder still has its old format, and the next run starts the migration again.
@@ -15,7 +16,6 @@ from __future__ import annotations
 import collections
 import contextlib
 import csv
-import dataclasses
 import io
 import json
 import shutil
@@ -29,16 +29,13 @@ from labsupport.files import locked, write_atomically
 from labsupport.grading import journal
 from labsupport.grading.intake import instructor
 from labsupport.grading.reports import pages, tables
-from labsupport.grading.results import Learner, Paper, Results
 from labsupport.node.verdict import Outcome, Verdict
 
-LATENESS_CHANGED = (
-    "lesson {lesson} is late according to the LMS, but had no late penalty in the earlier results; "
-    "add a line with yes or no in the column late"
-)
-OLD_EXPORTS = ("canvas.csv", "moodle_[0-9][0-9].csv")
 OLD_FILES = (
-    *OLD_EXPORTS,
+    "canvas.csv",
+    "canvas_[0-9][0-9].csv",
+    "moodle_[0-9][0-9].csv",
+    "feedback_[0-9][0-9].zip",
     journal.FILE_NAME,
     tables.JSON_FILE,
     "grades.csv",
@@ -61,74 +58,18 @@ def opened(folder: Path) -> Iterator[journal.Journal]:
         folder.mkdir(parents=True, exist_ok=True)
     with _locked(folder):
         found = _format_of(folder)
-        if (folder / pages.FOLDER).exists() and not (folder / journal.FILE_NAME).exists():
-            # Each grading run deletes the folder of learner pages, so it must not hold the instructor's own files.
-            raise LearnerError(
-                f"{folder} already contains a folder named {pages.FOLDER} that the grader did not create.",
-                do="choose another folder for the results",
-            )
+        for name in (pages.FOLDER, "record/downloads"):
+            # The grader deletes files in these folders, so they must not hold the instructor's own.
+            is_ours = (folder / journal.FILE_NAME).exists() or (folder / "record/ledger.json").exists()
+            if (folder / name).exists() and not is_ours:
+                raise LearnerError(
+                    f"{folder} already contains a folder named {name} that the grader did not create.",
+                    do="choose another folder for the results",
+                )
         if found < formats.RESULTS.current:
             with disk_errors_explained("migrating the results folder", folder):
                 _migrate(folder, found)
         yield journal.Journal(folder)
-
-
-def replace_earlier_results(folder: Path, results: Results) -> list[str]:
-    """Remove the old exports from a migrated results folder, and return a warning for each mark that has changed.
-
-    The old exports could otherwise be uploaded by mistake. Copies of them remain in ``format-N/``.
-    """
-    grades = _grades(folder)
-    backup = next(iter(sorted(folder.glob("format-[0-9]"))), None)
-    if not grades or "format" in grades or backup is None:
-        return []
-    for pattern in OLD_EXPORTS:
-        for path in folder.glob(pattern):
-            path.unlink()
-    papers = collections.defaultdict(list)
-    for learner in results.learners:
-        for paper in learner.papers:
-            for name in _names(learner, paper):
-                papers[name, paper.lesson.number].append(paper)
-    warnings = [
-        f"An earlier release wrote this results folder. Its seed and verdicts were kept, and {backup.name}/ has a copy "
-        "of its files."
-    ]
-    for earlier in grades.get("learners", ()):
-        for old in earlier["lessons"]:
-            same = papers[earlier["learner"], old["lesson"]]
-            if same and all((paper.points, paper.of) != (old["points"], old["of"]) for paper in same):
-                warnings.append(
-                    f"{earlier['learner']}: had {old['points']:g} of {old['of']} points for lesson {old['lesson']} in "
-                    f"the earlier results, and has {same[0].points:g} of {same[0].of} in this run"
-                )
-    return warnings
-
-
-def review_new_late_penalties(folder: Path, results: Results) -> Results:
-    """Return `results`, flagging for review each late penalty that the folder's old (format 1) results did not have.
-
-    Format 1 does not record that the instructor waived a penalty, so a waiver looks like a later submission.
-    """
-    earlier = _grades(folder / "format-1").get("learners", ())
-    on_time = {(one["learner"], old["lesson"]) for one in earlier for old in one["lessons"] if not old.get("late")}
-
-    def reviewed(learner: Learner, paper: Paper) -> Paper:
-        was_on_time = any((name, paper.lesson.number) in on_time for name in _names(learner, paper))
-        if not (was_on_time and paper.late and paper.late_percent and paper.change.late is None):
-            return paper
-        return dataclasses.replace(paper, review=(*paper.review, LATENESS_CHANGED.format(lesson=paper.lesson.number)))
-
-    learners = tuple(
-        dataclasses.replace(learner, papers=tuple(reviewed(learner, paper) for paper in learner.papers))
-        for learner in results.learners
-    )
-    return dataclasses.replace(results, learners=learners)
-
-
-def _names(learner: Learner, paper: Paper) -> set[str]:
-    """Return the names under which earlier results may list this paper."""
-    return {learner.name, *(file.submitted_as for file in paper.files)}
 
 
 def _locked(folder: Path) -> contextlib.AbstractContextManager[None]:
@@ -140,7 +81,7 @@ def _locked(folder: Path) -> contextlib.AbstractContextManager[None]:
 
 def _format_of(folder: Path) -> int:
     """Return the format version of a results folder. A new folder has the current version."""
-    grades = _grades(folder)
+    grades = read_grades(folder)
     if "format" in grades:
         formats.RESULTS.require_readable(grades["format"], folder / tables.JSON_FILE)
     path = folder / journal.FILE_NAME
@@ -155,12 +96,21 @@ def _format_of(folder: Path) -> int:
 
 def _migrate(folder: Path, found: int) -> None:
     _back_up(folder, folder / f"format-{found}")
-    if found == 1:
-        _recover_changes(folder)
-    entries: dict[str, Any] = {journal.FORMAT: formats.RESULTS.current, journal.FIRST_FORMAT: found}
+    _recover_changes(folder, found)
+    converted = {journal.FORMAT: found, journal.FIRST_FORMAT: found} | entries(folder / journal.FILE_NAME)
+    converted[journal.FORMAT] = formats.RESULTS.current
+    write_atomically(folder / journal.FILE_NAME, "".join(json.dumps(entry) + "\n" for entry in converted.items()))
+
+
+def entries(path: Path) -> dict[str, Any]:
+    """Return the seed and the verdicts in a journal of an earlier format, with the keys of the current format."""
+    lines = list(journal.lines(path))
+    if [journal.FORMAT, 3] in lines:
+        return {line[0]: line[1] for line in lines if journal.is_entry(line) and not line[0].startswith("[")}
+    entries: dict[str, Any] = {}
     unanswered = []
     # If two releases have used the folder, the journal has lines in both format 1 and format 2.
-    for line in journal.lines(folder / journal.FILE_NAME):
+    for line in lines:
         # A damaged line is skipped, and the work that it recorded is redone.
         with contextlib.suppress(LookupError, TypeError, ValueError):
             if journal.is_entry(line) and line[0].startswith("["):
@@ -175,7 +125,7 @@ def _migrate(folder: Path, found: int) -> None:
     for digest, exercise, reason in unanswered:
         verdict = Verdict(exercise, Outcome.NOT_STARTED, reason, seed=seed)
         entries.setdefault(journal.verdict_key(digest, exercise, seed), {"verdict": verdict.as_json()})
-    write_atomically(folder / journal.FILE_NAME, "".join(json.dumps(entry) + "\n" for entry in entries.items()))
+    return entries
 
 
 def _converted(line: Any) -> tuple[str, Any]:
@@ -215,14 +165,15 @@ def _back_up(folder: Path, backup: Path) -> None:
     partial.rename(backup)
 
 
-def _recover_changes(folder: Path) -> None:
-    """Copy the instructor's changes to marks from a format 1 grades.json into changes.csv.
+def _recover_changes(folder: Path, found: int) -> None:
+    """Copy the instructor's changes to marks from grades.json into changes.csv, if that has no lines.
 
     The changes then apply without the option ``--changes``.
     """
-    if (folder / instructor.CHANGES).exists() or (folder / instructor.WORKBOOK).exists():
+    table = folder / instructor.CHANGES
+    if (table.exists() and len(table.read_bytes().strip().splitlines()) > 1) or (folder / instructor.WORKBOOK).exists():
         return
-    grades = _grades(folder)
+    grades = read_grades(folder)
     ids = []
     with contextlib.suppress(OSError, ValueError, csv.Error), (folder / "grades.csv").open(encoding="utf-8") as file:
         ids = [row.get("id") for row in csv.DictReader(file)]
@@ -237,12 +188,16 @@ def _recover_changes(folder: Path) -> None:
         for lesson in learner["lessons"]:
             adjustment = lesson.get("adjustment", "")
             comment = lesson.get("comment", "")
-            if adjustment or comment or lesson.get("late"):
-                writer.writerow([name, lesson["lesson"], adjustment, "yes" if lesson.get("late") else "no", comment])
+            late = ("yes" if lesson.get("late") else "no") if found == 1 else ""
+            if adjustment or comment or late == "yes":
+                writer.writerow([name, lesson["lesson"], adjustment, late, comment])
+            for mark in lesson["exercises"]:
+                if "adjustment" in mark or "comment" in mark:
+                    writer.writerow([name, mark["id"], mark.get("adjustment", ""), "", mark.get("comment", "")])
     write_atomically(folder / instructor.CHANGES, instructor.HEADER + text.getvalue())
 
 
-def _grades(folder: Path) -> dict[str, Any]:
+def read_grades(folder: Path) -> dict[str, Any]:
     """Return the contents of grades.json, or an empty dictionary if the file is missing or damaged.
 
     Damage is harmless, because each grading run writes the file again.

@@ -11,14 +11,16 @@ import dataclasses
 import enum
 import functools
 import json
-import types
 import typing
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from pathlib import Path
 from typing import Any, TypeVar
 
+from labsupport.errors import LearnerError
 from labsupport.node.verdict import Outcome, Verdict
 
 T = TypeVar("T")
+PLAIN = (str, int, bool, float)
 
 
 class Malformed(ValueError):
@@ -46,8 +48,18 @@ def loads(kind: type[T], text: str | bytes) -> T:
     return from_json(kind, data)
 
 
+def read(kind: type[T], path: Path) -> T:
+    """Return the record in a file that cannot be recomputed, or raise `LearnerError` if the file is damaged."""
+    try:
+        return loads(kind, path.read_bytes())
+    except (Malformed, OSError) as error:
+        raise LearnerError(f"{path} cannot be read: {error}", do="restore it from a backup") from None
+
+
 def to_json(value: Any) -> Any:
     """Return a record as dictionaries, lists and plain values."""
+    if type(value) in PLAIN:
+        return value
     if isinstance(value, Verdict):
         return value.as_json()
     if dataclasses.is_dataclass(value):
@@ -68,40 +80,41 @@ def from_json(kind: type[T], data: Any) -> T:
         Malformed: A field is missing or has the wrong type.
     """
     try:
-        return _decoded(kind, data)
+        return _decoder(kind)(data)
     except (TypeError, ValueError, KeyError, AttributeError) as error:
         raise Malformed(f"the data is not a {kind.__name__}: {error}") from None
 
 
-def _decoded(kind: Any, data: Any) -> Any:
-    if kind in (str, int, bool, float):
-        return _checked(data, (int, float) if kind is float else kind)
-    origin = typing.get_origin(kind)
-    arguments = typing.get_args(kind)
-    if origin is types.UnionType:  # The only union in a record is `X | None`.
-        return None if data is None else _decoded(arguments[0], data)
-    if origin is tuple:  # The only tuple in a record is `tuple[X, ...]`.
-        return tuple(_decoded(arguments[0], item) for item in _checked(data, list))
-    if origin is dict:
-        return {key: _decoded(arguments[1], item) for key, item in _checked(data, dict).items()}
+@functools.cache
+def _decoder(kind: Any) -> Callable[[Any], Any]:
+    """Return the function that builds a `kind`. A term has millions of values, so each type is inspected only once."""
+    if kind in PLAIN:
+        return lambda data: data if type(data) is kind else _checked(data, (int, float) if kind is float else kind)
+    if origin := typing.get_origin(kind):
+        item = _decoder(typing.get_args(kind)[1 if origin is dict else 0])
+        if origin is dict:
+            return lambda data: {key: item(value) for key, value in _checked(data, dict).items()}
+        if origin is tuple:  # The only tuple in a record is `tuple[X, ...]`.
+            return lambda data: tuple(map(item, _checked(data, list)))
+        return lambda data: None if data is None else item(data)  # The only union in a record is `X | None`.
     if kind is Verdict:
-        return _verdict(_checked(data, dict))
+        return lambda data: _verdict(_checked(data, dict))
     if issubclass(kind, enum.Enum):
-        return kind(data)
-    fields = _fields(kind)
-    values = _checked(data, dict) if dataclasses.is_dataclass(kind) else zip(fields, _checked(data, list), strict=True)
-    return kind(**{name: _decoded(fields[name], value) for name, value in dict(values).items() if name in fields})
+        return kind
+    fields = {name: _decoder(hint) for name, hint in typing.get_type_hints(kind).items()}
+    is_object = dataclasses.is_dataclass(kind)
+
+    def record(data: Any) -> Any:
+        values = _checked(data, dict).items() if is_object else zip(fields, _checked(data, list), strict=True)
+        return kind(**{name: fields[name](value) for name, value in values if name in fields})
+
+    return record
 
 
 def _checked(data: Any, expected: Any) -> Any:
     if not isinstance(data, expected):
         raise TypeError(f"unexpected value {data!r:.40}")
     return data
-
-
-@functools.cache
-def _fields(kind: type) -> dict[str, Any]:
-    return typing.get_type_hints(kind)
 
 
 def _verdict(data: Mapping[str, Any]) -> Verdict:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import datetime
 import functools
 import re
 from collections.abc import Sequence
@@ -15,10 +16,12 @@ from labsupport.grading.assembly.similarity import Group
 from labsupport.grading.intake.instructor import Adjustment
 from labsupport.grading.intake.roster import Entry
 from labsupport.grading.intake.submissions import HandIn
+from labsupport.grading.policy.rules import Assignment
 from labsupport.node.verdict import Outcome, Verdict
 
 # Report files are named after learners. Such a name is cut to this many bytes, not counting the extension.
-MAX_FILE_NAME_BYTES = 240
+MAX_FILE_NAME_BYTES = 230
+NO_MARK = "no mark"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -32,6 +35,7 @@ class Mark:
         change: The instructor's change.
         review: Why the instructor must review this mark although it has a verdict, or an empty string.
         is_waived: Whether the exercise does not count, because the learner's release lacked it.
+        carried: The points that it earned in the results of an earlier release, which kept no test cases.
     """
 
     exercise: Exercise
@@ -42,12 +46,20 @@ class Mark:
     change: Adjustment = dataclasses.field(default_factory=Adjustment)
     review: str = ""
     is_waived: bool = False
+    carried: float = 0.0
 
     @property
+    def is_excused(self) -> bool:
+        """Whether the exercise does not count for this learner."""
+        return self.is_waived or self.change.excused
+
+    @functools.cached_property
     def earned(self) -> float:
         """The points that the answer earned, before any manual change by the instructor."""
         if self.verdict:
             return self.exercise.points
+        if self.carried and self.partial:
+            return _plain(self.carried)
         states = [state for _, state in self.verdict.situations]
         part = states.count("passed") / len(states) if states and self.partial else 0
         return _plain(self.exercise.points * part)
@@ -70,14 +82,14 @@ class Mark:
     def as_json(self) -> dict[str, Any]:
         verdict = self.verdict
         fields = {"verdict": verdict.outcome.value, "points": self.points, "misconception": verdict.misconception}
-        optional = {"review": self.review, "waived": self.is_waived}
+        optional = {"review": self.review, "waived": self.is_excused}
         stated = {name: value for name, value in optional.items() if value}
         return {"id": self.exercise.id, **fields, "message": verdict.summary, **stated, **_given(self.change)}
 
 
 @dataclasses.dataclass(frozen=True)
 class Paper:
-    """One learner's result for one lesson.
+    """One learner's result for one assignment, which is usually one lesson.
 
     Args:
         late: Whether the LMS or the instructor says that it is late.
@@ -87,9 +99,15 @@ class Paper:
         review: Why the instructor must review the whole lesson, one reason each.
         excused: Whether the gradebook or the instructor has excused the learner.
         is_stray: Whether it was submitted to an assignment for another lesson.
+        submissions: One entry for each notebook or unreadable file that was considered.
+        parts: The result for each lesson, if the assignment has several. Each has its own file and lateness.
+        reopened: Reasons for a review that a line with points does not settle.
+        held: Why the mark waits for the instructor's consent. See `term.ledger`.
+        is_settled: Whether it is final without a change, because an earlier release had already exported it.
+        submitted, due: The time of the submission that counts, and the learner's deadline.
     """
 
-    lesson: Lesson
+    lesson: Assignment
     marks: tuple[Mark, ...]
     late: bool = False
     late_percent: float = 0.0
@@ -98,13 +116,28 @@ class Paper:
     review: tuple[str, ...] = ()
     excused: bool = False
     is_stray: bool = False
+    submissions: tuple[HandIn, ...] = ()
+    parts: tuple[Paper, ...] = ()
+    reopened: tuple[str, ...] = ()
+    held: str = ""
+    is_settled: bool = False
+    submitted: datetime.datetime | None = None
+    due: datetime.datetime | None = None
 
     @property
+    def changes(self) -> list[Adjustment]:
+        """The instructor's changes to the whole mark, to its lessons and to its exercises."""
+        return [self.change, *(part.change for part in self.parts), *(mark.change for mark in self.marks)]
+
+    @functools.cached_property
     def open(self) -> list[str]:
         """The reasons why this lesson's mark is undecided. An undecided mark is not exported."""
-        if self.change or (self.excused and not self.files):
+        if self.change.excused or (self.excused and not self.files):
             return []
-        reasons = [*self.review, *(one.open for one in self.marks if not one.change)]
+        reasons = [self.held, *self.reopened]
+        if not self.change and not self.is_settled:
+            of_parts = [reason for part in self.parts for reason in part.open]
+            reasons += [*self.review, *(of_parts if self.parts else (one.open for one in self.marks if not one.change))]
         return list(dict.fromkeys(filter(None, reasons)))
 
     @property
@@ -114,27 +147,36 @@ class Paper:
 
     def is_undecided(self, mark: Mark) -> bool:
         """Return whether an exercise's mark needs the instructor's decision."""
-        return bool(self.open) and bool(self.review or (mark.open and not mark.change))
+        return bool(self.open) and bool(self.review or self.reopened or self.parts or (mark.open and not mark.change))
 
     @property
     def adjustment(self) -> float:
         """The points that the instructor has added or deducted."""
-        return self.change.points + sum(one.points - one.earned for one in self.marks)
+        whole = sum(paper.change.points for paper in (self, *self.parts))
+        return whole + sum(one.points - one.earned for one in self.marks)
 
-    @property
+    @functools.cached_property
     def points(self) -> float:
-        kept = 1 - (self.late_percent / 100 if self.late else 0)
-        return _plain(max(0.0, sum(one.earned for one in self.marks) * kept + self.adjustment))
+        earned = 0.0
+        deducted = 0.0
+        for part in self.parts or (self,):
+            own = sum(mark.earned for mark in part.marks if not mark.is_excused)
+            earned += own
+            deducted += own * part.late_percent / 100
+        # Optional exercises make up for other exercises, but neither exceed the maximum nor offset a late penalty.
+        share = self.of / earned if earned > self.of else 1
+        return _plain(max(0.0, (earned - deducted) * share + self.adjustment))
 
     @property
     def waived(self) -> list[str]:
         """The IDs of the exercises that do not count, because they are newer than the learner's notebook."""
         return [one.exercise.id for one in self.marks if one.is_waived]
 
-    @property
+    @functools.cached_property
     def of(self) -> int:
-        """The maximum points for this lesson, not counting the exercises that are waived for this learner."""
-        return self.lesson.points - sum(one.exercise.points for one in self.marks if one.is_waived)
+        """The maximum points for this lesson, not counting the exercises that are excused for this learner."""
+        required = [one for one in self.marks if one.exercise.id not in self.lesson.rules.optional]
+        return sum(one.exercise.points for one in required if not one.is_excused)
 
     @property
     def exported_points(self) -> float:
@@ -144,7 +186,7 @@ class Paper:
 
         The scaling is needed because an LMS has one maximum for all learners.
         """
-        return _plain(self.points * self.lesson.points / self.of) if self.waived and self.of else self.points
+        return _plain(self.points * self.lesson.points / self.of) if self.of else self.points
 
     def without_waivers(self) -> Paper:
         """Return a copy of this lesson result in which every exercise counts, even one that the notebook lacked."""
@@ -155,7 +197,7 @@ class Paper:
     def comments(self) -> list[str]:
         """The instructor's comments on the lesson and on its exercises."""
         on_exercises = [f"{one.exercise.id}: {one.change.comment}" for one in self.marks if one.change.comment]
-        return [*filter(None, [self.change.comment]), *on_exercises]
+        return [*filter(None, [paper.change.comment for paper in (self, *self.parts)]), *on_exercises]
 
     def as_json(self) -> dict[str, Any]:
         exercises = [one.as_json() for one in self.marks]
@@ -175,12 +217,36 @@ def _plain(points: float) -> float:
     return int(exact) if exact == int(exact) else exact
 
 
+class Total(NamedTuple):
+    """A learner's percentage for the term, or None if no mark counts, and the names of the dropped assignments."""
+
+    percent: float | None = None
+    dropped: tuple[str, ...] = ()
+
+
+class Change(NamedTuple):
+    """A mark that is new or differs from the previous run, and the reason."""
+
+    time: str
+    learner: str
+    assignment: str
+    before: str
+    after: str
+    why: str
+
+    @property
+    def is_new(self) -> bool:
+        """Whether the learner had no mark for the assignment before."""
+        return self.before == NO_MARK
+
+
 @dataclasses.dataclass(frozen=True)
 class Learner:
     """One learner or one group, with the results for all of their graded lessons.
 
     Args:
         listed: The learner's entry on the class list, or the entries of the group's members.
+        unfiled: One line for each unreadable file whose assignment is not known.
     """
 
     name: str
@@ -188,11 +254,18 @@ class Learner:
     papers: tuple[Paper, ...]
     listed: tuple[Entry, ...] = ()
     is_group: bool = False
+    unfiled: tuple[str, ...] = ()
+    total: Total = dataclasses.field(default_factory=Total)
 
     @property
+    def percent(self) -> float | None:
+        """The total for the term, or None while a mark is undecided."""
+        return None if self.open else self.total.percent
+
+    @functools.cached_property
     def open(self) -> list[str]:
         """The reasons why some of this learner's marks are undecided."""
-        return list(dict.fromkeys(reason for paper in self.papers for reason in paper.open))
+        return list(dict.fromkeys([*self.unfiled, *(reason for paper in self.papers for reason in paper.open)]))
 
     @property
     def points(self) -> float:
@@ -204,7 +277,7 @@ class Learner:
 
     def paper(self, number: str) -> Paper | None:
         """Return this learner's result for the lesson with this number, or None."""
-        return next((paper for paper in self.papers if paper.lesson.number == number), None)
+        return next((paper for paper in self.papers if paper.lesson.name == number), None)
 
 
 class Export(NamedTuple):
@@ -220,7 +293,7 @@ class Results:
 
     Args:
         learners: The learners, sorted by name.
-        lessons: The lessons that were submitted.
+        lessons: The assignments that have submissions.
         problems: Warnings for the instructor, one line each.
         seed: The random seed of the checks.
         weaknesses: The protections that the machine could not enforce.
@@ -228,10 +301,11 @@ class Results:
         unresolved: Problems that need the instructor and do not belong to one learner's mark.
         exports: The files that were written for an LMS.
         changes_file: The table that ``--changes`` has named, or an empty string.
+        changes: The marks that have changed since the last complete run.
     """
 
     learners: tuple[Learner, ...]
-    lessons: tuple[Lesson, ...]
+    lessons: tuple[Assignment, ...]
     problems: tuple[str, ...]
     seed: int
     weaknesses: tuple[str, ...] = ()
@@ -239,12 +313,33 @@ class Results:
     unresolved: tuple[str, ...] = ()
     exports: tuple[Export, ...] = ()
     changes_file: str = ""
+    changes: tuple[Change, ...] = ()
+
+    @property
+    def has_totals(self) -> bool:
+        """Whether the term has several assignments so far."""
+        return sum(one.is_assigned for one in self.lessons) > 1
+
+    @property
+    def held(self) -> int:
+        """The number of marks that wait for ``--accept``."""
+        return sum(bool(paper.held) for learner in self.learners for paper in learner.papers)
+
+    @property
+    def needs_decisions(self) -> bool:
+        """Whether a mark is undecided for another reason than that it waits for ``--accept``."""
+        return any(paper.open and not paper.held for learner in self.learners for paper in learner.papers)
 
     def as_json(self) -> dict[str, Any]:
         learners = [{"learner": one.name, "lessons": [each.as_json() for each in one.papers]} for one in self.learners]
         lines = {"weaknesses": list(self.weaknesses), "problems": list(self.problems)}
         stamp = {"format": formats.RESULTS.current, "version": formats.VERSION}
-        return {**stamp, "seed": self.seed, "learners": learners, **lines, "unresolved": list(self.unresolved)}
+        unfiled = [f"{one.name}: {line}" for one in self.learners for line in one.unfiled]
+        totals = [{"learner": one.name, "percent": one.percent, "dropped": one.total.dropped} for one in self.learners]
+        # The times are only in history.csv, so that equal runs give equal documents.
+        changes = [{key: value for key, value in one._asdict().items() if key != "time"} for one in self.changes]
+        term = {"unresolved": [*self.unresolved, *unfiled], "totals": totals, "changes": changes}
+        return {**stamp, "seed": self.seed, "learners": learners, **lines, **term}
 
     @functools.cached_property
     def open(self) -> dict[str, list[str]]:

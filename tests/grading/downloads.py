@@ -34,6 +34,7 @@ MODULES = tuple(catalogue.lesson_modules()[:2])
 FIRST = "00_start_here.ipynb"
 SECOND = "01_why_distributed.ipynb"
 OUTCOMES = {"WRONG_ANSWER": Outcome.FAIL, "NO_VERDICT": Outcome.UNKNOWN}
+COURSE = "this version"
 SUMMARY = "got <b> & more;=1+1"
 
 
@@ -76,6 +77,10 @@ def _judgment(exercise: str, code: Code) -> Judgment:
     return Judgment(Verdict(exercise, outcome, SUMMARY))
 
 
+_parser = functools.cache(cli._parser)
+_load_lessons = functools.cache(reader.load_lessons)
+
+
 @functools.cache
 def _lessons(modules: tuple[str, ...]) -> list[Any]:
     return [reader.pristine_of(module) for module in modules]
@@ -98,6 +103,11 @@ class Run:
     def rows(self, name: str) -> list[list[str]]:
         with (self.out / name).open(encoding="utf-8", newline="") as file:
             return list(csv.reader(file))
+
+    def column(self, title: str = "lesson 00") -> dict[str, str]:
+        """Return one column of grades.csv, by learner."""
+        header, *rows = self.rows("grades.csv")
+        return {row[0]: row[header.index(title)] for row in rows} if title in header else {}
 
     def canvas(self, name: str = "canvas_00.csv") -> dict[str, str]:
         """Return the last mark of each row in a table for Canvas, by ID or else by name."""
@@ -137,27 +147,33 @@ def run(
     *flags: str,
     listed: str = "",
     changes: str = "",
-    place: str = "",
+    place: str | None = "",
     modules: tuple[str, ...] = MODULES,
 ) -> Run:
-    """Write the files into a folder of submissions, and grade that folder or the `place` inside it."""
+    """Write the files into a folder of submissions, and grade that folder or the `place` inside it.
+
+    With None as `place`, the command names no submissions.
+    """
     for name, data in files.items():
         (folder / "in" / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / "in" / name).write_bytes(data)
     out = folder / "out"
-    out.mkdir(exist_ok=True)
+    out.mkdir(parents=True, exist_ok=True)
     if changes:
         (out / "changes.csv").write_text(changes, "utf-8")
     if listed:
         (folder / "class.csv").write_text(listed, "utf-8")
         flags = (*flags, "--class", str(folder / "class.csv"))
-    arguments = cli._parser().parse_args(["grade", str(folder / "in" / place), "--out", str(out), *flags])
+    places = [] if place is None else [str(folder / "in" / place)]
+    arguments = _parser().parse_args(["grade", *places, "--out", str(out), *flags])
     arguments.modules = modules
     printed = io.StringIO()
     with (
         mock.patch.object(grade, "Pool", InProcessPool),
         mock.patch.object(grade, "_show", wraps=grade._show) as show,
         mock.patch.object(reader, "PRISTINE", _lessons(modules)),
+        mock.patch.object(grade, "load_lessons", _load_lessons),
+        mock.patch.object(grade, "fingerprint", lambda modules: COURSE),
         mock.patch.object(sandbox, "weaknesses", list),
         mock.patch.dict(os.environ),
         contextlib.redirect_stdout(printed),

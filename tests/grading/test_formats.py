@@ -1,7 +1,8 @@
 """Results folders and notebooks of earlier releases keep their marks, and those of newer releases are refused.
 
 The folders tests/releases/results_format_N were written by the `grade` commands of 6e69fdb (format 1, with
-``--changes table.csv``) and 998f4f2 (format 2). The submissions are those releases' notebooks without their text cells.
+``--changes table.csv``), 998f4f2 (format 2) and aa70063 (format 3). The submissions are those releases' notebooks
+without their text cells.
 """
 
 from __future__ import annotations
@@ -27,9 +28,9 @@ RELEASES = pathlib.Path(__file__).parents[1] / "releases"
 MODULES = tuple(module for module in catalogue.lesson_modules() if any(f".l{n}_" in module for n in ("00", "01", "12")))
 QUEUES = "12_work_queues.ipynb"
 HEADER = "learner,lesson,points,late,comment\n"
-SEEDS = {1: 41774, 2: 52885}
+SEEDS = {1: 41774, 2: 52885, 3: 63996}
 
-both_formats = pytest.mark.parametrize("version", SEEDS)
+all_formats = pytest.mark.parametrize("version", SEEDS)
 
 
 def old_folder(version, folder):
@@ -52,7 +53,7 @@ def regraded(folder, *flags):
     return run(folder, {}, *flags, modules=MODULES)
 
 
-@both_formats
+@all_formats
 def test_an_old_folder_keeps_its_seed_its_marks_and_its_files(version, tmp_path):
     before = old_folder(version, tmp_path)
     files = contents(tmp_path / "out")
@@ -62,13 +63,13 @@ def test_an_old_folder_keeps_its_seed_its_marks_and_its_files(version, tmp_path)
         assert (done.status, after["seed"], after["format"]) == (0, SEEDS[version], formats.RESULTS.current)
         assert after["learners"] == before["learners"]
         assert set(before) <= set(after)
-        assert "add --regrade" in done.printed and "in the earlier results" not in done.printed
+        assert "add --regrade" in done.printed and "No mark has changed." in done.printed
     assert set(files) <= set(contents(tmp_path / "out"))
     files.pop("changes.csv", None)
     assert contents(tmp_path / "out" / f"format-{version}") == files
 
 
-@both_formats
+@all_formats
 def test_the_real_grader_shows_an_old_verdict_with_its_evidence(version, tmp_path):
     old_folder(version, tmp_path)
     options = grade.Options(jobs=1, modules=MODULES)
@@ -77,19 +78,20 @@ def test_the_real_grader_shows_an_old_verdict_with_its_evidence(version, tmp_pat
     assert "questions were never answered" in (tmp_path / "out" / "learners" / "ben.html").read_text("utf-8")
 
 
-@both_formats
+@all_formats
 @pytest.mark.parametrize("flags", [["--regrade"], ["--learner", "ben"]], ids=" ".join)
 def test_an_old_verdict_is_replaced_on_request_and_the_changed_mark_is_reported(version, flags, tmp_path):
     old_folder(version, tmp_path)
     done = regraded(tmp_path, *flags)
-    assert done.points["ben"] == 6.5
-    assert "ben: had 4.5 of 5 points for lesson 00 in the earlier results, and has 6.5 of 5" in done.printed
+    assert "ben, 00: 4.5 of 5 -> 6.5 of 5 (waiting): the answers were judged again" in done.printed
+    assert "earn more than when you added 1.5 points" in regraded(tmp_path).printed
+    assert run(tmp_path, {}, changes=HEADER, modules=MODULES).points["ben"] == 5
     assert ("add --regrade" in done.printed) == (flags != ["--regrade"])
 
 
 def test_verdicts_survive_an_update_of_the_course_until_they_are_regraded(tmp_path, monkeypatch):
     assert run(tmp_path, {f"ann/{FIRST}": downloads.PARTLY}).points == {"ann": 3}
-    monkeypatch.setattr(grade, "fingerprint", lambda modules: "updated")
+    monkeypatch.setattr(downloads, "COURSE", "updated")
     monkeypatch.setattr(downloads, "OUTCOMES", {})
     kept = run(tmp_path, {})
     assert kept.points == {"ann": 3} and "judged 2 of the answers" in kept.printed
@@ -109,13 +111,30 @@ def test_the_first_releases_command_applies_its_table_once_and_writes_its_files(
     assert done.rows("canvas_12.csv")[1][-1] == "8.00"
 
 
-def test_old_exports_that_are_not_written_again_are_removed(tmp_path):
-    old_folder(1, tmp_path)
-    shutil.rmtree(tmp_path / "in" / "cy")
-    regraded(tmp_path)
-    left = contents(tmp_path / "out")
-    assert {"moodle_12.csv", "gradescope/cy.json", "learners/cy.html"}.isdisjoint(left)
-    assert "format-1/moodle_12.csv" in left
+@all_formats
+def test_an_old_folder_keeps_its_marks_and_decisions_without_its_submissions(version, tmp_path):
+    before = old_folder(version, tmp_path)
+    shutil.rmtree(tmp_path / "in")
+    done = run(tmp_path, {}, place=None, modules=MODULES)
+    assert (done.status, grades(tmp_path)["learners"]) == (0, before["learners"])
+    done = run(tmp_path, {f"late/di/{FIRST}": RIGHT}, place="late", modules=MODULES)
+    assert grades(tmp_path)["learners"][:3] == before["learners"]
+    assert [done.canvas()[name] for name in ("ada", "ben", "di")] == ["5.00", "4.50", "5.00"]
+    done = run(tmp_path, {f"v2/ada/{FIRST}": downloads.PARTLY, f"v2/ben/{FIRST}": RIGHT}, place="v2", modules=MODULES)
+    assert (done.canvas()["ada"], list(done.results.open)) == ("5.00", ["ben"])
+
+
+def test_the_options_of_an_old_run_are_recovered_from_its_marks(tmp_path):
+    before = old_folder(3, tmp_path)
+    ada, ben, cy = (learner["lessons"][0] for learner in before["learners"])
+    ada |= {"late": True, "points": 4.25}
+    ben["points"] = 5.17
+    ben["exercises"][0]["points"] = 0.67
+    cy["undecided"] = ["this may be another learner"]
+    (tmp_path / "out" / "grades.json").write_text(json.dumps(before))
+    done = run(tmp_path, {}, place=None, modules=MODULES)
+    assert grades(tmp_path)["learners"] == before["learners"]
+    assert "\nlate_percent = 15 " in (done.out / "term.toml").read_text()
 
 
 @pytest.mark.parametrize("step", ["shutil.copy2", "pathlib.Path.rename", "os.fsync", "os.replace"])
@@ -184,7 +203,7 @@ def test_a_notebook_is_not_marked_down_for_an_exercise_that_its_release_lacked(t
     assert tables.gradescope_results(ann)["score"] == total
     assert dict(zip(*done.rows("grades.csv")[:2], strict=True))["12.3"] == "EX"
     assert "a release that lacked 12.3" in done.printed
-    assert run(tmp_path, {}, "--only", "12.3", modules=MODULES).canvas("canvas_12.csv").keys() == {"bob"}
+    assert run(tmp_path / "new", files, "--only", "12.3", modules=MODULES).canvas("canvas_12.csv").keys() == {"bob"}
 
 
 @pytest.mark.parametrize("stamp", [None, 1, formats.NOTEBOOK.current])
@@ -270,11 +289,13 @@ def test_a_late_penalty_that_the_first_release_did_not_apply_needs_review_until_
     old_folder(1, tmp_path)
     (tmp_path / "in" / "ada" / FIRST).rename(tmp_path / "in" / f"ada_LATE_101_9001_{FIRST}")
     shutil.rmtree(tmp_path / "in" / "ada")
+    table = tmp_path / "out" / "grades.csv"
+    table.write_text(table.read_text().replace("ada,,", "ada,101,"))
     for _ in range(2):
         done = regraded(tmp_path, "--late-percent", "20", "--lesson", "00")
-        assert done.status == 1 and "had no late penalty in the earlier results" in done.printed
+        assert done.status == 1 and "would drop from 5 of 5 to 4 of 5" in done.printed
     with (tmp_path / "out" / "changes.csv").open("a") as changes:
         changes.write("101,00,,no,\n")
     done = regraded(tmp_path, "--late-percent", "20", "--lesson", "00")
-    assert "had no late penalty" not in done.printed
-    assert done.points["ada"] == 5
+    assert "would drop" not in done.printed
+    assert done.column()["ada"] == "5"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import datetime
+from labsupport.grading.policy.rules import Assignment, Policy, Rules
 import dataclasses
 
 import grading_course
@@ -10,7 +12,7 @@ import pytest
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.collect import Notebook, Refused, candidates
 from labsupport.grading.execution.orders import Judgment, Reply
-from labsupport.grading.gradebook import Gradebook, Options
+from labsupport.grading.gradebook import Filed, Folder, Gradebook
 from labsupport.grading.intake.instructor import Adjustments
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal, verdict_key
@@ -25,6 +27,14 @@ ANSWERS = [Assembled(id_) for id_ in RAN]
 
 def judge(verdicts, notebooks, pool):
     Judge(verdicts, timeout_s=300, cell_s=20).judge(notebooks, pool, progress=lambda done, of: None)
+
+
+def marked(verdicts, versions, **rules):
+    """Return the results of the learner who submitted these versions."""
+    assignment = Assignment.of("99", [LESSON.lesson], Rules(**rules))
+    gradebook = Gradebook(verdicts, Policy((assignment,)), Adjustments({}), datetime.datetime.now().astimezone())
+    [learner] = gradebook.results(Filed([(assignment, {versions[0].owner: Folder(versions)})])).learners
+    return learner
 
 
 class BusyPool:
@@ -58,27 +68,10 @@ def test_an_answer_that_timed_out_on_a_busy_machine_is_judged_again_alone(late, 
     notebook = Notebook(HandIn(Owner("ann")), "a.ipynb", "digest", "99", [], ANSWERS)
     pool = BusyPool(late)
     verdicts = Verdicts({"99": LESSON}, Journal(tmp_path), seed=7)
-    gradebook = Gradebook(verdicts, Options(), Adjustments({}))
     judge(verdicts, [notebook], pool)
-    (learner,) = gradebook.results({(notebook.owner, "99"): [notebook]}, [], [], [], []).learners
+    learner = marked(verdicts, [notebook])
     assert [mark.verdict.outcome.value for mark in learner.papers[0].marks] == outcomes
     assert pool.ran == ran
-
-
-def test_one_submission_of_another_lesson_adds_no_rows_for_other_learners(tmp_path):
-    other = dataclasses.replace(LESSON, lesson=dataclasses.replace(LESSON.lesson, notebook="98_other"))
-    class_ = [Owner(str(number)) for number in range(8)]  # The last learner has submitted nothing.
-    read = {
-        (who, lesson): [
-            Notebook(HandIn(who, reply=who.name, path="a.zip", member="m"), "a", who.name, lesson, [], ANSWERS)
-        ]
-        for who, lesson in zip(class_, ["98", *["99"] * 6], strict=False)
-    }
-    verdicts = Verdicts({"98": other, "99": LESSON}, Journal(tmp_path), seed=7)
-    gradebook = Gradebook(verdicts, Options(), Adjustments({}))
-    found = gradebook.results(read, [], class_, [], [])
-    lessons = {one.name: [paper.lesson.number for paper in one.papers] for one in found.learners}
-    assert lessons == {"0": ["98", "99"], **{name: ["99"] for name in "1234567"}}
 
 
 @pytest.mark.parametrize(("again", "points"), [("first", 4), ("second", 2)])
@@ -86,11 +79,10 @@ def test_a_late_resubmission_does_not_lower_the_mark(again, points, tmp_path):
     sent = [("first", HandIn(Owner("ann"))), (again, HandIn(Owner("ann"), late=True))]
     several = [Notebook(hand_in, f"{hand_in.late}", digest, "99", [], ANSWERS) for digest, hand_in in sent]
     verdicts = Verdicts({"99": LESSON}, Journal(tmp_path), seed=7)
-    gradebook = Gradebook(verdicts, Options(late_percent=80), Adjustments({}))
     judge(verdicts, several, BusyPool(0))
     if again == "second":  # The late version is also the better one.
         verdicts.journal.put(verdict_key("first", RAN[0], 7), Judgment(Verdict(RAN[0], Outcome.FAIL, "")))
-    (learner,) = gradebook.results(candidates(several, (), []), [], [], [], []).learners
+    learner = marked(verdicts, several, late_percent=80)
     assert (learner.points, learner.papers[0].late) == (points, False)
 
 
@@ -102,24 +94,3 @@ def test_an_identical_late_resubmission_keeps_the_originals_position_and_on_time
     ]
     (found,) = candidates(several, (), []).values()
     assert [(one.digest, one.hand_in.late) for one in found] == sent[:4]
-
-
-def test_an_unreadable_file_needs_review_in_the_lesson_of_its_archive(tmp_path):
-    other = dataclasses.replace(LESSON, lesson=dataclasses.replace(LESSON.lesson, notebook="98_other"))
-    ann, bob = Owner("ann"), Owner("bob")
-    read = {
-        (owner, lesson): [
-            Notebook(HandIn(owner, False, "", f"{lesson}.zip", "a"), "a", owner.name + lesson, lesson, [], ANSWERS)
-        ]
-        for owner, lesson in [(ann, "98"), (ann, "99"), (bob, "99")]
-    }
-    page = Refused(HandIn(bob, False, "", "98.zip", "bob.html"), "bob.html", "it is a web page")
-    verdicts = Verdicts({"98": other, "99": LESSON}, Journal(tmp_path), seed=7)
-    gradebook = Gradebook(verdicts, Options(), Adjustments({}))
-    judge(verdicts, [one for (one,) in read.values()], BusyPool(0))
-    found = gradebook.results(read, [page], [ann, bob], [], [])
-    assert found.open == {"bob": ["bob.html: it is a web page"]}
-    assert [(one.name, *(paper.points for paper in one.papers)) for one in found.learners] == [
-        ("ann", 4, 4),
-        ("bob", 0, 4),
-    ]

@@ -156,7 +156,7 @@ def test_an_unmatched_submission_holds_back_the_zeros_until_it_is_assigned(tmp_p
     assert done.canvas() == {"ben": "3.00"}
     done = run(tmp_path, files, listed=listed, changes=f"{BELONGS_TO}laptop,,,ada quill\n")
     assert (done.points, done.status) == ({"Ada Quill": 5, "ben": 3, "cy": 0}, 0)
-    done = run(tmp_path, files, listed=listed, changes=f"{BELONGS_TO}laptop,00,0,\n")
+    done = run(tmp_path, files, "--accept", listed=listed, changes=f"{BELONGS_TO}laptop,00,0,\n")
     assert (done.points, done.status) == ({"laptop": 5, "Ada Quill": 0, "ben": 3, "cy": 0}, 0)
     with pytest.raises(LearnerError, match="assigns a submission to Eve"):
         run(tmp_path, files, listed=listed, changes=f"{BELONGS_TO}laptop,,,Eve\n")

@@ -79,7 +79,7 @@ def test_a_stray_notebook_erases_no_mark_of_an_earlier_lesson(others_attach, tmp
 
 def test_the_combined_table_has_no_empty_mark(tmp_path):
     files = {f"{name}/{FIRST}": RIGHT for name in "abc"} | {f"{name}/{SECOND}": RIGHT_SECOND for name in "ab"}
-    done = run(tmp_path, files)
+    done = run(tmp_path, files | {f"c/{SECOND}": b""})
     assert [[row[0], *row[5:]] for row in done.rows("canvas.csv")[2:]] == [[name, "5.00", "10.00"] for name in "ab"]
     assert "canvas.csv leaves out" in done.printed and done.canvas()["c"] == "5.00"
 
@@ -328,7 +328,7 @@ def test_an_undecided_mark_reaches_no_lms(data, line, is_decided, tmp_path):
 
 def test_regrading_removes_a_now_undecided_mark_from_the_exports(tmp_path):
     name = f"ada_1_11_{FIRST}"
-    assert run(tmp_path, {name: RIGHT}).canvas() == {"1": "5.00"}
+    assert run(tmp_path, {name: PARTLY}).canvas() == {"1": "3.00"}
     done = run(tmp_path, {name: UNJUDGED})
     assert done.canvas() == done.canvas("canvas.csv") == {} and not (done.out / "feedback_00.zip").exists()
 

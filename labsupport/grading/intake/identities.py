@@ -50,13 +50,15 @@ class _Source(NamedTuple):
 class _Result:
     """The class list entries that best match a name.
 
-    `match` is None if the LMS's user ID or the instructor has identified the learner.
+    `match` is None if the LMS's user ID or the instructor has identified the learner. `has_left` is true if only an
+    earlier class list has the learner.
     """
 
     entries: Sequence[Entry] = ()
     match: Match | None = None
     is_group: bool = False
     doubt: str = ""
+    has_left: bool = False
 
     @property
     def learner(self) -> Entry | None:
@@ -64,11 +66,14 @@ class _Result:
         return self.entries[0] if len(self.entries) == 1 and not self.is_group and not self.doubt else None
 
 
-def identify(files: Sequence[HandIn], roster: Roster, assigned: Mapping[str, str]) -> Identified:
+def identify(
+    files: Sequence[HandIn], roster: Roster, assigned: Mapping[str, str], earlier: Mapping[str, Sequence[Roster]]
+) -> Identified:
     """Match every submitted file with the learner or group that it belongs to.
 
     Args:
         assigned: The instructor's decisions: for the name on a submission, the learner that it belongs to.
+        earlier: The class lists that each download was graded with, by `HandIn.export`, the latest first.
 
     Raises:
         LearnerError: A decision names an unknown learner.
@@ -85,16 +90,24 @@ def identify(files: Sequence[HandIn], roster: Roster, assigned: Mapping[str, str
     owners = _across_downloads(sources)
     results: dict[_Source, _Result] = {}
     expected: dict[Entry, Owner] = {}
+    former: dict[tuple[str, ...], Owner] = {}
     if roster:
-        results = {source: _look_up(source.owner, lms, roster) for source, lms in sources.items()}
+        results = {
+            source: _look_up_in_term(source.owner, lms, roster, earlier.get(source.export, ()))
+            for source, lms in sources.items()
+        }
         for source, target in targets.items():
-            results[source] = _Result([_the_one(roster.index, target, "on the class list")])
+            results[source] = _Result([the_one(roster.index, target, "on the class list")])
         namesakes = _settle_namesakes(results)
         _doubt_collisions(results)
         expected = _expected([entry for entry in roster.entries if entry not in namesakes], results, owners)
         for source, result in results.items():
             if result.learner:
                 owners[source] = expected.get(result.learner, source.owner)
+                if result.has_left:
+                    owners[source] = former.setdefault(
+                        _person(result.learner), Owner(result.learner.name, result.learner.id)
+                    )
             elif result.is_group:
                 owners[source] = Owner(source.owner.name, listed=tuple(result.entries), is_group=True)
             elif result.doubt:
@@ -105,7 +118,7 @@ def identify(files: Sequence[HandIn], roster: Roster, assigned: Mapping[str, str
         others = NameIndex[Owner]()
         for source in sources.keys() - targets.keys():
             others.add(owners[source], owners[source].name, [owners[source].id])
-        owners |= {source: _the_one(others, target, "in the submissions") for source, target in targets.items()}
+        owners |= {source: the_one(others, target, "in the submissions") for source, target in targets.items()}
     shown = told_apart([*expected.values(), *owners.values()])
 
     def completed(file: HandIn) -> HandIn:
@@ -149,7 +162,8 @@ def _target(owner: Owner, assigned: Mapping[str, str]) -> str:
     return next((assigned[name] for name in names if name in assigned), "")
 
 
-def _the_one(index: NameIndex[T], name: str, where: str) -> T:
+def the_one(index: NameIndex[T], name: str, where: str) -> T:
+    """Return the one learner whom a belongs_to cell names, or raise `LearnerError`."""
     _, found = index.find(name, Match.WORD_ORDER)
     if len(found) != 1:
         raise LearnerError(
@@ -178,6 +192,30 @@ def _across_downloads(sources: Mapping[_Source, LmsName | None]) -> dict[_Source
                 owner = first.setdefault((lms.system, owner.name), owner)
         owners[source] = owner
     return owners
+
+
+def _person(entry: Entry) -> tuple[str, ...]:
+    return entry.name, *(entry.aliases or [entry.id])
+
+
+def _look_up_in_term(owner: Owner, lms: LmsName | None, roster: Roster, earlier: Sequence[Roster]) -> _Result:
+    """Match a submission with the current class list, through an earlier list where only that one can identify it.
+
+    Groups change, learners leave, and each Moodle worksheet has its own participant numbers.
+    """
+    current = _look_up(owner, lms, roster)
+    for old in earlier:
+        if current.learner and (old is roster or not old.worksheet):
+            break
+        result = _look_up(owner, lms, old)
+        if result.doubt:
+            continue
+        if entries := list(filter(None, map(roster.counterpart, result.entries))):
+            return dataclasses.replace(result, entries=entries)
+        # Without an ID, a corrected spelling looks like one learner who has left and another who has joined.
+        if result.learner and current.doubt and (result.learner.id or all(map(old.counterpart, roster.entries))):
+            return dataclasses.replace(result, has_left=True)
+    return current
 
 
 def _look_up(owner: Owner, lms: LmsName | None, roster: Roster) -> _Result:

@@ -6,30 +6,46 @@
     Jo Roe,12.2,0,,,
     jd_laptop,,,,,Jane Doe
 
-`learner` is a name or an ID from the results. `lesson` is a lesson, an exercise, or empty for all lessons. `points` are
-added to the mark; 0 confirms it unchanged, and EX excuses the learner. The optional column `belongs_to` assigns a
-submission to another learner. docs/lms.md describes the file for instructors.
+`learner` is a name or an ID from the results. `lesson` is an assignment, a lesson, an exercise, or empty for all of
+them. `points` are added to the mark; 0 confirms it unchanged, and EX excuses the learner. The optional columns are
+`belongs_to`, `due` and `submitted`. docs/lms.md describes the file for instructors.
+
+A decision belongs to the work that the instructor had seen when the line was written. `Adjustments.bound` records that
+work, and the line stops applying when the learner submits something else. Excuses, extensions and general comments are
+about the learner, so they always apply.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import datetime
+import json
 import re
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from labsupport.errors import LearnerError
+from labsupport.files import write_atomically
+from labsupport.grading import dates
 from labsupport.grading.intake import spreadsheets
 from labsupport.grading.intake.names import Match, NameIndex, letters, printable
 from labsupport.grading.intake.spreadsheets import Row, Table
-from labsupport.grading.intake.submissions import Owner
+from labsupport.grading.intake.submissions import HandIn, Owner
+from labsupport.grading.policy.rules import Policy
 
 CHANGES = "changes.csv"
 WORKBOOK = "changes.xlsx"
 HEADER = "learner,lesson,points,late,comment\n"
-KNOWN_COLUMNS = ("learner", "lesson", "points", "late", "comment", "belongs_to")
+KNOWN_COLUMNS = ("learner", "lesson", "points", "late", "comment", "belongs_to", "due", "submitted")
 COLUMNS = {letters(name): name for name in KNOWN_COLUMNS}
-COLUMNS |= {"student": "learner", "exercise": "lesson", "comments": "comment"}
+COLUMNS |= {
+    "student": "learner",
+    "exercise": "lesson",
+    "assignment": "lesson",
+    "comments": "comment",
+    "extension": "due",
+}
 LATE = dict.fromkeys(("yes", "y", "true", "1", "late", "x", "ja", "wahr", "oui", "vrai"), True)
 LATE |= dict.fromkeys(("no", "n", "false", "0", "nein", "falsch", "non", "faux"), False)
 EXCUSED = ("ex", "excused")
@@ -46,7 +62,13 @@ class Adjustment:
         points: The points to add. They may be negative.
         late: Overrides the lateness that the LMS reports.
         confirmed: Whether the instructor accepts the mark as it is.
-        excused: Whether the learner is excused from the lesson.
+        excused: Whether the learner is excused from the lesson or exercise.
+        due: The learner's own deadline, or the time that is added to the assignment's.
+        submitted: When the work was submitted.
+        is_remark: Whether the comment is about the learner or the lateness, and not about the work.
+        lapsed: The lines that no longer apply, because they were written for other work, each with its points.
+        lines: The keys of the lines that apply and are more than a comment.
+        rulings: Those of `lines` that set points or lateness. An extension or a waiver is no consent to a lower mark.
     """
 
     points: float = 0.0
@@ -54,13 +76,40 @@ class Adjustment:
     comment: str = ""
     confirmed: bool = False
     excused: bool = False
+    due: datetime.datetime | datetime.timedelta | None = None
+    submitted: datetime.datetime | None = None
+    is_remark: bool = dataclasses.field(default=False, compare=False)
+    lapsed: tuple[tuple[str, float], ...] = ()
+    rulings: tuple[str, ...] = dataclasses.field(default=(), compare=False)
+    lines: tuple[str, ...] = dataclasses.field(default=(), compare=False)
 
     def __bool__(self) -> bool:
-        """Return whether this change counts as the instructor's decision on a mark that needs review.
+        """Return whether this change counts as the instructor's decision on a mark that needs review."""
+        return bool(self.points or self.confirmed or self.excused or (self.comment and not self.is_remark))
 
-        A comment does not count if it only explains why the submission was or was not late.
-        """
-        return bool(self.points or self.confirmed or self.excused or (self.comment and self.late is None))
+
+NO_CHANGE = Adjustment()
+
+
+class Work(NamedTuple):
+    """What a learner has submitted for one assignment. Each string is a `HandIn.work`.
+
+    Attributes:
+        present: The work on record.
+        seen: The work in the previous results, or None if those had no such mark.
+        version: The one version whose lateness is wanted.
+        groups: The groups that submitted it.
+        is_reconfirmed: Whether the instructor has extended the earlier decisions to the present work.
+    """
+
+    present: frozenset[str] = frozenset()
+    seen: frozenset[str] | None = None
+    version: str = ""
+    groups: tuple[str, ...] = ()
+    is_reconfirmed: bool = False
+
+
+NO_WORK = Work()
 
 
 class Adjustments:
@@ -74,7 +123,8 @@ class Adjustments:
             lesson replaces it.
 
     Attributes:
-        assigned: Maps the name on a submission to the learner who submitted it.
+        authors: Maps the name on a submission and a scope to the learners who wrote it.
+        bound: The work that each line was written for, according to earlier runs.
         warnings: The columns of the table that were ignored.
         unresolved: The ignored columns that may hold points.
     """
@@ -88,7 +138,10 @@ class Adjustments:
         self._used: set[tuple[str, str]] = set()
         self._spellings: dict[Owner, list[str]] | None = None
         self._ambiguous: set[str] = set()
-        self.assigned: dict[str, str] = {}
+        self._of_groups: dict[str, list[str]] = {}
+        self._newly_bound: dict[str, set[str]] = {}
+        self.authors: dict[tuple[str, str], list[str]] = {}
+        self.bound: Mapping[str, Collection[str]] = {}
         self.warnings: list[str] = []
         self.unresolved: list[str] = []
 
@@ -96,36 +149,109 @@ class Adjustments:
         """Match each line of the instructor's table of changes with the learner that the line names.
 
         Args:
-            owners: All learners in the results, each with the names that they submitted under.
+            owners: All learners in the results, each with the names and LMS numbers that they submitted under.
         """
         index = NameIndex[Owner]()
+        former = NameIndex[Owner]()
         for owner, other_names in owners.items():
             aliases = [alias for entry in owner.listed if not owner.is_group for alias in entry.aliases]
-            index.add(owner, owner.name, [owner.id, *other_names, *aliases])
+            index.add(owner, owner.name, [owner.id, *aliases])
+            former.add(owner, "", other_names)
         self._spellings = {}
+        self._of_groups = {}
         for name in dict.fromkeys(name for name, _ in self._found):
-            _, matches = index.find(name, Match.ACCENTS)
+            matches = index.find(name, Match.ACCENTS)[1] or former.matching(name, Match.ALIAS)
             if len(matches) == 1:
                 self._spellings.setdefault(matches[0], []).append(name)
             elif matches:
                 self._ambiguous.add(name)
+            else:
+                self._of_groups.setdefault(letters(name), []).append(name)
 
-    def of(self, owner: Owner, *scopes: str) -> Adjustment:
+    @property
+    def sole_authors(self) -> dict[str, str]:
+        """The author of each submitter's files, where belongs_to names one learner for all lessons."""
+        return {name: authors[0] for (name, scope), authors in self.authors.items() if not scope and len(authors) == 1}
+
+    def authors_of(self, file: HandIn, *scopes: str) -> Sequence[str]:
+        """Return the learners whom belongs_to names for a file, in the first of `scopes` that has a line."""
+        number = file.lms.id if file.lms else ""
+        names = [f"{file.submitted_as} ({number})", file.submitted_as, number, file.owner.name]
+        keys = [(name, scope) for scope in scopes for name in names if (name, scope) in self.authors]
+        return self.authors[keys[0]] if keys else ()
+
+    def lessons(self, owner: Owner) -> set[str]:
+        """Return the lessons for which the table has a decision on a learner."""
+        names = (self._spellings or {}).get(owner, ())
+        return {scope.partition(".")[0] for (name, scope), change in self._found.items() if change and name in names}
+
+    def of(self, owner: Owner, *scopes: str, work: Work = NO_WORK) -> Adjustment:
         """Return the sum of the instructor's changes to a learner's marks for these lessons or exercises.
 
         If several changes say whether the submission was late, the first one applies.
         """
         names = dict.fromkeys([owner.name, owner.id]) if self._spellings is None else self._spellings.get(owner, ())
-        keys = [(name, scope) for scope in scopes for name in names if (name, scope) in self._found]
+        shared = [name for group in work.groups for name in self._of_groups.get(letters(group), ())]
+        keys = [(name, scope) for scope in scopes for name in (*names, *shared) if (name, scope) in self._found]
+        if not keys:
+            return NO_CHANGE
         self._used.update(keys)
-        found = [self._found[key] for key in (keys if self._adds_up else keys[:1])]
+        found = [self._applied(key, work) for key in (keys if self._adds_up else keys[:1])]
         return Adjustment(
             points=sum(one.points for one in found),
             late=next((one.late for one in found if one.late is not None), None),
             comment="; ".join(one.comment for one in found if one.comment),
             confirmed=any(one.confirmed for one in found),
             excused=any(one.excused for one in found),
+            due=next((one.due for one in found if one.due is not None), None),
+            submitted=next((one.submitted for one in found if one.submitted), None),
+            is_remark=all(one.is_remark for one in found if one.comment),
+            lapsed=tuple(line for one in found for line in one.lapsed),
+            rulings=tuple(line for one in found for line in one.rulings),
+            lines=tuple(line for one in found for line in one.lines),
         )
+
+    def _applied(self, key: tuple[str, str], work: Work) -> Adjustment:
+        """Return the part of one line that applies to `work`."""
+        name, scope = key
+        change = self._found[key]
+        on_points, on_time = self._keys(key)
+        lines = [f"{name}, {scope}: {change.due}, {change.excused}"] if change.due or change.excused else []
+        if change and not change.excused:
+            # A deduction cannot have been meant for a learner who had submitted nothing.
+            is_for_present = work.seen is None or (not work.seen and change.points < 0)
+            if not work.present <= self._covered(on_points, work.present if is_for_present else work.seen or (), work):
+                lapsed = (f"the line for {name} and {scope or 'all lessons'} in {self._file_name}", change.points)
+                change = dataclasses.replace(change, points=0.0, confirmed=False, comment="", lapsed=(lapsed,))
+            elif change.points or change.confirmed:
+                lines.append(on_points)
+        if change.submitted or change.late is not None:
+            lines.append(on_time)
+            if scope and work.version and work.version not in self._covered(on_time, work.present, work):
+                change = dataclasses.replace(change, submitted=None, late=change.late or None)
+        rulings = [line for line in lines if line == on_points or (line == on_time and (change.late or change.submitted))]
+        return dataclasses.replace(change, lines=tuple(lines), rulings=tuple(rulings))
+
+    def _covered(self, key: str, first: Collection[str], work: Work) -> set[str]:
+        """Return the work that a line applies to. A new line is bound to the work `first`."""
+        covered = self._newly_bound.setdefault(key, set(self.bound.get(key, ())))
+        if key not in self.bound:
+            covered.update(first)
+        if work.is_reconfirmed:
+            covered.update(work.present)
+        return covered
+
+    def _keys(self, key: tuple[str, str]) -> tuple[str, str]:
+        """Return the identities of a line's decisions on points and on time. Rewording a reason awards nothing anew."""
+        change = self._found[key]
+        points = change.points or [change.confirmed, change.comment]
+        return json.dumps([*key, points]), json.dumps([*key, change.late, str(change.submitted)])
+
+    @property
+    def bindings(self) -> dict[str, tuple[str, ...]]:
+        """The value of `bound` for the next run."""
+        known = {**self.bound, **self._newly_bound}
+        return {key: tuple(sorted(known[key])) for line in self._found for key in self._keys(line) if key in known}
 
     @property
     def unused(self) -> dict[str, str]:
@@ -144,20 +270,22 @@ class Adjustments:
         return messages
 
 
-def read_changes(folder: Path, named: Path | None = None) -> Adjustments:
+def read_changes(folder: Path, named: Path | None = None, policy: Policy | None = None) -> Adjustments:
     """Read the instructor's changes to marks from a results folder. If it has no changes.csv, create an empty one.
 
     Args:
         named: A table to read instead. It keeps the rules of the first release, which had only this option: a line for
             one lesson replaces a line for all lessons, and a repeated line replaces the earlier one.
+        policy: Supplies the time zone and the names of the assignments.
 
     Raises:
         LearnerError: The file cannot be read, or a line is not understood.
     """
+    policy = policy or Policy()
     path = folder / CHANGES
     if not path.exists() or not path.stat().st_size:
         folder.mkdir(parents=True, exist_ok=True)
-        path.write_text(HEADER, "utf-8")
+        write_atomically(path, HEADER)
     table = _table(path)
     if (folder / WORKBOOK).exists():
         if table.rows:
@@ -165,17 +293,18 @@ def read_changes(folder: Path, named: Path | None = None) -> Adjustments:
         path = folder / WORKBOOK
         table = _table(path)
     if named is None or named.resolve() == path.resolve():
-        return _parsed(path, table, adds_up=named is None)
-    changes = _parsed(named, _table(named), adds_up=False)
+        return _parsed(path, table, policy, adds_up=named is None)
+    changes = _parsed(named, _table(named), policy, adds_up=False)
     if table.rows:
         changes.warnings.append(f"{path.name} in the results folder was ignored, because --changes names {named.name}.")
     return changes
 
 
-def _parsed(path: Path, table: Table, adds_up: bool) -> Adjustments:
+def _parsed(path: Path, table: Table, policy: Policy, adds_up: bool) -> Adjustments:
     columns = _columns(path, table)
     found: dict[tuple[str, str], Adjustment] = {}
     changes = Adjustments(found, path.name, adds_up)
+    assignments = {one.name.casefold(): one.name for one in policy.assignments}
     for row in table.rows:
         where = f"{path}, line {row.line}"
         cells = _cells(where, table, row, columns)
@@ -184,10 +313,11 @@ def _parsed(path: Path, table: Table, adds_up: bool) -> Adjustments:
             continue
         if not learner:
             raise LearnerError(f"{where} names no learner.", do="write a name or an ID in the first column")
-        scope = _scope(where, cells["lesson"])
-        change = _adjustment(where, cells, is_exercise="." in scope)
+        scope = assignments.get(cells["lesson"].casefold()) or _scope(where, cells["lesson"])
+        change = _adjustment(where, cells, scope, policy.time_zone)
         if cells["belongs_to"]:
-            changes.assigned[learner] = cells["belongs_to"]
+            authors = filter(None, map(str.strip, cells["belongs_to"].split(";")))
+            changes.authors.setdefault((learner, scope.partition(".")[0]), []).extend(authors)
             if change == Adjustment():
                 continue
         if (learner, scope) in found:
@@ -247,14 +377,14 @@ def _scope(where: str, text: str) -> str:
     found = LESSON.fullmatch(text)
     if not found:
         raise LearnerError(
-            f"{where}: {text!r} is not a lesson or an exercise.",
+            f"{where}: {text!r} is not a lesson or an exercise, and term.toml has no such assignment.",
             cause="a spreadsheet turned the number into a date, or a name contains a comma and has no quotation marks",
             do="write a lesson such as 12 or an exercise such as 12.1, and format the column as text",
         )
     return ".".join(filter(None, [found["lesson"].zfill(2), found["exercise"]]))
 
 
-def _adjustment(where: str, cells: Mapping[str, str], is_exercise: bool) -> Adjustment:
+def _adjustment(where: str, cells: Mapping[str, str], scope: str, zone: datetime.tzinfo | None) -> Adjustment:
     excused = cells["points"].lower() in EXCUSED
     points = 0.0 if excused else spreadsheets.number(cells["points"].lstrip("'") or "0")
     if points is None:
@@ -262,8 +392,23 @@ def _adjustment(where: str, cells: Mapping[str, str], is_exercise: bool) -> Adju
     late = cells["late"].lower()
     if late and late not in LATE:
         raise LearnerError(f"{where}: late is {cells['late']!r}.", do="write yes or no, or leave the cell empty")
-    if is_exercise and (late or excused):
-        what = "lateness" if late else "an excuse"
-        raise LearnerError(f"{where}: {what} applies to a lesson, not to a single exercise.", do="name the lesson")
+    is_about_time = bool(late or cells["due"] or cells["submitted"])
+    if "." in scope and is_about_time:
+        raise LearnerError(f"{where}: lateness applies to a lesson, not to a single exercise.", do="name the lesson")
+    extension = dates.duration(cells["due"])
+    due = _moment(where, cells["due"], zone) if extension is None else extension
+    submitted = _moment(where, cells["submitted"], zone)
+    if not scope and (submitted or isinstance(due, datetime.datetime)):
+        raise LearnerError(f"{where}: a date applies to one assignment.", do="name it in the column lesson")
     confirmed = bool(cells["points"]) and not points and not late and not excused
-    return Adjustment(points, LATE.get(late), cells["comment"], confirmed, excused)
+    is_remark = is_about_time or not scope
+    return Adjustment(points, LATE.get(late), cells["comment"], confirmed, excused, due, submitted, is_remark)
+
+
+def _moment(where: str, text: str, zone: datetime.tzinfo | None) -> datetime.datetime | None:
+    date = text.removesuffix(" 00:00:00")  # A workbook adds this time to a date that has none.
+    try:
+        return dates.moment(date, zone) if text else None
+    except ValueError as error:
+        do = f"write a date such as {dates.EXAMPLE}; an extension can also be a duration such as 2 days"
+        raise LearnerError(f"{where}: {text!r} {error}.", do=do) from None

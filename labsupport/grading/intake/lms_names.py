@@ -29,9 +29,12 @@ CANVAS = re.compile(
     r"_(?:(?P<attachment>\d+)_|(?=(?:link|text)\.html$))(?P<file>.+)"  # A URL or a text entry has no file ID.
 )
 MOODLE = re.compile(r"(?P<name>.+?)(?:_(?P<id>\d+))?_assignsubmission_(?:file|onlinetext)_?(?P<file>.*)")
-BLACKBOARD = re.compile(r"(?P<head>.+?_.+?)_[^\W\d_]+_\d{4}(?:-\d\d){5}(?:_(?P<file>.+)|\.txt)")
+BLACKBOARD = re.compile(
+    r"(?P<head>.+?_.+?)_[^\W\d_]+_(?P<day>\d{4}-\d\d-\d\d)-(?P<time>\d\d-\d\d-\d\d)(?:_(?P<file>.+)|\.txt)"
+)
 BRIGHTSPACE = re.compile(
-    r"(?P<id>\d+)-\d+ - (?:(?P<username>\S*\d\S*) - )?(?P<name>.+?) ?- (?:(?! - ).)*?\b20\d\d\b.*?(?: - (?P<file>.+))?"
+    r"(?P<id>\d+)-\d+ - (?:(?P<username>\S*\d\S*) - )?(?P<name>.+?) ?- "
+    r"(?P<time>(?:(?! - ).)*?\b20\d\d\b.*?)(?: - (?P<file>.+))?"
 )
 DATE = re.compile(r"20\d\d_(?:0[1-9]|1[0-2])_[0-3]\d(?!\d)|20\d\d(?:0[1-9]|1[0-2])[0-3]\d_[0-2]\d[0-5]\d")
 GROUP_NAME = re.compile(r"(?:^|\s)(?:team|group|gruppe|groupe|grupo|gruppo|groep|[eé]quipe|equipo)(?:\b|\d)", re.I)
@@ -58,6 +61,7 @@ class LmsName:
         username: A username that is given in addition to the name.
         is_receipt: Whether the LMS generated this file to describe an attempt.
         doubt: Why the name may have been split in the wrong place, or an empty string.
+        time: The local time of submission, for `dates.moment`, or an empty string.
     """
 
     system: System
@@ -70,6 +74,7 @@ class LmsName:
     is_group: bool = False
     is_receipt: bool = False
     doubt: str = ""
+    time: str = ""
 
 
 def parse(names: Collection[str], lessons: Collection[str], roster: Roster) -> dict[str, LmsName]:
@@ -119,7 +124,11 @@ def _moodle(matches: Sequence[re.Match[str]]) -> dict[str, LmsName]:
 
 
 def _brightspace(match: re.Match[str]) -> LmsName:
-    return LmsName(System.BRIGHTSPACE, printable(match["name"]), match["id"], username=match["username"] or "")
+    # A file name cannot hold a colon, so 9:15 appears as "915" or "9_15".
+    time = re.sub(r"(?i) (\d\d?)[_.]?(\d\d)(\s*[AP]M)?$", r" \1:\2\3", match["time"])
+    return LmsName(
+        System.BRIGHTSPACE, printable(match["name"]), match["id"], username=match["username"] or "", time=time
+    )
 
 
 def _blackboard(matches: Sequence[re.Match[str]], lessons: Collection[str], roster: Roster) -> dict[str, LmsName]:
@@ -134,7 +143,8 @@ def _blackboard(matches: Sequence[re.Match[str]], lessons: Collection[str], rost
         listed = [ending for ending in endings if roster.index.find(ending, Match.ACCENTS)[1]]
         after_title = [head.partition(f"{title}_")[2] for title in (shared, *lessons) if title]
         username = next(filter(None, [*listed, *after_title, *endings]))
-        found[match.string] = LmsName(System.BLACKBOARD, printable(username), is_receipt=not match["file"])
+        time = f"{match['day']} {match['time'].replace('-', ':')}"
+        found[match.string] = LmsName(System.BLACKBOARD, printable(username), is_receipt=not match["file"], time=time)
     return found
 
 

@@ -29,7 +29,7 @@ class Work(NamedTuple):
 
 
 def doubts(works: Sequence[Work], lessons: Collection[str]) -> dict[Owner, str]:
-    """Return the submitters whose identity the instructor must confirm, each with the reason.
+    """Return the submitters in one download whose identity the instructor must confirm, each with the reason.
 
     Args:
         lessons: The names of the lessons' notebooks, without the extension.
@@ -40,7 +40,7 @@ def doubts(works: Sequence[Work], lessons: Collection[str]) -> dict[Owner, str]:
             by_owner.setdefault(work.hand_in.owner, []).append(work)
     unlisted = {owner: theirs for owner, theirs in by_owner.items() if not owner.listed}
     with_names = {work.hand_in.export for work in works if not work.hand_in.is_unnamed}
-    found = dict(_split_by_spelling(unlisted)) | dict(_split_by_lesson(unlisted))
+    found = dict(_split_by_lesson(unlisted))
     for owner, theirs in by_owner.items():
         if owner.listed:
             doubt = _in_several_places([work for work in theirs if not work.hand_in.lms], lessons)
@@ -50,6 +50,15 @@ def doubts(works: Sequence[Work], lessons: Collection[str]) -> dict[Owner, str]:
         if doubt:
             found[owner] = doubt
     return found
+
+
+def across_downloads(works: Sequence[Work]) -> dict[Owner, str]:
+    """Return the unlisted submitters who may be one learner under two spellings, each with the reason."""
+    unlisted: dict[Owner, list[Work]] = {}
+    for work in works:
+        if not work.hand_in.is_assigned and not work.hand_in.owner.listed:
+            unlisted.setdefault(work.hand_in.owner, []).append(work)
+    return dict(_split_by_spelling(unlisted))
 
 
 def _by_lesson(works: Sequence[Work]) -> list[list[Work]]:

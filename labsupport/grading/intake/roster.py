@@ -18,7 +18,7 @@ from pathlib import Path
 
 from labsupport.errors import LearnerError
 from labsupport.grading.intake import spreadsheets
-from labsupport.grading.intake.names import NameIndex, alias_key, letters, printable
+from labsupport.grading.intake.names import Match, NameIndex, alias_key, letters, printable
 from labsupport.grading.intake.spreadsheets import Row, Table
 
 
@@ -137,6 +137,36 @@ class Roster:
     def members(self, group: str) -> Sequence[Entry]:
         """Return the members of a group. The result is empty if the list has no such group."""
         return self._by_group.get(letters(group), ())
+
+    def counterpart(self, entry: Entry) -> Entry | None:
+        """Return this list's entry for a learner on another class list of the term, or None."""
+        numbered = self.with_id(entry.id)
+        if numbered and numbered.name == entry.name:
+            return numbered
+        for alias in entry.aliases:
+            if len(found := self.index.matching(alias, Match.ALIAS)) == 1:
+                return found[0]
+        _, found = self.index.find(entry.name, Match.WORD_ORDER)
+        if numbered and not self.worksheet and not found:
+            return numbered
+        is_namesake = len(found) == 1 and found[0].aliases and entry.aliases
+        return found[0] if len(found) == 1 and not is_namesake else None
+
+    @functools.cached_property
+    def groups(self) -> list[list[Entry]]:
+        """The members of each group in the list's group column."""
+        return list(self._by_group.values()) if _columns(self.header, GROUP) else []
+
+    def submitted(self, entry: Entry) -> str:
+        """Return a worksheet's cell "Last modified (submission)" for a learner, or an empty string."""
+        return entry.row.cell(self._submitted_column).strip("-")
+
+    @functools.cached_property
+    def _submitted_column(self) -> int | None:
+        if not self.worksheet:
+            return None
+        between = range(self.worksheet.grade_column or 0, self.worksheet.modified_column or 0)
+        return next((column for column in between if re.search("[(（]", self.header[column])), None)
 
     @functools.cached_property
     def _by_id(self) -> dict[str, Entry]:

@@ -17,6 +17,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
+import datetime
 import os
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -100,6 +101,12 @@ class HandIn:
         is_unmatched: Whether it may belong to a learner on the class list who seems to have submitted nothing.
         is_assigned: Whether the instructor has named its submitter in changes.csv.
         submitted_as: The name in its path, which may be spelled differently from `owner.name`.
+        time: When it was submitted, according to the LMS or the instructor.
+        needs_time: Whether the LMS states a time that cannot be read, or that belongs to earlier work.
+        is_shared: Whether it counts for `owner` as the work of a partner or a group.
+        source: The ID of its download in the term's record.
+        id: The ID of one notebook or unreadable file in it, as submissions.csv shows it.
+        work: Identifies the contents of that notebook or file. A decision belongs to such work.
     """
 
     owner: Owner
@@ -116,6 +123,12 @@ class HandIn:
     is_unmatched: bool = False
     is_assigned: bool = False
     submitted_as: str = ""
+    time: datetime.datetime | None = None
+    needs_time: bool = False
+    is_shared: bool = False
+    source: str = ""
+    id: str = dataclasses.field(default="", compare=False)
+    work: str = dataclasses.field(default="", compare=False)
 
     @property
     def export(self) -> str:
@@ -169,7 +182,7 @@ def find(
     for place in dict.fromkeys(places):
         path = Path(place)
         if path.is_dir():
-            files = [_File(name.parts, str(path / name)) for name in sorted(_files(path, ignored))]
+            files = [_File(name.parts, str(path / name)) for name in sorted(files_in(path, ignored))]
             roots.setdefault(path.resolve(), []).extend(files)
         elif not path.exists():
             raise LearnerError(f"There is no file or folder {place}.", do="pass the path of the submissions")
@@ -435,7 +448,7 @@ def _shortened(name: str) -> str:
     return name if len(name) <= MAX_NAME_LENGTH else name[: MAX_NAME_LENGTH // 2] + name[-MAX_NAME_LENGTH // 2 :]
 
 
-def _files(folder: Path, ignored: Path | None) -> Iterator[Path]:
+def files_in(folder: Path, ignored: Path | None) -> Iterator[Path]:
     """Yield the relative path of every file in a folder. A link to a folder counts as a file and is not followed."""
     skipped = ignored.resolve() if ignored else None
     if skipped in folder.resolve().parents:

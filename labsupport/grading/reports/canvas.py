@@ -18,11 +18,14 @@ from labsupport.grading.intake import spreadsheets
 from labsupport.grading.intake.lms_names import System
 from labsupport.grading.intake.names import letters
 from labsupport.grading.intake.roster import Entry, Roster
+from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reports.tables import as_text
-from labsupport.grading.reports.upload import Upload, some
+from labsupport.grading.reports.upload import LmsMark, Upload, some
 from labsupport.grading.results import Export, Learner, Paper, Results
 
 COMBINED = "canvas.csv"
+TOTALS = "canvas_term.csv"
+TOTALS_TITLE = "Term total"
 HEADER = ("Student", "ID", "SIS User ID", "SIS Login ID", "Section")
 POINTS_POSSIBLE = ("    Points Possible", "", "", "", "")
 # This maps each lesson to the title of its Canvas gradebook column, as used by the course's first release. Keep the
@@ -97,15 +100,37 @@ def validate_choices(choices: Sequence[str], lessons: Collection[str], roster: R
             raise LearnerError(f"The gradebook export has no column {title.strip()}.", do=f"choose from {titles}")
 
 
-def column_of(lesson: Lesson, roster: Roster, choices: Sequence[str]) -> Column:
+def default_title(lesson: Assignment) -> str:
+    """Return the title of an assignment's column if neither the instructor nor a gradebook export states one."""
+    return f"{lesson.name} {COLUMN_TITLES.get(lesson.name, lesson.title)}" if lesson.name.isdecimal() else lesson.name
+
+
+def present_marks(results: Results, roster: Roster) -> dict[tuple[str, str], LmsMark]:
+    """Return the marks in a gradebook export that an import would replace, by learner and assignment."""
+    found = {}
+    for lesson in results.lessons:
+        column = column_of(lesson, roster)
+        for learner, paper in results.papers(lesson):
+            for entry in learner.listed:
+                if (text := entry.row.cell(column.position)) not in ("", "-", "N/A") and _may_overwrite(paper):
+                    found[learner.name, lesson.name] = LmsMark(
+                        "Canvas", text, spreadsheets.number(text), column.maximum
+                    )
+    return found
+
+
+def _may_overwrite(paper: Paper) -> bool:
+    return bool(paper.change or (paper.files and not paper.is_stray))
+
+
+def column_of(lesson: Assignment, roster: Roster) -> Column:
     """Return the Canvas gradebook column for a lesson.
 
     This is the column that the instructor chose, or else the column whose title has the lesson's title or number.
     """
-    pairs = [choice.partition("=") for choice in choices]
-    chosen = {number.strip().zfill(2): title.strip() for number, _, title in pairs}.get(lesson.number)
+    chosen = lesson.rules.canvas_column
     first_title = COLUMN_TITLES.get(lesson.number, lesson.title)
-    default = chosen or f"{lesson.number} {first_title}"
+    default = chosen or default_title(lesson)
     columns = _assignments(roster)
     if chosen:
         fitting = _titled(columns, [chosen])
@@ -137,26 +162,27 @@ def _titled(columns: Mapping[int, str], titles: Collection[str]) -> list[int]:
     ]
 
 
-def upload(results: Results, roster: Roster, choices: Sequence[str], scale: bool) -> Upload:
+def upload(results: Results, roster: Roster) -> Upload:
     """Build the tables for Canvas's gradebook import: one per lesson, and one that combines all lessons.
 
     The combined table is the one that earlier releases wrote.
     """
     plan = Upload()
+    choices = any(lesson.rules.canvas_column for lesson in results.lessons)
     names = [file.lms for learner in results.learners for paper in learner.papers for file in paper.files]
-    is_used = roster.is_canvas or bool(choices) or any(lms and lms.system is System.CANVAS for lms in names)
+    is_used = roster.is_canvas or choices or any(lms and lms.system is System.CANVAS for lms in names)
     students = _students(results, roster)
     columns: dict[str, Column] = {}
     marks: dict[str, dict[Student, float]] = {}
     for lesson in results.lessons:
-        column = column_of(lesson, roster, choices)
+        column = column_of(lesson, roster)
         if column.rivals:
             plan.unresolved.append(
                 f"No marks for lesson {lesson.number} were exported to Canvas, because several columns fit it: "
                 f'{some(column.rivals)}. Choose one with --canvas-column "{lesson.number}={column.rivals[0]}".'
             )
             continue
-        factor = plan.factor(lesson, column.maximum, scale, "Canvas")
+        factor = plan.factor(lesson, column.maximum, "Canvas")
         if factor is None:
             continue
         column = column._replace(maximum=lesson.points * factor)
@@ -179,6 +205,14 @@ def upload(results: Results, roster: Roster, choices: Sequence[str], scale: bool
                 plan.listed[-1] = Export(file_name(lesson), f"Import into the Canvas gradebook. {note}")
     if not names or not all(lms and lms.system is System.CANVAS and lms.is_anonymous for lms in names):
         _combine(results, columns, marks, plan)
+    totals = {
+        student: one.percent for one in results.learners for student, _ in students[one.name] if one.percent is not None
+    }
+    if totals and results.has_totals:
+        titles = [roster.header[index] for index in _titled(_assignments(roster), [TOTALS_TITLE])]
+        plan.tables[TOTALS] = _table([Column([*titles, TOTALS_TITLE][0], maximum=100)], [totals])
+        if is_used:
+            plan.listed.append(Export(TOTALS, f'Fills the Canvas column "{TOTALS_TITLE}" with the percentages.'))
     return plan
 
 
@@ -231,10 +265,9 @@ def _marks(
         for student, entry in students[learner.name] if paper.is_final else ():
             points = round(paper.exported_points * factor, 2)
             current = entry.row.cell(column.position) if entry else ""
-            is_side_effect = paper.is_stray or not paper.files
             if entry and column.is_excused(entry):
                 continue
-            if current and is_side_effect and not paper.change and spreadsheets.number(current) != points:
+            if current and not _may_overwrite(paper) and spreadsheets.number(current) != points:
                 kept.append(student.name)
             else:
                 found.append((student, points))
@@ -248,7 +281,7 @@ def _marks(
     if kept:
         plan.warnings.append(
             f"These learners keep the mark that Canvas already has for lesson {number}, because they have no "
-            f"submission to that assignment in this run: {some(kept)}."
+            f"submission to that assignment on record: {some(kept)}."
         )
     times = collections.Counter(student.id or student.name for student, _ in found)
     if repeated := [student.name for student, _ in found if times[student.id or student.name] > 1]:
@@ -269,7 +302,7 @@ def _students(results: Results, roster: Roster) -> dict[str, list[tuple[Student,
         for learner in results.learners
         for paper in learner.papers
         for file in paper.files
-        if file.lms and file.lms.system is System.CANVAS
+        if file.lms and file.lms.system is System.CANVAS and not file.is_shared
     }
     # A class list that the instructor wrote may hold student numbers. These must not be exported, because Canvas would
     # mistake them for Canvas user IDs.

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import collections
+from labsupport.grading.results import Learner, Paper
+from labsupport.checks.exercise import Lesson
+from labsupport.grading.intake.instructor import NO_CHANGE
 import dataclasses
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from labsupport.grading.intake.roster import Roster
@@ -11,28 +15,56 @@ from labsupport.grading.reports import canvas, feedback, moodle, tables
 from labsupport.grading.results import Export, Results
 
 
-def write(results: Results, folder: Path, roster: Roster, canvas_columns: Sequence[str], scale: bool) -> Results:
+def write(
+    results: Results, folder: Path, roster: Roster, sheets: Mapping[str, moodle.Sheet], names: Sequence[str]
+) -> Results:
     """Write the files for the LMS. Return `results` with the list of those files and any warnings added.
 
     Args:
-        canvas_columns: The instructor's choices of Canvas columns, each as "LESSON=TITLE".
-        scale: Whether to convert marks to the maximum of the LMS's assignment.
+        sheets: Each assignment's Moodle worksheet.
+        names: The names of all assignments that have ever been exported.
     """
     archives = {f"feedback_{lesson.number}.zip": lesson for lesson in results.lessons}
-    # A file from an earlier run could hold a mark that is no longer final.
-    for name in (canvas.COMBINED, *map(canvas.file_name, results.lessons), *archives):
-        (folder / name).unlink(missing_ok=True)
-    plans = [canvas.upload(results, roster, canvas_columns, scale), moodle.upload(results, roster, scale)]
+    plans = [canvas.upload(results, roster), moodle.upload(results, roster, sheets)]
     for plan in plans:
         for name, rows in plan.tables.items():
             tables.write_csv(folder / name, rows)
     listed = [export for plan in plans for export in plan.listed]
     for name, lesson in archives.items():
-        if count := feedback.write(results, lesson, folder / name):
+        if count := feedback.write(_by_recipient(results, lesson), lesson, folder / name):
             listed.append(Export(name, f"Upload to the assignment to return the learners' pages. Files: {count}."))
+    # A file from an earlier run could hold a mark that is no longer final.
+    earlier = {file for name in names for file in (f"canvas_{name}.csv", f"moodle_{name}.csv", f"feedback_{name}.zip")}
+    written = {name for plan in plans for name in plan.tables} | {export.name for export in listed}
+    for name in {canvas.COMBINED, canvas.TOTALS, *earlier} - written:
+        (folder / name).unlink(missing_ok=True)
     return dataclasses.replace(
         results,
         problems=(*results.problems, *(line for plan in plans for line in plan.warnings)),
         unresolved=(*results.unresolved, *(line for plan in plans for line in plan.unresolved)),
         exports=tuple(listed),
     )
+
+
+def _by_recipient(results: Results, lesson: Lesson) -> Results:
+    """Return one lesson's results with one entry for each feedback file.
+
+    The LMS shows a group's file to all its members, so it leaves out the instructor's changes unless all have the same.
+    """
+    recipients: dict[str, list[tuple[Learner, Paper]]] = collections.defaultdict(list)
+    for learner, paper in results.papers(lesson):
+        if reply := next((file.reply for file in paper.files if file.reply), ""):
+            recipients[reply].append((learner, paper))
+    learners = []
+    for members in recipients.values():
+        if final := [paper for _, paper in members if paper.is_final]:
+            is_common = all(paper.changes == final[0].changes for _, paper in members)
+            name = "; ".join(learner.name for learner, _ in members)
+            learners.append(Learner(name, "", (final[0] if is_common else _without_changes(final[0]),)))
+    return dataclasses.replace(results, learners=tuple(learners))
+
+
+def _without_changes(paper: Paper) -> Paper:
+    marks = tuple(dataclasses.replace(mark, change=NO_CHANGE) for mark in paper.marks)
+    parts = tuple(map(_without_changes, paper.parts))
+    return dataclasses.replace(paper, marks=marks, parts=parts, change=NO_CHANGE, is_settled=True)

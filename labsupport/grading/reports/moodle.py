@@ -2,7 +2,7 @@
 
 Moodle finds the columns by their headers in the instructor's language, and a learner by the participant number, which
 is different in each assignment. It silently skips a mark above the assignment's maximum, and it stores the feedback
-comment as HTML. When the class list is the assignment's own worksheet, that worksheet is filled in.
+comment as HTML. If the record has the assignment's own worksheet, that worksheet is filled in.
 """
 
 from __future__ import annotations
@@ -12,15 +12,15 @@ import dataclasses
 import datetime
 import html
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from labsupport.checks.exercise import Lesson
 from labsupport.grading.intake.lms_names import LmsName, System
-from labsupport.grading.intake.roster import Roster, Worksheet
+from labsupport.grading.intake.roster import Entry, Roster, Worksheet
 from labsupport.grading.intake.spreadsheets import number
 from labsupport.grading.reports.tables import as_text
-from labsupport.grading.reports.upload import Upload, some
+from labsupport.grading.reports.upload import LmsMark, Upload, some
 from labsupport.grading.results import Export, Learner, Paper, Results
 
 ENGLISH_HEADER = ("Identifier", "Full name", "Grade", "Maximum Grade", "Last modified (grade)", "Feedback comments")
@@ -39,22 +39,65 @@ class _Line(NamedTuple):
     paper: Paper
 
 
+class Sheet(NamedTuple):
+    """An assignment's own worksheet, and the rows of each learner in it, by the learner's name in the results."""
+
+    roster: Roster
+    entries: Mapping[str, Sequence[Entry]]
+
+
+def worksheets(results: Results, known: Sequence[tuple[Roster, Collection[str]]]) -> dict[str, Sheet]:
+    """Return the latest worksheet of each assignment that has one.
+
+    Participant numbers identify it. Groups and plain folders have none, so they use the worksheet that came with them.
+
+    Args:
+        known: The worksheets, the latest first, each with the IDs of the downloads that it came with.
+    """
+    found: dict[str, Sheet] = {}
+    papers = [(one, paper) for one in results.learners for paper in one.papers if not paper.is_stray]
+    numbers = [(one, paper.lesson.name, lms.id) for one, paper in papers if (lms := _moodle_name(paper)) and one.listed]
+    individual = {name for _, name, _ in numbers}
+    for roster, sources in known:
+        entries = {one.name: list(filter(None, map(roster.counterpart, one.listed))) for one in results.learners}
+        numbered = {name for one, name, own in numbers if any(entry.id == own for entry in entries[one.name])}
+        beside = {paper.lesson.name for _, paper in papers if any(file.source in sources for file in paper.files)}
+        for name in numbered or beside - individual:
+            found.setdefault(name, Sheet(roster, entries))
+    return found
+
+
+def present_marks(results: Results, sheets: Mapping[str, Sheet]) -> dict[tuple[str, str], LmsMark]:
+    """Return the marks in the worksheets that an upload would replace, by learner and assignment."""
+    found = {}
+    for learner in results.learners:
+        for paper in learner.papers:
+            sheet = sheets.get(paper.lesson.name)
+            if sheet and (layout := sheet.roster.worksheet) and (paper.files or paper.change):
+                for entry in sheet.entries[learner.name]:
+                    text = entry.row.cell(layout.grade_column)
+                    if number(text) is not None:
+                        found[learner.name, paper.lesson.name] = LmsMark("Moodle", text, number(text), layout.maximum)
+    return found
+
+
 def file_name(lesson: Lesson) -> str:
     """Return the name of the CSV file with one lesson's marks for Moodle."""
     return f"moodle_{lesson.number}.csv"
 
 
-def upload(results: Results, roster: Roster, scale: bool) -> Upload:
+def upload(results: Results, roster: Roster, sheets: Mapping[str, Sheet]) -> Upload:
     """Build the tables of marks to upload to Moodle, one per lesson."""
     plan = Upload()
     is_used = roster.worksheet is not None or any(
-        _moodle_name(paper) for learner in results.learners for paper in learner.papers
+        file.system is System.MOODLE for one in results.learners for paper in one.papers for file in paper.files
     )
     from_any_lms = any(file.lms for learner in results.learners for paper in learner.papers for file in paper.files)
-    filled = _lessons_of_worksheet(results, roster)
+    destinations = {lesson.name: _destinations(results, lesson, sheets) for lesson in results.lessons}
     for lesson in results.lessons:
         papers = results.papers(lesson)
-        layout, header = _layout(roster)
+        sheet = sheets.get(lesson.name)
+        layout, header = _layout(sheet.roster if sheet else roster)
         name = file_name(lesson)
         plan.tables[name] = [header]
         if not is_used:
@@ -64,20 +107,20 @@ def upload(results: Results, roster: Roster, scale: bool) -> Upload:
                 lines = [_line(learner.name, "", header, layout, paper) for learner, paper in papers if paper.is_final]
                 plan.tables[name] += [_filled(line, layout, 1.0) for line in lines]
             continue
-        if problem := _unusable(layout) or _shared_assignment(lesson, results, filled):
+        if problem := _unusable(layout) or _shared_assignment(lesson.name, destinations):
             plan.unresolved.append(f"No marks for lesson {lesson.number} were exported to Moodle: {problem}")
             continue
-        if lesson in filled:
-            lines = _from_worksheet(papers, roster, plan)
+        if sheet:
+            lines = _from_worksheet(papers, sheet, plan)
         else:
             layout = dataclasses.replace(layout, maximum=None)
             lines = _from_file_names(papers, header, layout, plan)
-        factor = plan.factor(lesson, layout.maximum, scale, "Moodle")
+        factor = plan.factor(lesson, layout.maximum, "Moodle")
         if factor is not None:
             plan.tables[name] += [_filled(line, layout, factor) for line in _importable(lines, lesson, plan)]
         if rows := len(plan.tables[name]) - 1:
             description = f"Upload as the grading worksheet of the Moodle assignment. Rows: {rows}."
-            if lesson not in filled:
+            if not sheet:
                 description += (
                     f" It is right only for an assignment with individual submissions and a maximum of {lesson.points}"
                     f"{'' if roster.worksheet else ', on a site in English'}. Otherwise: {PASS_WORKSHEET}"
@@ -100,25 +143,7 @@ def _layout(roster: Roster) -> tuple[Worksheet, list[str]]:
 
 
 def _moodle_name(paper: Paper) -> LmsName | None:
-    return next((file.lms for file in paper.files if file.system is System.MOODLE), None)
-
-
-def _lessons_of_worksheet(results: Results, roster: Roster) -> list[Lesson]:
-    """Return the lessons whose marks belong in the Moodle grading worksheet that was given as the class list."""
-    if roster.worksheet is None:
-        return []
-    numbered = []
-    possible = []
-    for lesson in results.lessons:
-        papers = [(one, paper) for one, paper in results.papers(lesson) if paper.files and not paper.is_stray]
-        names = [(one, lms) for one, paper in papers if (lms := _moodle_name(paper))]
-        if any(entry.id == lms.id for one, lms in names for entry in one.listed if not one.is_group):
-            numbered.append(lesson)
-        elif (
-            papers and all(one.is_group or not one.listed for one, _ in names) and any(one.listed for one, _ in papers)
-        ):
-            possible.append(lesson)
-    return numbered or possible
+    return next((file.lms for file in paper.files if file.system is System.MOODLE and not file.is_shared), None)
 
 
 def _unusable(layout: Worksheet) -> str:
@@ -132,31 +157,29 @@ def _unusable(layout: Worksheet) -> str:
     return ""
 
 
-def _shared_assignment(lesson: Lesson, results: Results, filled: Sequence[Lesson]) -> str:
+def _destinations(results: Results, lesson: Lesson, sheets: Mapping[str, Sheet]) -> set[object]:
+    """Return values that two lessons have in common only if they were submitted to one assignment in Moodle."""
+    papers = [paper for _, paper in results.papers(lesson) if not paper.is_stray]
+    found: set[object] = {(paper.files[0].export, lms.id) for paper in papers if (lms := _moodle_name(paper))}
+    return found | {id(sheets[lesson.number].roster)} if lesson.number in sheets else found
+
+
+def _shared_assignment(name: str, destinations: Mapping[str, set[object]]) -> str:
     """Return an error message if this lesson and another would be uploaded to the same Moodle assignment, or else "".
 
     One lesson's marks would then overwrite the other's.
     """
-
-    def numbers(one: Lesson) -> set[tuple[str, str]]:
-        papers = [paper for _, paper in results.papers(one) if not paper.is_stray]
-        return {(paper.files[0].export, lms.id) for paper in papers if (lms := _moodle_name(paper))}
-
-    own = numbers(lesson)
-    others = [
-        other.number
-        for other in results.lessons
-        if other is not lesson and (own & numbers(other) or (lesson in filled and other in filled))
-    ]
+    others = [other for other, theirs in destinations.items() if other != name and theirs & destinations[name]]
     if not others:
         return ""
     return (
         f"the table for lesson {others[0]} would go to the same assignment, which holds only one mark. "
-        "Choose the assignment's lesson with --lesson, or enter the totals from grades.csv."
+        "Choose the assignment's lesson with --lesson, or combine the lessons into one assignment in term.toml."
     )
 
 
-def _from_worksheet(papers: Sequence[tuple[Learner, Paper]], roster: Roster, plan: Upload) -> list[_Line]:
+def _from_worksheet(papers: Sequence[tuple[Learner, Paper]], sheet: Sheet, plan: Upload) -> list[_Line]:
+    roster = sheet.roster
     layout, header = _layout(roster)
     current_grade = roster.worksheet.grade_column if roster.worksheet else None
     lines = []
@@ -165,9 +188,9 @@ def _from_worksheet(papers: Sequence[tuple[Learner, Paper]], roster: Roster, pla
     for learner, paper in papers:
         if not paper.is_final:
             continue
-        if not learner.listed:
+        if not sheet.entries[learner.name]:
             unlisted.append(learner.name)
-        for entry in learner.listed:
+        for entry in sheet.entries[learner.name]:
             if not paper.files and not paper.change and number(entry.row.cell(current_grade)):
                 kept.append(entry.name)
             elif layout is roster.worksheet:
@@ -183,7 +206,7 @@ def _from_worksheet(papers: Sequence[tuple[Learner, Paper]], roster: Roster, pla
     if kept:
         plan.warnings.append(
             f"These learners keep the mark that Moodle already has for lesson {lesson}, because they have no "
-            f"submission in this run: {some(kept)}."
+            f"submission on record: {some(kept)}."
         )
     if unlisted:
         plan.warnings.append(f"The worksheet has no row for these marks of lesson {lesson}: {some(unlisted)}.")
@@ -202,6 +225,8 @@ def _from_file_names(
             continue
         if lms and paper.is_stray:
             unknown.append(learner.name)  # The number in the file's name belongs to another assignment.
+        elif lms is None and any(file.system is System.MOODLE for file in paper.files):
+            groups.append(learner.name)
         elif lms is None:
             unknown += [] if any(file.lms for file in paper.files) else [learner.name]
         elif lms.is_group or learner.is_group:

@@ -12,17 +12,17 @@ import base64
 import functools
 import hashlib
 import os
-import shutil
 import urllib.parse
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 import jinja2
 from markupsafe import Markup
 
+from labsupport.files import write_atomically
 from labsupport.grading.intake.submissions import HandIn
-from labsupport.grading.reports import summary
-from labsupport.grading.results import Learner, Mark, Results, file_names
+from labsupport.grading.reports import summary, tables
+from labsupport.grading.results import Learner, Mark, Paper, Results, file_names
 from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
 
@@ -32,12 +32,10 @@ TEMPLATES = Path(__file__).with_name("templates")
 
 def write(results: Results, folder: Path) -> None:
     """Write ``index.html`` and ``learners/NAME.html``, replacing the pages of an earlier run."""
-    shutil.rmtree(folder / FOLDER, ignore_errors=True)
-    (folder / FOLDER).mkdir()
     names = file_names(results.learners)
-    for learner, name in zip(results.learners, names, strict=True):
-        (folder / FOLDER / f"{name}.html").write_text(learner_page(learner, results.seed), "utf-8")
-    (folder / "index.html").write_text(class_page(results, names, folder), "utf-8")
+    texts = (learner_page(learner, results.seed) for learner in results.learners)
+    tables.write_folder(folder / FOLDER, ".html", zip(names, texts, strict=True))
+    write_atomically(folder / "index.html", class_page(results, names, folder))
 
 
 def learner_page(learner: Learner, seed: int) -> str:
@@ -72,8 +70,8 @@ def class_page(results: Results, names: Sequence[str], folder: Path) -> str:
     def address(path: str) -> str:
         return "./" + urllib.parse.quote(os.fsencode(os.path.relpath(os.path.realpath(path), base)))
 
-    def files_of(learner: Learner) -> list[HandIn]:
-        return list(dict.fromkeys(file for paper in learner.papers for file in paper.files))
+    def files_of(papers: Iterable[Paper]) -> list[HandIn]:
+        return list({file.id: file for paper in papers for file in paper.files}.values())
 
     links = [f"{FOLDER}/{urllib.parse.quote(name)}.html" for name in names]
     template = _environment().get_template("class.html")
@@ -108,7 +106,8 @@ def _status(learner: Learner) -> str:
     lessons: dict[str, list[str]] = {}
     for paper in learner.papers:
         states = {
-            "undecided": paper.open,
+            "undecided": paper.open and not paper.held,
+            "waiting": paper.held,
             "excused": paper.excused,
             "not submitted": not paper.files,
             "older notebook": paper.waived,

@@ -77,7 +77,7 @@ def exercises(results: Results) -> list[ExerciseSummary]:
     outcomes: collections.Counter[tuple[str, Outcome]] = collections.Counter()
     points = collections.defaultdict(list)
     for paper in (paper for learner in results.learners for paper in learner.papers if paper.files):
-        for mark in (mark for mark in paper.marks if not mark.is_waived):
+        for mark in (mark for mark in paper.marks if not mark.is_excused):
             outcomes[mark.exercise.id, mark.verdict.outcome] += 1
             if not paper.is_undecided(mark) and not paper.excused:
                 points[mark.exercise.id].append(mark.points)

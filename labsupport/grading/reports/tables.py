@@ -15,6 +15,7 @@ from labsupport.grading.intake import advice
 from labsupport.grading.results import Learner, Paper, Results, file_names
 
 JSON_FILE = "grades.json"
+TERM_COLUMNS = ("term percent", "dropped")
 GRADESCOPE_FOLDER = "gradescope"
 # This matches each position at which a spreadsheet could start a formula. That includes the position after a semicolon:
 # in locales with a decimal comma, spreadsheets start a new cell there, even inside quotation marks.
@@ -24,14 +25,26 @@ FORMULA_START = re.compile(r"(^|[;\r\n\t])(?=\s*[=+@-])")
 def write(results: Results, folder: Path) -> None:
     """Write ``grades.csv``, ``grades.json``, and Gradescope's results for each learner whose marks are final."""
     write_csv(folder / "grades.csv", [[as_text(cell) for cell in row] for row in grades_table(results)])
-    gradescope = folder / GRADESCOPE_FOLDER
-    gradescope.mkdir(exist_ok=True)
-    for stale in gradescope.glob("*.json"):
-        stale.unlink()
-    for learner, name in zip(results.learners, file_names(results.learners), strict=True):
-        if not learner.open and not all(paper.excused for paper in learner.papers):
-            (gradescope / f"{name}.json").write_text(_json(gradescope_results(learner)), "utf-8")
+    named = zip(results.learners, file_names(results.learners), strict=True)
+    final = [(one, name) for one, name in named if not one.open and not all(paper.excused for paper in one.papers)]
+    write_folder(folder / GRADESCOPE_FOLDER, ".json", ((name, _json(gradescope_results(one))) for one, name in final))
     write_atomically(folder / JSON_FILE, _json(results.as_json()))
+
+
+def write_folder(folder: Path, extension: str, texts: Iterable[tuple[str, str]]) -> None:
+    """Write the reports in `texts` that have changed, and delete the folder's other files with this extension."""
+    folder.mkdir(exist_ok=True)
+    stale = {path.name: path for path in folder.glob(f"*{extension}")}
+    current = set()
+    for name, text in texts:
+        path = folder / f"{name}{extension}"
+        data = text.encode()
+        if not stale.pop(path.name, None) or path.read_bytes() != data:
+            write_atomically(path, data, durable=False)  # The next run restores it from the record.
+        current.add(path.stat().st_ino)
+    for path in stale.values():
+        if path.stat().st_ino not in current:  # Some file systems ignore the letter case of a name.
+            path.unlink()
 
 
 def _json(document: object) -> str:
@@ -58,11 +71,23 @@ def grades_table(results: Results) -> list[list[Any]]:
     exercises = [exercise.id for exercise in results.exercises]
     lessons = [f"lesson {lesson.number}" for lesson in results.lessons]
     rows: list[list[Any]] = [
-        ["learner", "id", *exercises, *lessons, "points", "of", "late", "adjustment", "comment", "review"]
+        [
+            "learner",
+            "id",
+            *exercises,
+            *lessons,
+            "points",
+            "of",
+            "late",
+            "adjustment",
+            "comment",
+            "review",
+            *TERM_COLUMNS,
+        ]
     ]
     for learner in results.learners:
         points = {
-            mark.exercise.id: "EX" if mark.is_waived else mark.points
+            mark.exercise.id: "EX" if mark.is_excused else mark.points
             for paper in learner.papers
             for mark in paper.marks
             if not paper.is_undecided(mark) and not paper.excused
@@ -79,6 +104,8 @@ def grades_table(results: Results) -> list[list[Any]]:
                 round(sum(paper.adjustment for paper in learner.papers), 2) or "",
                 "; ".join(dict.fromkeys(comment for paper in learner.papers for comment in paper.comments)),
                 "; ".join(learner.open),
+                "" if learner.percent is None else learner.percent,
+                "" if learner.percent is None else " ".join(learner.total.dropped),
             ]
         )
     return rows
@@ -97,7 +124,7 @@ def gradescope_results(learner: Learner) -> dict[str, Any]:
     """
     tests = []
     papers = [paper for paper in learner.papers if not paper.excused]
-    for mark in (mark for paper in papers for mark in paper.marks if not mark.is_waived):
+    for mark in (mark for paper in papers for mark in paper.marks if not mark.is_excused):
         misconception = mark.exercise.misconceptions.get(mark.verdict.misconception, "")
         summary = advice.to_learner(mark.verdict.summary)
         tests.append(

@@ -4,11 +4,21 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Sequence
+from typing import NamedTuple
 
-from labsupport.checks.exercise import Lesson
+from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.results import Export
 
 MAX_NAMES_IN_MESSAGE = 5  # A message names at most this many learners.
+
+
+class LmsMark(NamedTuple):
+    """A mark that an LMS already has: its cell in the LMS's export, that cell's number, and the maximum there."""
+
+    system: str
+    text: str
+    value: float | None
+    maximum: float | None
 
 
 @dataclasses.dataclass
@@ -26,18 +36,17 @@ class Upload:
     warnings: list[str] = dataclasses.field(default_factory=list)
     unresolved: list[str] = dataclasses.field(default_factory=list)
 
-    def factor(self, lesson: Lesson, maximum: float | None, scale: bool, system: str) -> float | None:
+    def factor(self, lesson: Assignment, maximum: float | None, system: str) -> float | None:
         """Return the factor that scales a lesson's points to the maximum of its assignment in the LMS.
 
         Return None if the two maximums differ and the instructor has not allowed scaling.
 
         Args:
             maximum: The assignment's maximum in the LMS, if it is known.
-            scale: Whether the instructor has allowed scaling.
         """
         if maximum is None or maximum == lesson.points:
             return 1.0
-        if scale and lesson.points:
+        if lesson.rules.scale and lesson.points:
             return maximum / lesson.points
         self.unresolved.append(
             f"No marks for lesson {lesson.number} were exported to {system}: the assignment's maximum there is "

@@ -1,0 +1,153 @@
+"""The rules that turn verdicts into marks: assignments, deadlines, late penalties, groups and weights."""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import functools
+import math
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from labsupport.checks.exercise import Lesson
+
+DAY = datetime.timedelta(days=1)
+
+
+class Lateness(NamedTuple):
+    """Whether a submission is late, and the percentage that is deducted.
+
+    Attributes:
+        needs_time: Whether the deduction depends on a time of submission that is not known.
+    """
+
+    is_late: bool = False
+    percent: float = 0.0
+    needs_time: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Rules:
+    """The settings of one assignment. Each field is a key of term.toml, whose template describes it."""
+
+    partial: bool = False
+    late_percent: float = 0.0
+    late_percent_per_day: float = 0.0
+    grace: datetime.timedelta = datetime.timedelta()
+    cutoff: datetime.timedelta | None = None
+    groups: bool | tuple[tuple[str, ...], ...] | None = None
+    scale: bool = False
+    due: datetime.datetime | None = None
+    weight: float | None = None
+    droppable: bool = True
+    optional: tuple[str, ...] = ()
+    canvas_column: str = ""
+
+    @property
+    def has_penalty(self) -> bool:
+        """Whether late work can lose points."""
+        return bool(self.late_percent or self.late_percent_per_day) or self.cutoff is not None
+
+    def deadline(self, extension: datetime.datetime | datetime.timedelta | None) -> datetime.datetime | None:
+        """Return a learner's deadline. An extension is a date of its own, or a duration to add."""
+        if isinstance(extension, datetime.timedelta):
+            return self.due + extension if self.due else None
+        return extension or self.due
+
+    def lateness(
+        self,
+        time: datetime.datetime | None,
+        is_flagged: bool,
+        extension: datetime.datetime | datetime.timedelta | None = None,
+    ) -> Lateness:
+        """Return the lateness of a submission, from its time if possible, or else from the LMS's flag.
+
+        Days are counted on the deadline's local clock, so a change to daylight saving time moves no boundary.
+        """
+        deadline = self.deadline(extension)
+        if time and deadline:
+            delay = time.astimezone(deadline.tzinfo) - deadline
+            if delay <= self.grace:
+                return Lateness()
+            if self.cutoff is not None and delay > self.cutoff:
+                return Lateness(True, 100.0)
+            return Lateness(True, min(100.0, self.late_percent + self.late_percent_per_day * math.ceil(delay / DAY)))
+        if not is_flagged:
+            return Lateness()
+        may_be_forgiven = self.late_percent and (self.grace or extension)
+        needs_time = bool(self.late_percent_per_day or self.cutoff is not None or may_be_forgiven)
+        # Without the time, this is the smallest deduction that late work can have.
+        return Lateness(True, min(100.0, self.late_percent + self.late_percent_per_day), needs_time)
+
+
+@dataclasses.dataclass(frozen=True)
+class Assignment(Lesson):
+    """The exercises that share one mark in the LMS: a lesson, some of its milestones, or several lessons.
+
+    The reports treat it as a lesson whose number is the assignment's name.
+
+    Attributes:
+        is_assigned: False for a lesson that some learners submitted although term.toml does not list it.
+    """
+
+    name: str = ""
+    rules: Rules = Rules()
+    is_assigned: bool = True
+
+    @classmethod
+    def of(cls, name: str, lessons: Sequence[Lesson], rules: Rules, is_assigned: bool = True) -> Assignment:
+        """Return the assignment that consists of all the exercises in `lessons`."""
+        exercises = tuple(exercise for lesson in lessons for exercise in lesson.exercises)
+        title = "; ".join(lesson.title for lesson in lessons)
+        notebook = lessons[0].notebook if name == lessons[0].number else name
+        return cls(title, notebook, exercises, name=name, rules=rules, is_assigned=is_assigned)
+
+    @property
+    def number(self) -> str:
+        return self.name
+
+    @functools.cached_property
+    def points(self) -> int:
+        return sum(exercise.points for exercise in self.exercises if exercise.id not in self.rules.optional)
+
+    @functools.cached_property
+    def ids(self) -> frozenset[str]:
+        """The IDs of its exercises."""
+        return frozenset(exercise.id for exercise in self.exercises)
+
+    @functools.cached_property
+    def parts(self) -> dict[str, Assignment]:
+        """Its exercises by lesson number. A learner submits one file for each part."""
+        numbers = dict.fromkeys(lesson_of(exercise.id) for exercise in self.exercises)
+        exercises = {number: tuple(one for one in self.exercises if lesson_of(one.id) == number) for number in numbers}
+        return {number: dataclasses.replace(self, exercises=own) for number, own in exercises.items()}
+
+
+@dataclasses.dataclass(frozen=True)
+class Policy:
+    """The contents of term.toml, whose template describes the keys.
+
+    Attributes:
+        defaults: The rules of an assignment that sets none of its own.
+    """
+
+    assignments: tuple[Assignment, ...] = ()
+    defaults: Rules = Rules()
+    time_zone: datetime.tzinfo | None = None
+    drop_lowest: int = 0
+    accept_changes: bool = False
+    timeout: float = 300.0
+    class_list: str = ""
+    changes: str = ""
+    extra: str = ""
+    removed: Mapping[str, str] = dataclasses.field(default_factory=dict)
+
+    @property
+    def lessons(self) -> set[str]:
+        """The numbers of the lessons that belong to an assignment."""
+        return {number for assignment in self.assignments for number in assignment.parts}
+
+
+def lesson_of(exercise: str) -> str:
+    """Return the lesson number in an exercise ID."""
+    return exercise.partition(".")[0]

@@ -1,0 +1,35 @@
+"""Write the tables that show what the term's record holds: every submission, and every change of a mark."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+from labsupport.grading.collect import Notebook, Refused
+from labsupport.grading.intake.names import printable
+from labsupport.grading.policy.rules import Assignment
+from labsupport.grading.reports.tables import as_text, write_csv
+from labsupport.grading.results import Change
+
+HISTORY = "history.csv"
+SUBMISSIONS = "submissions.csv"
+
+
+def write(
+    filed: Sequence[tuple[Assignment, Notebook | Refused]],
+    unfiled: Sequence[Refused],
+    history: Sequence[Change],
+    folder: Path,
+) -> None:
+    """Write submissions.csv and history.csv."""
+    prefix = f"{folder.resolve()}{os.sep}"
+    rows = []
+    for name, one in [*((assignment.name, one) for assignment, one in filed), *(("", one) for one in unfiled)]:
+        file = one.hand_in
+        time = str(file.time or ("late" if file.late else ""))
+        copy = printable(file.path.removeprefix(prefix))
+        rows.append([file.owner.name, name, one.name, time, file.id, file.source, copy])
+    header = ["learner", "assignment", "file", "submitted", "id", "download", "copy"]
+    write_csv(folder / SUBMISSIONS, [header, *(list(map(as_text, row)) for row in sorted(rows))])
+    write_csv(folder / HISTORY, [Change._fields, *(list(map(as_text, change)) for change in history)])

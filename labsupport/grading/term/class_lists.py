@@ -1,0 +1,52 @@
+"""Keep a copy of every class list, because groups and Moodle's participant numbers change from week to week."""
+
+from __future__ import annotations
+
+import hashlib
+from pathlib import Path
+
+from labsupport.errors import LearnerError
+from labsupport.files import write_atomically
+from labsupport.grading.intake import roster
+from labsupport.grading.term.downloads import RECORD
+
+
+class ClassLists:
+    """The class lists of a results folder, each named by a hash of its contents.
+
+    Args:
+        path: The current class list, or None.
+        previous: The list to use if that file no longer exists.
+
+    Attributes:
+        name: The name of the current list, or an empty string.
+    """
+
+    def __init__(self, out: Path, path: Path | None, previous: str) -> None:
+        self._folder = out / RECORD / "classes"
+        self._read = {"": roster.NO_ROSTER}
+        self._contents = b""
+        self.name = previous if path else ""
+        if path and (path.exists() or not previous):
+            current = roster.read(path)
+            self._contents = path.read_bytes()
+            self.name = hashlib.sha256(self._contents).hexdigest()[:12] + path.suffix
+            self._read[self.name] = current
+
+    def __getitem__(self, name: str) -> roster.Roster:
+        if name not in self._read:
+            if not (self._folder / name).exists():
+                raise LearnerError(f"{self._folder / name} is missing from the term's record.", do="restore it")
+            self._read[name] = roster.read(self._folder / name)
+        return self._read[name]
+
+    @property
+    def current(self) -> roster.Roster:
+        """The latest class list. It is empty if the term has none."""
+        return self[self.name]
+
+    def commit(self) -> None:
+        """Store a copy of the current list."""
+        if self._contents and not (self._folder / self.name).exists():
+            self._folder.mkdir(parents=True, exist_ok=True)
+            write_atomically(self._folder / self.name, self._contents)

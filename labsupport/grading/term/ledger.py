@@ -1,0 +1,258 @@
+"""Remember the marks of the previous run, explain each change, and hold back those that need the instructor's consent.
+
+The ledger never contributes points. It decides only whether a mark may be exported: one that is lower than its last
+export, or that would overwrite a mark which was entered in the LMS, waits until the instructor accepts it. So does
+one whose added points would stack on a better verdict.
+
+The ledger is saved before any export is written, so no mark can reach the LMS without being recorded here.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+from collections.abc import Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+from labsupport.files import write_atomically
+from labsupport.grading import records
+from labsupport.grading.gradebook import Filed
+from labsupport.grading.intake.names import Match
+from labsupport.grading.policy.rules import Assignment
+from labsupport.grading.reports.upload import LmsMark
+from labsupport.grading.results import NO_MARK, Change, Paper, Results
+from labsupport.grading.term.downloads import RECORD
+from labsupport.grading.term.selection import Selection, index_of
+from labsupport.grading.term.submitted import short_hash
+
+FILE_NAME = f"{RECORD}/ledger.json"
+ROUNDING = 0.0051  # Exports have two decimals.
+RULES_OF_MARKS = ("partial", "late_percent", "late_percent_per_day", "grace", "cutoff", "groups", "due", "optional")
+
+
+class Score(NamedTuple):
+    """An exported mark, and the assignment's maximum at that time."""
+
+    points: float
+    of: float
+
+    def __str__(self) -> str:
+        return f"{self.points:g} of {self.of:g}"
+
+    def is_below(self, other: Score) -> bool:
+        """Return whether this has fewer points, or is a smaller share of its maximum."""
+        return self.points < other.points or self.points * other.of < other.points * self.of - 1e-9
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    """One learner's mark for one assignment, and everything that it was computed from.
+
+    Attributes:
+        shown: The mark as the report of changes shows it.
+        ids, work: The `HandIn.id` and `HandIn.work` of its submissions.
+        decisions: Hashes of the lines of changes.csv that applied.
+        verdicts: The points that each exercise earned, by ID.
+        exported: The different marks that were exported, the latest last.
+        overwritten: The marks in the LMS that the instructor has agreed to replace.
+        waiting: Why the mark changed, if it is being held back.
+        is_stacked: Whether it is held back because the answers earn more than when the instructor added points.
+    """
+
+    shown: str = NO_MARK
+    ids: tuple[str, ...] = ()
+    work: tuple[str, ...] = ()
+    decisions: tuple[str, ...] = ()
+    verdicts: dict[str, float] = dataclasses.field(default_factory=dict)
+    late_percent: float = 0.0
+    exported: tuple[Score, ...] = ()
+    overwritten: tuple[str, ...] = ()
+    waiting: str = ""
+    is_stacked: bool = False
+
+
+@dataclasses.dataclass
+class Ledger:
+    """The contents of record/ledger.json.
+
+    Attributes:
+        rows: The marks by learner and assignment.
+        rules: The settings that each assignment had.
+        decisions: See `Adjustments.bound`.
+        pinned: See `Filing`.
+        class_list: The name of the last class list. See `ClassLists`.
+        assigned: The lessons that have ever been in term.toml. One that the instructor deletes is not added again.
+        names: The assignments that have ever had exports, which are deleted when they are out of date.
+    """
+
+    rows: dict[str, dict[str, Row]] = dataclasses.field(default_factory=dict)
+    rules: dict[str, dict[str, str]] = dataclasses.field(default_factory=dict)
+    decisions: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
+    pinned: dict[str, str] = dataclasses.field(default_factory=dict)
+    history: tuple[Change, ...] = ()
+    class_list: str = ""
+    assigned: tuple[str, ...] = ()
+    names: tuple[str, ...] = ()
+
+    @classmethod
+    def read(cls, out: Path) -> Ledger | None:
+        """Return the ledger of a results folder, or None before its first run."""
+        return records.read(cls, out / FILE_NAME) if (out / FILE_NAME).exists() else None
+
+    def save(self, out: Path) -> None:
+        """Write the ledger into a results folder."""
+        (out / RECORD).mkdir(exist_ok=True)
+        write_atomically(out / FILE_NAME, records.dumps(self))
+
+    def recall(self, filed: Filed, reconfirmed: Selection) -> None:
+        """Note in each folder which of its work the instructor has seen in the previous results."""
+        self._follow_renaming(filed)
+        known = {key for rows in self.rows.values() for row in rows.values() for key in row.ids}
+        for assignment, folders in filed.folders:
+            for owner, folder in folders.items():
+                folder.is_reconfirmed = reconfirmed.includes(owner.name, assignment.name)
+                row = self.rows.get(owner.name, {}).get(assignment.name)
+                if row and row.shown != NO_MARK:
+                    files = [one.hand_in for one in folder.submissions]
+                    folder.seen = frozenset([*row.work, *(file.work for file in files if file.id in known)])
+
+    def _follow_renaming(self, filed: Filed) -> None:
+        """Move the rows of a learner whom a new class list spells differently, and those of a renamed assignment."""
+        if gone := self.rows.keys() - {owner.name for owner in filed.owners}:
+            newcomers = index_of(owner for owner in filed.owners if owner.name not in self.rows)
+            authors = {one.hand_in.id: one.hand_in.owner for _, one in filed.submissions if not one.hand_in.is_shared}
+            for name in sorted(gone):
+                found = {authors[key] for row in self.rows[name].values() for key in row.ids if key in authors}
+                found = found or set(newcomers.find(name, Match.WORD_ORDER)[1])
+                if len(found) == 1 and min(found).name not in self.rows:
+                    self.rows[min(found).name] = self.rows.pop(name)
+        names = {_settings(assignment)["exercises"]: assignment.name for assignment, _ in filed.folders}
+        for old in self.rules.keys() - names.values():
+            if (new := names.get(self.rules[old]["exercises"])) and new not in self.rules:
+                self.rules[new] = self.rules.pop(old)
+                for rows in self.rows.values():
+                    if old in rows:
+                        rows[new] = rows.pop(old)
+
+    def enter(
+        self, results: Results, in_lms: Mapping[tuple[str, str], LmsMark], accepted: Selection, now: datetime.datetime
+    ) -> Results:
+        """Record this run's marks and their changes. Return `results`, with the marks that must wait held back."""
+        time = now.isoformat(sep=" ", timespec="seconds")
+        edits = {one.name: _edits(self.rules.get(one.name), _settings(one)) for one in results.lessons}
+        vanished = {(learner, name) for learner, rows in self.rows.items() for name in rows}
+        changes = []
+        learners = []
+        for learner in results.learners:
+            rows = self.rows.setdefault(learner.name, {})
+            papers = []
+            for paper in learner.papers:
+                name = paper.lesson.name
+                key = (learner.name, name)
+                vanished.discard(key)
+                old = rows.get(name, Row())
+                rows[name], held, why = _next(old, paper, edits[name], in_lms.get(key), accepted.includes(*key))
+                if rows[name].shown != old.shown:
+                    changes.append(Change(time, *key, old.shown, rows[name].shown, why))
+                papers.append(dataclasses.replace(paper, held=held) if held else paper)
+            learners.append(dataclasses.replace(learner, papers=tuple(papers)))
+        for owner, name in sorted(vanished):
+            old = self.rows[owner][name]
+            if old.shown != NO_MARK:
+                why = "its submissions, its assignment or the class list changed"
+                advice = "; if you imported the mark, delete it in the LMS" if old.exported else ""
+                changes.append(Change(time, owner, name, old.shown, NO_MARK, why + advice))
+                self.rows[owner][name] = Row(exported=old.exported)
+        self.rules = {one.name: _settings(one) for one in results.lessons}
+        self.names = tuple(sorted({*self.names, *self.rules}))
+        self.history += tuple(changes)
+        return dataclasses.replace(results, learners=tuple(learners))
+
+
+def _earned(row: Row) -> float:
+    return sum(row.verdicts.values())
+
+
+def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_accepted: bool) -> tuple[Row, str, str]:
+    """Return a mark's new row, the reason to hold the mark back or "", and the reason why it differs from `old`."""
+    score = Score(paper.exported_points, paper.lesson.points)
+    new = Row(
+        shown="undecided" if paper.open else "excused" if paper.excused else str(score),
+        ids=tuple(sorted({file.id for file in paper.submissions})),
+        work=tuple(sorted({file.work for file in paper.submissions})),
+        decisions=tuple(sorted({short_hash(line) for change in paper.changes for line in change.lines})),
+        verdicts={mark.exercise.id: mark.earned for mark in paper.marks},
+        late_percent=paper.late_percent,
+        exported=old.exported,
+        overwritten=old.overwritten,
+    )
+    why = _why(old, new, paper, edits)
+    if not paper.is_final:
+        return new, "", why or next(iter(paper.open), "the gradebook export shows EX")
+    # A new line in changes.csv is the instructor's own word on this mark, unless something else has changed too.
+    rulings = {short_hash(line) for change in paper.changes for line in change.rulings}
+    is_decided = bool(rulings - set(old.decisions)) and not edits
+    is_decided = is_decided and (new.work, new.verdicts) == (old.work, old.verdicts)
+    held = ""
+    cause = why or old.waiting or ("the review is settled" if old.shown == "undecided" else "the class list changed")
+    if old.exported and score.is_below(old.exported[-1]) and not is_decided:
+        held = f"the exported mark for {paper.lesson.name} would drop from {old.exported[-1]} to {score} ({cause})"
+    has_risen = new.work == old.work and _earned(new) > _earned(old) and new.verdicts.keys() == old.verdicts.keys()
+    is_stacked = paper.adjustment > 0 and not is_decided and (has_risen or old.is_stacked)
+    if is_stacked:
+        held = (
+            f"the answers for {paper.lesson.name} earn more than when you added {paper.adjustment:g} points in "
+            f"changes.csv, which makes {score}; delete or change that line if it is no longer needed"
+        )
+    if lms and lms.text not in old.overwritten and not any(_matches(lms, one) for one in (*old.exported, score)):
+        held = f"{lms.system} has {lms.text} for {paper.lesson.name}, which {score} would overwrite"
+        if lms.value is not None:
+            difference = (lms.value / (lms.maximum or score.of) * score.of - score.points) * paper.of / score.of
+            held += f"; to keep it, add {round(difference, 2):g} points in changes.csv"
+        if is_accepted or (is_decided and old.waiting):
+            new = dataclasses.replace(new, overwritten=(*old.overwritten, lms.text))
+            held = ""
+    if held and not is_accepted:
+        return dataclasses.replace(new, shown=f"{score} (waiting)", waiting=cause, is_stacked=is_stacked), held, cause
+    if old.waiting and not why:
+        cause = "you accepted it" if is_accepted else "the mark in the LMS no longer differs"
+    return dataclasses.replace(new, exported=(*(one for one in old.exported if one != score), score)), "", cause
+
+
+def _matches(lms: LmsMark, score: Score) -> bool:
+    scaled = score.points * (lms.maximum or score.of) / score.of
+    return lms.value is not None and abs(lms.value - scaled) < ROUNDING
+
+
+def _why(old: Row, new: Row, paper: Paper, edits: str) -> str:
+    """Return which of a mark's inputs have changed, or an empty string."""
+    reasons = []
+    if added := sorted({file.name for file in paper.submissions if file.work not in old.work}):
+        reasons.append(f"new submission {', '.join(added)}")
+    if set(old.work) - set(new.work):
+        reasons.append("a submission was removed or replaced")
+    if old.shown == NO_MARK:
+        return "; ".join(reasons) or "nothing was submitted"
+    if edits:
+        reasons.append(f"term.toml: {edits}")
+    if new.verdicts != old.verdicts and not reasons:
+        reasons.append("the answers were judged again")
+    if set(new.decisions) - set(old.decisions):
+        reasons.append("your decision in changes.csv")
+    elif new.decisions != old.decisions:
+        reasons.append("a line of changes.csv no longer applies")
+    if new.late_percent != old.late_percent:
+        reasons.append(f"the late penalty is now {new.late_percent:g}%")
+    return "; ".join(reasons)
+
+
+def _settings(assignment: Assignment) -> dict[str, str]:
+    values = {key: getattr(assignment.rules, key) for key in RULES_OF_MARKS}
+    texts = {key: f"{value:g}" if isinstance(value, float) else str(value) for key, value in values.items()}
+    return texts | {"exercises": " ".join(sorted(assignment.ids))}
+
+
+def _edits(old: Mapping[str, str] | None, new: Mapping[str, str]) -> str:
+    keys = [key for key, value in (old or {}).items() if new.get(key) != value]
+    return f"{' and '.join(keys)} changed" if keys else ""

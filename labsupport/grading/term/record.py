@@ -1,0 +1,307 @@
+"""Open a term's record, add one run's arguments to it, and compute the marks from it."""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from labsupport import formats
+from labsupport.checks.exercise import Lesson
+from labsupport.errors import LearnerError
+from labsupport.grading import collect, dates
+from labsupport.grading.assembly import editions
+from labsupport.grading.gradebook import Carried, Filed, Gradebook
+from labsupport.grading.intake import instructor
+from labsupport.grading.intake.roster import Roster
+from labsupport.grading.journal import FIRST_FORMAT, REPORTED, Journal
+from labsupport.grading.options import Options, assign
+from labsupport.grading.policy.file import PolicyFile
+from labsupport.grading.policy.rules import Assignment, lesson_of
+from labsupport.grading.reports import canvas, moodle
+from labsupport.grading.reports.upload import some
+from labsupport.grading.results import Results
+from labsupport.grading.term import earlier, submitted
+from labsupport.grading.term.class_lists import ClassLists
+from labsupport.grading.term.downloads import Download, Downloads
+from labsupport.grading.term.filing import Filing
+from labsupport.grading.term.ledger import Ledger
+from labsupport.grading.term.selection import ALL, Selection
+from labsupport.grading.verdicts import Verdicts
+
+
+class Term:
+    """One run's view of the record. Call `add`, `read`, `commit`, `results` and `reported`, in that order.
+
+    Nothing is stored before `commit`, so a mistake in an argument or a table leaves the record as it was.
+
+    Attributes:
+        chosen: The exercises that the options select, or an empty set.
+        in_focus: The exercises that ``--learner`` and ``--regrade`` apply to.
+    """
+
+    def __init__(
+        self, out: Path, options: Options, lessons: Mapping[str, Lesson], journal: Journal, downloads: Downloads
+    ) -> None:
+        self._out = out
+        self._options = options
+        self._lessons = lessons
+        self._journal = journal
+        self._downloads = downloads
+        self._named: list[Download] = []
+        self._to_remove: list[str] = []
+        self.in_focus: set[str] = set()
+        self._warnings: list[str] = []
+        self._certain: Mapping[str, str] = {}
+        self._file = PolicyFile(out)
+        self._earlier = earlier.Earlier(out, lessons)
+        stored = Ledger.read(out)
+        self.ledger = stored or self._earlier.ledger()
+        if self._file.is_new:
+            self._earlier.describe(self._file)
+            self.ledger.assigned = ()
+        if not stored:
+            self._warnings += self._earlier.notes
+        options.store_settings(self._file)
+        self.policy = self._file.policy(lessons)
+        self.chosen = options.exercises(lessons, self.policy)
+        class_list = options.roster or self._path(self.policy.class_list)
+        self.lists = ClassLists(out, class_list, previous="" if options.roster else self.ledger.class_list)
+        self._changes = instructor.read_changes(out, self._path(self.policy.changes), self.policy)
+        self._changes.bound = self.ledger.decisions
+        names = [*lessons, *(one.name.zfill(2) for one in self.policy.assignments)]
+        canvas.validate_choices(options.canvas_columns, names, self.lists.current)
+
+    def _path(self, stored: str) -> Path | None:
+        return (self._out / stored).resolve() if stored else None
+
+    def add(self, places: Sequence[str]) -> None:
+        """Copy the run's folders and files into the record, with what the options state about them."""
+        options = self._options
+        if (options.submitted or options.replace) and not places:
+            raise LearnerError("--submitted and --replace need submissions.", do="name the files that they apply to")
+        try:
+            time = dates.moment(options.submitted, self.policy.time_zone).isoformat() if options.submitted else ""
+        except ValueError as error:
+            raise LearnerError(f"--submitted {options.submitted} {error}.", do=f"write {dates.EXAMPLE}+01:00") from None
+        name = self.lists.name
+        is_fresh = bool(options.roster) or name != self.ledger.class_list
+        worksheet = [name] if is_fresh and self.lists.current.worksheet else []
+        for download in self._downloads.add(places):
+            lists = download.class_lists
+            if name and (is_fresh or not lists):
+                lists = (*(other for other in lists if other != name), name)
+            download = dataclasses.replace(
+                download,
+                exercises=tuple(sorted(self.chosen.union(download.exercises))),
+                is_limited=download.is_limited and bool(self.chosen or self._is_for_milestones(download)),
+                class_lists=lists,
+                worksheets=tuple(dict.fromkeys([*download.worksheets, *worksheet])),
+                submitted=time or download.submitted,
+            )
+            self._named.append(self._downloads.update(download))
+            self._downloads.absorb_earlier(download)
+            self._compare_with_earlier(download)
+        self._to_remove = [text for text in options.remove if not self._remove_downloads(text)]
+        self._downloads.verify()
+
+    def _is_for_milestones(self, download: Download) -> bool:
+        """Return whether a download was passed for one of several assignments that share a lesson."""
+        lessons = set(map(lesson_of, download.exercises))
+        return any(
+            lessons & one.parts.keys() and one.ids.isdisjoint(download.exercises) for one in self.policy.assignments
+        )
+
+    def _compare_with_earlier(self, download: Download) -> None:
+        """Replace the previous copy of the same path, or else point out the files that seem to have moved."""
+        same_path = [one for one in self._downloads if one.origin == download.origin and one.id != download.id]
+        # Each week's download may have had the same path, so only a copy that shares a file counts as the same.
+        related = [one for one in same_path if set(one.files.values()) & set(download.files.values())]
+        if self._options.replace:
+            for old in same_path:
+                if old not in related:
+                    self._warnings.append(
+                        f"An earlier download from {old.origin} shares no file with this one, so it still counts. "
+                        f"To remove it, pass --remove {old.id}."
+                    )
+                    continue
+                self._downloads.remove(old)
+            return
+        for old in related:
+            if missing := sorted(old.files.keys() - download.files.keys()):
+                self._warnings.append(
+                    f"These files are no longer in {download.origin}, but their copies still count: {some(missing)}. "
+                    "If you renamed or deleted them to correct a mistake, grade the folder again with --replace."
+                )
+
+    def _remove_downloads(self, text: str) -> bool:
+        """Remove the download that `text` names by its ID or path, and return whether there is one."""
+        path = str(Path(text).resolve())
+        found = [one for one in self._downloads if text == one.id or (path == one.origin and one.is_whole)]
+        if len(found) > 1:
+            raise LearnerError(
+                f"{len(found)} different downloads came from {text}: {', '.join(one.id for one in found)}.",
+                do="pass the ID to --remove; the latest is listed last, and submissions.csv shows their contents",
+            )
+        for download in found:
+            self._downloads.remove(download)
+            self._warnings.append(f"The download {download.origin} was removed. To restore it, grade it again.")
+        return bool(found)
+
+    def read(self, files: collect.Files, places: Sequence[str]) -> Filed:
+        """Read the submissions on record, complete the policy, and return the work that counts for each mark."""
+        lessons = self._lessons.values()
+        authors = self._changes.sole_authors
+        found = submitted.read(
+            self._downloads, self.lists, files, lessons, authors, self._earlier.carried, self._options.submitter
+        )
+        sources = {one.hand_in.source for one in found.submissions}
+        if places and not self._options.remove and not any(one.id in sources for one in self._named):
+            do = f"pass a folder, a zip file or notebooks; files in the results folder {self._out} are ignored"
+            raise LearnerError(f"No submissions were found in {', '.join(places)}.", do=do)
+        everything = self._earlier.with_originals(found.submissions)
+        self._remove_submissions(everything)
+        everything = [self._with_author(one) for one in everything if one.hand_in.id not in self.policy.removed]
+        if not self._options.submitter:
+            everything = submitted.with_doubts(everything, self._downloads, lessons)
+        everything = submitted.with_times(everything, self._downloads, self.lists, self.policy)
+        found = dataclasses.replace(found, submissions=everything)
+        filing = Filing(found, self._downloads, self.lists, self._lessons, self._changes, self.ledger.pinned)
+        named = {one.id for one in self._named}
+        in_run = [one for one in filing.notebooks if one.hand_in.source in named or not named]
+        self.in_focus = self.chosen or {answer.exercise for one in in_run for answer in one.exercises}
+        as_given = self._as_given(filing.notebooks)
+        self._complete_policy(filing, as_given)
+        unassigned = [lesson for number, lesson in as_given.items() if number not in self.policy.lessons]
+        others = [Assignment.of(one.number, [one], self.policy.defaults, is_assigned=False) for one in unassigned]
+        filed = filing.filed(self.policy, [one for one in others if one.exercises])
+        if not self.lists.current:
+            filed = dataclasses.replace(filed, without_zeros={one.lesson for one in self._earlier.carried})
+        self._certain = filing.certain
+        names = [assignment.name for assignment, _ in filed.folders]
+        accept = [ALL] if self.policy.accept_changes else self._options.accept
+        self._accepted = Selection("--accept", accept, filed.owners, names)
+        self.ledger.recall(filed, Selection("--reconfirm", self._options.reconfirm, filed.owners, names))
+        return filed
+
+    def _with_author(self, one: submitted.Submission) -> submitted.Submission:
+        is_assigned = self._changes.authors_of(one.hand_in, one.lesson, "")
+        return submitted.changed(one, is_assigned=True) if is_assigned else one
+
+    def _remove_submissions(self, everything: Sequence[submitted.Submission]) -> None:
+        """List the submissions that ``--remove`` names in term.toml, so that a later download cannot restore them."""
+        lessons = {number: {number} for number in self._lessons}
+        lessons |= {one.name: set(one.parts) for one in self.policy.assignments}
+        for text in self._to_remove:
+            found = [one for one in everything if self._is_named(one, text)]
+            if len({one.hand_in.owner for one in found}) > 1:
+                raise LearnerError(f"Several learners submitted {text}.", do="pass an ID from submissions.csv")
+            if not found:
+                selection = Selection("--remove", [text], [one.hand_in.owner for one in everything], lessons)
+                for one in everything:
+                    names = ["", *(name for name, numbers in lessons.items() if one.lesson in numbers)]
+                    if any(selection.includes(one.hand_in.owner.name, name) for name in names):
+                        found.append(one)
+            if not found:
+                raise LearnerError(f"--remove {text} fits no submission.", do="pass an ID from submissions.csv")
+            for one in found:
+                description = f"{one.hand_in.owner.name}: {one.name}"
+                self._file.set("removed", one.hand_in.id, value=description)
+                self._warnings.append(f"{description} was removed. To restore it, delete its line in term.toml.")
+        self.policy = self._file.policy(self._lessons)
+
+    def _is_named(self, one: submitted.Submission, text: str) -> bool:
+        file = one.hand_in
+        inside = file.path.partition(f"/{file.source}/files")[2]
+        is_path = bool(inside) and f"/{text}".endswith(inside)
+        return text in (file.id, one.name) or is_path or f"/{file.member or inside}".endswith(f"/{text}")
+
+    def _as_given(self, notebooks: Sequence[collect.Notebook]) -> dict[str, Lesson]:
+        """Return the lessons, leaving out any exercise that did not exist yet when the class received its notebooks.
+
+        Such an exercise is newer than both the results folder and all the submitted notebooks. The assignment in the
+        LMS does not include its points, so the marks must not be scaled.
+        """
+        first_format = self._journal.get(FIRST_FORMAT, int) or formats.RESULTS.current
+        newer = {name for edition in editions.EDITIONS if first_format <= edition.format for name in edition.lacks}
+        answers = [(one, answer) for one in notebooks for answer in one.exercises]
+        dropped = {answer.exercise for one, answer in answers if answer.exercise in newer or isinstance(one, Carried)}
+        dropped -= {answer.exercise for _, answer in answers if not answer.is_waived}
+        return {
+            number: dataclasses.replace(one, exercises=tuple(each for each in one.exercises if each.id not in dropped))
+            for number, one in self._lessons.items()
+        }
+
+    def _complete_policy(self, filing: Filing, lessons: Mapping[str, Lesson]) -> None:
+        """Add this run's new assignments and options to term.toml."""
+        options = self._options
+        in_run = set(map(lesson_of, self.chosen)) or filing.lessons_of(self._named or self._downloads)
+        new = in_run - self.policy.lessons
+        if self._file.is_new and not self.chosen:
+            new |= filing.lessons_of(self._downloads) - self.policy.lessons
+        if not self.chosen:
+            new = new & filing.common_lessons() - set(self.ledger.assigned)
+        exercises = {exercise.id for number in new for exercise in lessons[number].exercises}
+        is_first = not self.policy.assignments
+        assign(self._file, self._lessons, self.chosen if options.only else exercises)
+        policy = self._file.policy(self._lessons)
+        targets = [
+            one for one in policy.assignments if (one.ids & self.chosen if self.chosen else in_run & {*one.parts})
+        ]
+        options.store_rules(self._file, policy, None if is_first or not (self._named or self.chosen) else targets)
+        self.policy = self._file.policy(self._lessons)
+        graded = {exercise for one in targets for exercise in one.ids}
+        whole = {exercise.id for one in targets for number in one.parts for exercise in lessons[number].exercises}
+        left_out = whole.difference(*(one.ids for one in policy.assignments))
+        if options.only and graded - self.chosen:
+            others = ", ".join(sorted(graded - self.chosen))
+            self._warnings.append(f"--only does not shrink an assignment, so term.toml still includes {others}.")
+        elif self._named and left_out and not options.only:
+            self._warnings.append(f"No assignment in term.toml includes {', '.join(sorted(left_out))}.")
+
+    def commit(self) -> None:
+        """Store the run's additions. The policy comes first, so that no submission is ever marked without it."""
+        self.lists.commit()
+        self._file.save()
+        self._downloads.commit()
+
+    def gradebook(self, verdicts: Verdicts) -> Gradebook:
+        """Return the gradebook for this term's policy and decisions."""
+        return Gradebook(verdicts, self.policy, self._changes, datetime.datetime.now().astimezone(), self.lists.current)
+
+    def results(self, filed: Filed, verdicts: Verdicts) -> tuple[Results, dict[str, moodle.Sheet]]:
+        """Compute the marks and enter them into the ledger. Return them, and each assignment's Moodle worksheet."""
+        gradebook = self.gradebook(verdicts)
+        found = gradebook.results(filed)
+        sheets = moodle.worksheets(found, self._worksheets())
+        in_lms = canvas.present_marks(found, self.lists.current) | moodle.present_marks(found, sheets)
+        ledger = self.ledger
+        found = ledger.enter(found, in_lms, self._accepted, gradebook.now)
+        decided = [paper for learner in found.learners for paper in learner.papers if any(paper.changes)]
+        ids = {file.id for paper in decided for file in paper.submissions}
+        ledger.pinned |= {key: lesson for key, lesson in self._certain.items() if key in ids}
+        ledger.decisions = self._changes.bindings
+        ledger.class_list = self.lists.name
+        ledger.assigned = tuple(sorted(self.policy.lessons.union(ledger.assigned)))
+        ledger.save(self._out)
+        found = dataclasses.replace(
+            found,
+            problems=(*self._warnings, *found.problems),
+            changes=ledger.history[self._journal.get(REPORTED, int) or 0 :],
+            changes_file=str(self._path(self.policy.changes) or ""),
+        )
+        return found, sheets
+
+    def _worksheets(self) -> list[tuple[Roster, set[str]]]:
+        """Return Moodle's worksheets, the latest first, each with the IDs of the downloads that it came with."""
+        sources: dict[str, set[str]] = {self.lists.name: set()}
+        for download in reversed(list(self._downloads)):
+            for name in reversed(download.worksheets):
+                sources.setdefault(name, set()).add(download.id)
+        return [(self.lists[name], ids) for name, ids in sources.items() if self.lists[name].worksheet]
+
+    def reported(self) -> None:
+        """Note that the reports are complete. After an interruption, the next run reports the same changes."""
+        if self._journal.get(REPORTED, int) != len(self.ledger.history):
+            self._journal.put(REPORTED, len(self.ledger.history))

@@ -1,0 +1,50 @@
+"""Resolve the arguments of ``--accept``, ``--reconfirm`` and ``--remove``, which name learners and assignments."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+
+from labsupport.errors import LearnerError
+from labsupport.grading.intake.names import Match, NameIndex, printable
+from labsupport.grading.intake.submissions import Owner
+
+ALL = "all"
+
+
+class Selection:
+    """A set of marks, each named as "all", "ASSIGNMENT", "LEARNER" or "LEARNER:ASSIGNMENT".
+
+    Raises:
+        LearnerError: A name fits no learner, or several.
+    """
+
+    def __init__(
+        self, option: str, asked: Sequence[str], owners: Iterable[Owner], assignments: Collection[str]
+    ) -> None:
+        self._pairs: set[tuple[str, str]] = set()
+        index = index_of(owners if asked else ())
+        for text in asked:
+            learner, _, assignment = text.rpartition(":")
+            if assignment not in (*assignments, ALL):
+                learner = text
+                assignment = ALL
+            _, found = index.find(printable(learner), Match.WORD_ORDER)
+            if not text or (learner and len(found) != 1):
+                raise LearnerError(
+                    f"{option} {text} fits {'several learners' if found else 'nothing in these results'}.",
+                    do="name a learner, an assignment, or both as LEARNER:ASSIGNMENT; submissions.csv lists them",
+                )
+            self._pairs.add((found[0].name if learner else "", assignment))
+
+    def includes(self, learner: str, assignment: str) -> bool:
+        """Return whether one learner's mark for one assignment is selected."""
+        return not self._pairs.isdisjoint([(learner, assignment), (learner, ALL), ("", assignment), ("", ALL)])
+
+
+def index_of(owners: Iterable[Owner]) -> NameIndex[Owner]:
+    """Return the learners by name, ID, username and email address."""
+    index = NameIndex[Owner]()
+    for owner in dict.fromkeys(owners):
+        aliases = [alias for entry in owner.listed if not owner.is_group for alias in entry.aliases]
+        index.add(owner, owner.name, [owner.id, *aliases])
+    return index

@@ -1,0 +1,338 @@
+"""A results folder is used from week to week: no mark changes without a reason, and every file is accounted for."""
+
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+
+from labsupport.errors import LearnerError
+from tests.grading import crashes, downloads
+from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNJUDGED, notebook, run, zipped
+from tests.grading.test_formats import contents, old_folder
+from tests.grading.test_lms_exports import CANVAS_TWO, gradebook
+
+CLASS = "learner,id\nann,1\nbob,2\n"
+PAIR = "learner,id,group\nann,1,Pair 1\nbob,2,Pair 1\ncyd,3,\n"
+HEADER = "learner,lesson,points,late,comment,belongs_to,due,submitted\n"
+ANN = "ann_1_11_work.ipynb"
+BOB = "bob_2_12_work.ipynb"
+BOB_LATE = "bob_LATE_2_13_work.ipynb"
+DAILY = 'time_zone = "Europe/Berlin"\nlate_percent_per_day = 10\n[assignments.00]\ndue = "2020-01-10 12:00"\n'
+WORKSHEET = "Identifier,Full name,Status,Group,Grade,Maximum Grade,Last modified (submission),Last modified (grade)\n"
+
+
+@pytest.fixture
+def grade(tmp_path):
+    """Return a function that grades a download and then deletes it. Without files, it names no submissions."""
+
+    def run_once(files=None, *flags, policy="", lines=None, listed=""):
+        if policy:
+            (tmp_path / "out").mkdir(exist_ok=True)
+            (tmp_path / "out" / "term.toml").write_text(policy)
+        changes = "" if lines is None else HEADER + lines
+        try:
+            return run(tmp_path, files or {}, *flags, place="" if files else None, changes=changes, listed=listed)
+        finally:
+            shutil.rmtree(tmp_path / "in", ignore_errors=True)
+
+    return run_once
+
+
+def moodle(name, number):
+    return f"{name}_{number}_assignsubmission_file/work.ipynb"
+
+
+# ------------------------------------------------------------------------------------------------ the record
+
+
+@pytest.mark.parametrize("listed", ["", CLASS])
+def test_a_late_file_is_the_only_one_judged_and_keeps_the_other_marks(listed, grade, monkeypatch):
+    grade({ANN: PARTLY}, "--late-percent", "20", listed=listed)
+    monkeypatch.setattr(downloads, "OUTCOMES", {})  # Judging Ann's file again would now raise her mark.
+    done = grade({BOB_LATE: RIGHT})
+    assert (done.canvas(), done.status) == ({"1": "3.00", "2": "4.00"}, 0)
+    assert [(one.learner, one.after) for one in done.results.changes] == [("bob", "4 of 5")]
+    assert "No mark has changed." in grade().printed
+
+
+def test_options_persist_and_a_later_week_leaves_earlier_ones_alone(grade):
+    grade({BOB_LATE: RIGHT}, "--late-percent", "20")
+    assert grade({BOB_LATE: RIGHT}, "--only", "00.1", "--learner", "bob").canvas() == {"2": "4.00"}
+    grade({BOB_LATE: RIGHT_SECOND}, "--late-percent", "50")
+    assert grade().rows("canvas.csv")[2][-2:] == ["4.00", "5.00"]
+
+
+def test_a_missed_week_counts_without_a_class_list(grade):
+    grade({ANN: RIGHT, BOB: RIGHT})
+    done = grade({ANN: RIGHT_SECOND})
+    assert done.column("of") == {"ann": "15", "bob": "15"}
+    assert done.canvas("canvas_term.csv") == {"1": "100.00", "2": "33.33"}
+
+
+def test_one_learner_who_works_ahead_causes_no_zeros(grade):
+    grade({f"{name}/{FIRST}": RIGHT for name in "abcde"})
+    assert grade({f"a/{SECOND}": RIGHT_SECOND}).canvas("canvas_01.csv") == {"a": "10.00"}
+    assert len(grade(None, "--lesson", "01").canvas("canvas_01.csv")) == 5
+
+
+def test_a_moved_results_folder_keeps_its_marks_and_its_permissions(grade, tmp_path):
+    grade({ANN: PARTLY}, listed=CLASS)
+    out = shutil.copytree(tmp_path / "out", tmp_path / "moved" / "out")
+    private = [path for path in out.rglob("*") if path.is_file()]
+    for path in private:
+        path.chmod(0o600)
+    done = run(out.parent, {ANN: RIGHT}, "--partial")
+    assert done.canvas() == {"1": "5.00", "2": "0.00"}
+    assert {path.stat().st_mode & 0o777 for path in private} == {0o600}
+
+
+def test_a_growing_folder_is_stored_once_and_a_renamed_file_needs_replace(tmp_path):
+    run(tmp_path, {f"ann/{FIRST}": RIGHT}, listed=CLASS)
+    run(tmp_path, {f"laptop/{FIRST}": PARTLY})
+    assert len(list(tmp_path.glob("out/record/**/*.ipynb"))) == 2
+    (tmp_path / "in" / "laptop").rename(tmp_path / "in" / "bob")
+    assert "--replace" in run(tmp_path, {}).printed
+    assert run(tmp_path, {}, "--replace").column() == {"ann": "5", "bob": "3"}
+
+
+def test_a_wrong_download_can_be_removed_with_its_exports(tmp_path):
+    run(tmp_path, {"a.zip": zipped({ANN: RIGHT})}, place="a.zip")
+    run(tmp_path, {"b.zip": zipped({BOB: RIGHT_SECOND})}, place="b.zip")
+    done = run(tmp_path, {}, "--remove", str(tmp_path / "in" / "b.zip"), place=None)
+    assert (done.points, list(done.out.glob("*_01.*"))) == ({"ann": 5}, [])
+    assert "delete it in the LMS" in done.printed
+
+
+def test_a_missing_copy_is_an_error_and_not_a_zero(grade, tmp_path):
+    grade({ANN: RIGHT})
+    next(tmp_path.glob("out/record/**/*.ipynb")).unlink()
+    with pytest.raises(LearnerError, match="missing from the term's record"):
+        grade()
+    assert grade({ANN: RIGHT}).points == {"ann": 5}
+
+
+@pytest.mark.parametrize(
+    ("policy", "flags"),
+    [("weigth = 1", []), ("groups = [['ann', 'eve']]", []), ("", ["--accept", "eve"]), ("", ["--remove", "x.zip"])],
+)
+def test_a_mistake_changes_nothing(policy, flags, grade):
+    out = grade({ANN: RIGHT}).out
+    (out / "term.toml").write_text(policy)
+    before = contents(out)
+    with pytest.raises(LearnerError):
+        grade({BOB: RIGHT}, "--partial", *flags)
+    # The journal may have cached the contents of the new file.
+    assert contents(out) | {"journal.jsonl": b""} == before | {"journal.jsonl": b""}
+
+
+@pytest.mark.parametrize("start", ["term", "format 3", pytest.param("empty", marks=pytest.mark.long)])
+def test_a_grader_that_is_killed_before_any_write_loses_nothing(start, tmp_path):
+    if start == "format 3":
+        old_folder(3, tmp_path)
+        shutil.rmtree(tmp_path / "in")
+    elif start == "term":
+        run(tmp_path, {ANN: PARTLY, BOB_LATE: RIGHT}, changes=f"{HEADER}ann,00,1")
+    with crashes.captured(tmp_path / "out", lambda number: True) as states:
+        whole = run(tmp_path, {"ann_1_14_work.ipynb": RIGHT}, "--late-percent", "20")
+
+    def outcome(done):
+        history = [row[1:] for row in done.rows("history.csv")]
+        return done.rows("grades.csv"), history, len(done.results.changes), sorted(contents(done.out))
+
+    expected = outcome(whole)
+    assert len(states) > 10
+    for state in states:
+        crashes.restore(state, whole.out)
+        assert outcome(run(tmp_path, {}, "--late-percent", "20")) == expected, state.name
+
+
+# ------------------------------------------------------------------------------------------------ waiting marks
+
+
+def test_a_lowered_mark_waits_even_if_the_learner_and_the_assignment_are_renamed(grade):
+    grade({"roebob_LATE_2_13_a.ipynb": RIGHT})
+    policy = "late_percent = 20\n[assignments.intro]\nexercises = ['00']"
+    done = grade(policy=policy, listed="learner,id\nBob Roe,2")
+    assert "5 of 5 -> 4 of 5 (waiting): term.toml: late_percent changed" in done.printed
+    assert (grade().status, done.canvas("canvas_intro.csv"), done.canvas()) == (1, {}, {})
+    assert grade(policy=f"accept_changes = true\n{policy}").canvas("canvas_intro.csv") == {"2": "4.00"}
+
+
+@pytest.mark.parametrize(("flags", "lines", "mark"), [(["--accept", "4103:00"], "", "3.00"), ([], "4103,00,1.5", "4.50")])
+def test_a_mark_that_was_corrected_in_canvas_is_not_overwritten(flags, lines, mark, grade):
+    done = grade(CANVAS_TWO | {"cedarlena_4103_9_a.ipynb": PARTLY}, listed=gradebook(cedar="4.50"))
+    assert (done.status, list(done.canvas())) == (1, ["4101", "4102"])
+    assert "Canvas has 4.50" in done.printed and "add 1.5 points" in done.printed
+    grade(None, *flags, lines=lines)
+    assert grade().canvas()["4103"] == mark
+
+
+def test_the_graders_own_earlier_export_is_no_conflict(grade):
+    grade({"cedarlena_4103_9_a.ipynb": PARTLY}, "--scale", listed=gradebook(maximum="100"))
+    done = grade({"cedarlena_4103_10_a.ipynb": RIGHT}, listed=gradebook(maximum="100", cedar="60"))
+    assert (done.canvas()["4103"], done.status) == ("100.00", 0)
+
+
+# ------------------------------------------------------------------------------------------------ decisions
+
+
+@pytest.mark.parametrize("scope", ["00", "00.1", ""])
+@pytest.mark.parametrize("runs_between", [0, 1])
+def test_new_work_reopens_a_decision(scope, runs_between, grade):
+    grade({ANN: PARTLY})
+    for _ in range(runs_between):
+        assert grade({"ann_1_20_same.ipynb": PARTLY}, lines=f"ann,{scope},2,,marked").points == {"ann": 5}
+    assert grade({ANN: RIGHT}, lines=f"ann,{scope},2,,reworded").points == {}
+    grade(None, "--reconfirm", "ann:00")
+    assert grade().points == {"ann": 7}
+    assert grade(None, "--accept", lines="").points == {"ann": 5}
+
+
+def test_points_for_an_unreadable_file_end_with_the_resubmission(grade):
+    assert grade({ANN: b""}, lines="1,,,,moved to section B").status == 1
+    assert grade(lines="1,00,5").points == {"ann": 5}
+    assert grade({ANN: RIGHT}).points == {}
+    assert grade(lines="").points == {"ann": 5}
+
+
+def test_a_decided_answer_without_a_verdict_is_not_judged_again(grade, monkeypatch):
+    grade({ANN: UNJUDGED, BOB: notebook(FIRST, "NO_VERDICT", version=1)})
+    monkeypatch.setattr(downloads, "OUTCOMES", {})
+    assert grade(lines="ann,00.1,1").points == {"ann": 4, "bob": 5}
+
+
+# ------------------------------------------------------------------------------------------------ zeros
+
+
+@pytest.mark.parametrize("data", [RIGHT_SECOND[:2000], b""], ids=["truncated", "empty"])
+@pytest.mark.parametrize("arrival", ["together", "weekly", "alone"])
+def test_an_unreadable_file_holds_back_the_zero_that_it_may_explain(data, arrival, grade):
+    first = {"ann/week1.ipynb": RIGHT, "bob/week1.ipynb": PARTLY, "cyd/week1.ipynb": RIGHT}
+    second = {"ann/week2.ipynb": RIGHT_SECOND, "cyd/week2.ipynb": RIGHT_SECOND}
+    broken = {"bob/week2.ipynb": data}
+    batches = {"together": [first | second | broken], "weekly": [first, second | broken], "alone": [broken, first, second]}
+    for files in batches[arrival]:
+        done = grade(files)
+    assert (done.column()["bob"], done.column("lesson 01")["bob"], done.status) == ("3", "", 1)
+
+
+def test_an_unknown_lesson_is_not_filed_under_another(grade):
+    foreign = json.dumps({"nbformat": 4, "cells": [{"cell_type": "code", "source": "token = 1"}]}).encode()
+    done = grade({"ann_1_11_50_tokens.ipynb": foreign}, listed=CLASS)
+    assert (done.status, list(done.out.glob("*_00.*"))) == (1, []) and "--extra" in done.printed
+
+
+@pytest.mark.parametrize(("groups", "mark"), [("true", "5"), ("false", "0"), ("[['ann', 2]]", "5")])
+def test_a_partner_has_no_final_zero_until_the_policy_says_how_groups_work(groups, mark, grade):
+    assert grade({ANN: RIGHT}, listed=PAIR).column() == {"ann": "5", "bob": "", "cyd": "0"}
+    done = grade(policy=f"[assignments.00]\ngroups = {groups}", listed=PAIR)
+    assert done.canvas() == {"1": "5.00", "2": f"{mark}.00", "3": "0.00"}
+
+
+def test_new_groups_and_a_learner_who_has_left_change_no_earlier_mark(grade):
+    before = grade({ANN: RIGHT, "dan_4_1_a.ipynb": PARTLY}, listed=f"{PAIR}dan,4,", policy="groups = true").column()
+    done = grade({ANN: RIGHT_SECOND}, listed="learner,id,group\nann,1,A\nbob,2,\ncyd,3,A\n")
+    assert (done.column(), done.status) == (before, 0)
+    assert done.column("lesson 01") == {"ann": "10", "bob": "0", "cyd": "10", "dan": ""}
+
+
+@pytest.mark.parametrize(
+    ("lines", "points"),
+    [
+        ("laptop,,,,,ann\nlaptop,,,,,bob", {"ann": 15, "bob": 15}),
+        ("laptop,,,,,ann; bob\nlaptop,00,-1", {"ann": 14, "bob": 14}),
+        ("laptop,00,,,,ann\nlaptop,01,,,,bob", {"ann": 5, "bob": 10}),
+    ],
+)
+def test_belongs_to_names_several_authors_and_respects_its_lesson(lines, points, grade):
+    done = grade({f"laptop/{FIRST}": RIGHT, f"laptop/{SECOND}": RIGHT_SECOND}, listed=CLASS, lines=lines)
+    assert (done.points, done.status) == (points, 0)
+
+
+def test_a_groups_feedback_shows_no_personal_comment(grade):
+    rows = "".join(f"Participant {number},{name},,Team A,,5,-,-\n" for number, name in enumerate(["ann", "bob"], 1))
+    done = grade({moodle("Team A", 7): PARTLY}, listed=WORKSHEET + rows, lines="Team A,00,1\nann,00,1,,was in hospital")
+    assert done.moodle() == {"Participant 1": "5.00", "Participant 2": "4.00"}
+    [page] = done.feedback().values()
+    assert b"hospital" not in page
+
+
+# ------------------------------------------------------------------------------------------------ the policy
+
+
+@pytest.mark.parametrize(
+    ("name", "flags", "lines", "mark"),
+    [
+        ("4711-90210 - bob - Jan 11, 2020 915 PM/a.ipynb", [], "", "4"),
+        ("4711-90210 - bob - 11 January 2020 10_01 - 1 January 2020.ipynb", [], "", "4.5"),
+        ("Lab_bob_attempt_2020-01-13-09-00-00_a.ipynb", [], "bob,00,,,,,12 Jan 2020", "4.5"),
+        (BOB, [], "", "5"),
+        (BOB_LATE, [], "", ""),
+        ("bob_LATE_2_13_x_attempt_2020-01-01-09-00-00_a.ipynb", [], "", ""),
+        (BOB_LATE, [], "bob,00,,,,,,2020-01-12 08:00", "4"),
+        (BOB_LATE, [], "bob,00,,no", "5"),
+        ("bob/a.ipynb", ["--submitted", "2020-01-10 13:00"], "", "4.5"),
+        ("bob/a.ipynb", [], "", "5"),
+    ],
+)
+def test_the_time_comes_from_the_lms_or_the_instructor(name, flags, lines, mark, grade):
+    assert grade({name: RIGHT}, *flags, policy=DAILY, lines=lines).column() == {"bob": mark}
+
+
+def test_a_stated_time_does_not_pass_to_a_resubmission(grade):
+    assert grade({BOB_LATE: PARTLY}, policy=DAILY, lines="bob,00,,,,,,2020-01-10 13:00").points == {"bob": 2.7}
+    assert "depends on the time of submission" in grade({BOB_LATE: RIGHT}).printed
+
+
+def test_each_moodle_assignment_keeps_its_own_worksheet_and_times(grade):
+    def sheet(first, maximum, day, mark=""):
+        ann = f'Participant {first},ann,,,{mark},{maximum},"{day} January 2020, 9:00 AM",-\n'
+        return f"{WORKSHEET}{ann}Participant {first + 1},bob,,,,{maximum},-,-\n"
+
+    grade({moodle("ann", 1): PARTLY}, policy=DAILY, listed=sheet(1, 5, day=11))
+    done = grade({moodle("ann", 3): RIGHT_SECOND}, listed=sheet(3, 10, day=20))
+    assert (done.moodle(), done.status) == ({"Participant 1": "2.70", "Participant 2": "0.00"}, 0)
+    assert grade({moodle("ann", 1): RIGHT}).column()["ann"] == ""
+    assert grade({moodle("ann", 1): RIGHT}, listed=sheet(1, 5, day=11)).column()["ann"] == ""
+    done = grade({moodle("ann", 1): RIGHT}, listed=sheet(1, 5, day=12, mark="2.70"))
+    assert done.moodle()["Participant 1"] == "4.00"
+    assert done.moodle(name="moodle_01.csv") == {"Participant 3": "10.00", "Participant 4": "0.00"}
+    assert "Moodle has 5.00" in grade(listed=sheet(1, 5, day=12, mark="5.00")).printed
+
+
+def test_nobody_gets_a_zero_before_their_deadline(grade):
+    assert grade({ANN: RIGHT}, listed=CLASS, policy=DAILY, lines="bob,00,,,,,2999-01-01").canvas() == {"1": "5.00"}
+
+
+def test_milestones_of_one_lesson_are_separate_assignments(grade):
+    policy = "[assignments.a]\nexercises = ['00.1']\n[assignments.b]\nexercises = ['00.2']"
+    grade({ANN: PARTLY}, "--assignment", "a", policy=policy, lines="ann,a,1")
+    done = grade({ANN: RIGHT}, "--assignment", "b")
+    assert (done.canvas("canvas_a.csv"), done.canvas("canvas_b.csv")) == ({"1": "1.00"}, {"1": "3.00"})
+
+
+@pytest.mark.parametrize(("lines", "mark"), [("", "8.00"), ("bob,both,1\nbob,00,1", "10.00"), ("bob,01,EX", "9.00")])
+def test_an_assignment_of_two_lessons_has_one_mark(lines, mark, grade):
+    policy = "[assignments.both]\nexercises = ['00', '01']\nlate_percent = 50"
+    assert grade({BOB: PARTLY, BOB_LATE: RIGHT_SECOND}, policy=policy, lines=lines).canvas("canvas_both.csv") == {"2": mark}
+
+
+@pytest.mark.parametrize(
+    ("policy", "lines", "percent"),
+    [
+        ("[assignments.00]\nweight = 3\n[assignments.01]\nweight = 1", "", 70),
+        ("drop_lowest = 5", "", 100),
+        ("drop_lowest = 1\n[assignments.00]\ndroppable = false", "", 86.67),
+        ("[assignments.00]\noptional = ['00.1']", "", 100),
+        ("[assignments.01]\noptional = ['01.3']", "", 80),
+        ("[assignments.01]\nweight = 0", "", 60),
+        ("", "ann,00.1,EX", 100),
+        ("", "ann,00.2,EX", 66.67),
+    ],
+)
+def test_the_term_total_follows_the_policy(policy, lines, percent, grade):
+    done = grade({f"ann/{FIRST}": PARTLY, f"ann/{SECOND}": RIGHT_SECOND}, policy=policy, lines=lines)
+    assert json.loads((done.out / "grades.json").read_text())["totals"][0]["percent"] == percent
+    assert f">{percent}%<" in (done.out / "index.html").read_text("utf-8")

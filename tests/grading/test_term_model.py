@@ -1,0 +1,260 @@
+"""Play generated terms, and compare every run's marks with a small model that shares no code with the grader."""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import itertools
+import math
+import tempfile
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+import tomlkit
+from hypothesis import HealthCheck, Phase, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
+
+from tests.grading import crashes
+from tests.grading.downloads import FIRST, SECOND, notebook, run, zipped
+
+LEARNERS = ("ann", "bob", "cyd")
+PARTNER = {"ann": "bob", "bob": "ann"}
+CLASS = "learner,group\nann,Pair\nbob,Pair\ncyd,\n"
+NOTEBOOKS = {"00": FIRST, "01": SECOND}
+POINTS = {"00": {"right": 5, "partly": 3}, "01": {"right": 10, "partly": 7}}
+DUE = datetime.datetime(2020, 1, 10, 12)
+POLICY = f'time_zone = "UTC"\n[assignments.00]\ndue = "{DUE}"\n[assignments.01]\ndue = "{DUE}"\n'
+EDITS = {"late_percent": (0, 20), "late_percent_per_day": (0, 10), "groups": (False, True), "drop_lowest": (0, 1)}
+
+
+class File(NamedTuple):
+    learner: str
+    lesson: str
+    quality: str
+    hours_late: int
+    number: int = 0
+
+    @property
+    def name(self):
+        time = DUE + datetime.timedelta(hours=self.hours_late)
+        return f"Lab_{self.learner}_attempt_{time:%Y-%m-%d-%H-%M-%S}_v{self.number}-{NOTEBOOKS[self.lesson]}"
+
+    @property
+    def data(self):
+        whole = notebook(NOTEBOOKS[self.lesson], "WRONG_ANSWER" if self.quality == "partly" else "", self.number)
+        return whole[: 20 + self.number] if self.quality == "broken" else whole
+
+
+@dataclasses.dataclass
+class Model:
+    """The rules of docs/teaching.md. A key is a learner and a lesson, and None is an undecided mark."""
+
+    policy: dict
+    files: set = dataclasses.field(default_factory=set)
+    added: dict = dataclasses.field(default_factory=dict)
+    extended: set = dataclasses.field(default_factory=set)
+    excused: set = dataclasses.field(default_factory=set)
+    exported: dict = dataclasses.field(default_factory=dict)
+
+    def pairs(self):
+        return list(itertools.product(LEARNERS, sorted({file.lesson for file in self.files})))
+
+    def work(self, key):
+        authors = {key[0], PARTNER.get(key[0]) if self.policy["groups"] else None}
+        return {file for file in self.files if file.learner in authors and file.lesson == key[1]}
+
+    def earned(self, file, key):
+        days = math.ceil(file.hours_late / 24) - (key in self.extended)
+        penalty = self.policy["late_percent"] + days * self.policy["late_percent_per_day"] if days > 0 else 0
+        return POINTS[file.lesson].get(file.quality, 0) * (100 - penalty) / 100
+
+    def mark(self, key):
+        if key in self.excused:
+            return "EX"
+        work = self.work(key)
+        best = max((self.earned(file, key) for file in work), default=0)
+        if key in self.added:
+            points, seen = self.added[key]
+            if work <= seen:
+                return round(max(0, best + points), 2)
+            if points:
+                return None
+        may_be_better = best < POINTS[key[1]]["right"] and any(file.quality == "broken" for file in work)
+        return None if may_be_better else round(best, 2)
+
+    def export(self, accepted):
+        marks = {key: self.mark(key) for key in self.pairs()}
+        for key, mark in marks.items():
+            if mark in (None, "EX"):
+                continue
+            if mark < self.exported.get(key, 0) and key not in accepted:
+                marks[key] = None
+            else:
+                self.exported[key] = mark
+        return marks
+
+    def percent(self, marks, learner):
+        own = [(mark, POINTS[key[1]]["right"]) for key, mark in marks.items() if key[0] == learner and mark != "EX"]
+        if not own or any(mark is None for mark, _ in own):
+            return None
+        if self.policy["drop_lowest"]:
+            return 100 * max(mark / maximum for mark, maximum in own)
+        return 100 * sum(mark for mark, _ in own) / sum(maximum for _, maximum in own)
+
+
+def value(cell):
+    return cell if cell == "EX" else float(cell) if cell else None
+
+
+def marks_in(done):
+    return {(name, one): value(cell) for one in NOTEBOOKS for name, cell in done.column(f"lesson {one}").items()}
+
+
+files = st.builds(
+    File,
+    learner=st.sampled_from(LEARNERS),
+    lesson=st.sampled_from(list(NOTEBOOKS)),
+    quality=st.sampled_from(["partly", "right", "broken"]),
+    hours_late=st.sampled_from([25, -5, 0, 1, 24, 70]),
+    number=st.just(0),
+)
+kills = st.none() | st.integers(0, 16)
+has_files = precondition(lambda self: self.model.files)
+
+
+class Term(RuleBasedStateMachine):
+    def __init__(self):
+        super().__init__()
+        self.directory = tempfile.TemporaryDirectory()
+        self.folder = Path(self.directory.name)
+        self.out = self.folder / "out"
+        self.model = Model({"late_percent": 0, "late_percent_per_day": 10, "groups": False, "drop_lowest": 0})
+        self.numbers = itertools.count(1)
+        self.places = []
+        self.marks = {}
+
+    def teardown(self):
+        self.directory.cleanup()
+
+    def grade(self, new=None, *flags, place=None, touched=(), accepted=(), kill=None):
+        """Run the command, again if it is killed, and compare all its results with the model's."""
+        lines = ["learner,lesson,points,due,comment", "ann,,,,moved to section B"]
+        for key in itertools.product(LEARNERS, NOTEBOOKS):
+            points = "EX" if key in self.model.excused else self.model.added.get(key, [""])[0]
+            lines.append(f"{key[0]},{key[1]},{points},{'1 day' if key in self.model.extended else ''}")
+        with crashes.captured(self.out, lambda number: number == kill) as states:
+            done = run(self.folder, new or {}, *flags, place=place, changes="\n".join(lines))
+        for state in states:
+            crashes.restore(state, self.out)
+            done = run(self.folder, {}, *flags, place=place)
+        marks = marks_in(done)
+        assert marks == self.model.export(accepted), done.printed
+        assert done.status == (None in marks.values()), done.printed
+        uploaded = {(name, one): float(cell) for one in NOTEBOOKS for name, cell in done.canvas(f"canvas_{one}.csv").items()}
+        assert uploaded == {key: mark for key, mark in marks.items() if mark not in (None, "EX")}
+        for learner, cell in done.column("term percent").items():
+            assert value(cell) == pytest.approx(self.model.percent(marks, learner), abs=0.006)
+        changed = {key for key in marks.keys() & self.marks.keys() if marks[key] != self.marks[key]}
+        assert changed <= set(touched)
+        assert changed <= {(one.learner, one.assignment) for one in done.results.changes if one.why}
+        self.marks = marks
+
+    def affected(self, some):
+        return [key for key in self.model.pairs() if self.model.work(key) & set(some)]
+
+    @initialize(batch=st.lists(files, min_size=3, max_size=5))
+    def start(self, batch):
+        self.out.mkdir()
+        (self.out / "term.toml").write_text(tomlkit.dumps(self.model.policy) + POLICY)
+        run(self.folder, {}, place=None, listed=CLASS)
+        self.submit(batch, "zip", kill=None)
+
+    @rule(batch=st.lists(files, min_size=1, max_size=3), how=st.sampled_from(["file", "zip", "all", "inbox"]), kill=kills)
+    def submit(self, batch, how, kill):
+        batch = [file._replace(number=next(self.numbers)) for file in batch[: 1 if how == "file" else None]]
+        self.model.files |= set(batch)
+        contents = {file.name: file.data for file in (sorted(self.model.files) if how == "all" else batch)}
+        if how == "file":
+            place = batch[0].name
+        elif how == "inbox":
+            place = "downloads"
+            contents = {f"{place}/{name}": data for name, data in contents.items()}
+        else:
+            place = "submissions.zip"  # Each download overwrites the previous one.
+            contents = {place: zipped(contents)}
+        self.places.append(place)
+        self.grade(contents, place=place, touched=self.affected(batch), kill=kill)
+
+    @rule(data=st.data())
+    def repeat_a_command(self, data):
+        self.grade(place=data.draw(st.sampled_from(self.places)))
+
+    @has_files
+    @rule(data=st.data(), points=st.sampled_from([2, -1, 0, "EX", None]), kill=kills)
+    def decide(self, data, points, kill):
+        key = data.draw(st.sampled_from(self.model.pairs()))
+        is_new = points not in (None, "EX", self.model.added.get(key, [None])[0])
+        self.model.excused.discard(key)
+        if is_new:
+            self.model.added[key] = (points, self.model.work(key))
+        elif points in (None, "EX"):
+            self.model.added.pop(key, None)
+        if points == "EX":
+            self.model.excused.add(key)
+        self.grade(touched=[key], accepted=[key] if is_new else [], kill=kill)
+
+    @has_files
+    @rule(data=st.data())
+    def extend(self, data):
+        key = data.draw(st.sampled_from(self.model.pairs()))
+        self.model.extended.add(key)
+        self.grade(touched=[key])
+
+    @rule(key=st.sampled_from(list(EDITS)), kill=kills)
+    def edit_the_policy(self, key, kill):
+        off, on = EDITS[key]
+        document = tomlkit.parse((self.out / "term.toml").read_text())
+        document[key] = self.model.policy[key] = off if self.model.policy[key] else on
+        (self.out / "term.toml").write_text(document.as_string())
+        self.grade(touched=[] if key == "drop_lowest" else self.affected(self.model.files), kill=kill)
+
+    @has_files
+    @rule(data=st.data(), kill=kills)
+    def remove(self, data, kill):
+        file = data.draw(st.sampled_from(sorted(self.model.files)))
+        touched = self.affected([file])
+        self.model.files.remove(file)
+        self.grade({}, "--remove", file.name, touched=touched, kill=kill)
+
+    @precondition(lambda self: None in self.marks.values())
+    @rule(who=st.sampled_from(["all", *LEARNERS]))
+    def accept(self, who):
+        keys = [key for key in self.model.pairs() if who in ("all", key[0])]
+        self.grade({}, "--accept", who, touched=keys, accepted=keys)
+
+    @has_files
+    @rule(data=st.data())
+    def grade_the_same_files_in_another_order(self, data):
+        shuffled = data.draw(st.permutations(sorted(self.model.files)))
+        other = self.folder / f"other-{next(self.numbers)}"
+        (other / "out").mkdir(parents=True)
+        (other / "out" / "term.toml").write_text(tomlkit.dumps(self.model.policy) + POLICY)
+        for start in range(min(3, len(shuffled))):
+            archive = zipped({file.name: file.data for file in shuffled[start::3]})
+            done = run(other, {"part.zip": archive}, place="part.zip", listed=CLASS)
+        assert marks_in(done) == Model(self.model.policy, self.model.files).export(accepted=())
+
+
+@pytest.mark.parametrize(("terms", "steps"), [(8, 12), pytest.param(60, 20, marks=pytest.mark.long)])
+def test_generated_terms_agree_with_the_model(terms, steps):
+    chosen = settings(
+        max_examples=terms,
+        stateful_step_count=steps,
+        derandomize=True,
+        deadline=None,
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    run_state_machine_as_test(Term, settings=chosen)
