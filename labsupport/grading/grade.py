@@ -176,6 +176,8 @@ def main(arguments: argparse.Namespace) -> int:
         sys.stdout.reconfigure(errors="backslashreplace")  # The terminal's encoding may lack the letters of a name.
     if arguments.json:
         print(json.dumps(found.as_json(), indent=1, ensure_ascii=False))
+        with contextlib.redirect_stdout(sys.stderr):
+            _show_changes(found, arguments.out)
     else:
         _show(found, arguments.out)
     return int(found.needs_review)

@@ -337,7 +337,9 @@ class Gradebook:
         # A copy without a time must not make the same work count as punctual.
         papers = [(one, paper) for one, paper in papers if _is_dated(one.hand_in) or one.digest not in dated]
         timed = {one.digest for one, _ in papers if one.hand_in.time}
-        papers = [(one, paper) for one, paper in papers if not paper.reopened or one.hand_in.time or one.digest not in timed]
+        papers = [
+            (one, paper) for one, paper in papers if not paper.reopened or one.hand_in.time or one.digest not in timed
+        ]
         # An exercise is waived (not counted) if the notebook is older than the exercise. No waiver applies if the
         # learner also submitted a notebook that has every exercise.
         if not all(paper.waived for _, paper in papers):
@@ -419,7 +421,9 @@ class Gradebook:
             lateness.percent,
             change,
             review=one.undecided if isinstance(one, Carried) else (),
-            reopened=(NEEDS_TIME.format(name=assignment.name, due="" if part.rules.due else SET_DUE),) if needs_time else (),
+            reopened=(NEEDS_TIME.format(name=assignment.name, due="" if part.rules.due else SET_DUE),)
+            if needs_time
+            else (),
             is_settled=isinstance(one, Carried) and one.is_final,
             submitted=overall.submitted or one.hand_in.time,
             due=part.rules.deadline(overall.due),

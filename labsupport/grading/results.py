@@ -335,10 +335,10 @@ class Results:
         lines = {"weaknesses": list(self.weaknesses), "problems": list(self.problems)}
         stamp = {"format": formats.RESULTS.current, "version": formats.VERSION}
         unfiled = [f"{one.name}: {line}" for one in self.learners for line in one.unfiled]
-        totals = [{"learner": one.name, "percent": one.percent, "dropped": one.total.dropped} for one in self.learners]
-        # The times are only in history.csv, so that equal runs give equal documents.
-        changes = [{key: value for key, value in one._asdict().items() if key != "time"} for one in self.changes]
-        term = {"unresolved": [*self.unresolved, *unfiled], "totals": totals, "changes": changes}
+        totals = [
+            {"learner": one.name, "percent": one.percent, "dropped": list(one.total.dropped)} for one in self.learners
+        ]
+        term = {"unresolved": [*self.unresolved, *unfiled], "totals": totals}
         return {**stamp, "seed": self.seed, "learners": learners, **lines, **term}
 
     @functools.cached_property

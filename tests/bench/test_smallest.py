@@ -29,6 +29,7 @@ SMALLEST = {
     "seeds": ("00.1", {"SIMULATED_SEEDS": 10}),
     "services": ("nats1", {"QUICK_ROUNDS": 1}),
     "starts": ("nats1", {}),
+    "term": ("", {"QUICK_SIZES": (2, 4), "ASSIGNMENTS": 2}),
     "waiting": ("00.1", {"RELEASE": "HEAD"}),
     "worlds": ("", {"WRONG_RAFTS": ["two_votes_in_a_term"]}),
 }

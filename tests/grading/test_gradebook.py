@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import datetime
-from labsupport.grading.policy.rules import Assignment, Policy, Rules
-import dataclasses
 
 import grading_course
 import pytest
 
 from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.collect import Notebook, Refused, candidates
+from labsupport.grading.collect import Notebook, candidates
 from labsupport.grading.execution.orders import Judgment, Reply
 from labsupport.grading.gradebook import Filed, Folder, Gradebook
 from labsupport.grading.intake.instructor import Adjustments
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal, verdict_key
 from labsupport.grading.judging import Judge
+from labsupport.grading.policy.rules import Assignment, Policy, Rules
 from labsupport.grading.verdicts import Verdicts
 from labsupport.node.verdict import Outcome, Verdict
 

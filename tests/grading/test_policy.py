@@ -90,7 +90,9 @@ def test_every_example_in_the_template_is_valid(tmp_path):
     assert (assignment.title, assignment.rules.grace.seconds) == ("Leader election", 900)
 
 
-@pytest.mark.parametrize("table", ["[assignments.00]\nweight = 2", "assignments = {00 = {weight = 2}}", "assignments.00.weight = 2"])
+@pytest.mark.parametrize(
+    "table", ["[assignments.00]\nweight = 2", "assignments = {00 = {weight = 2}}", "assignments.00.weight = 2"]
+)
 def test_an_edit_keeps_comments_and_other_settings(table, tmp_path):
     policy(tmp_path, f"\ufeff# Agreed with the tutors.\r\n{table}")
     file = PolicyFile(tmp_path)

@@ -26,6 +26,7 @@ from labsupport.grading.fingerprint import fingerprint
 from labsupport.grading.journal import Journal
 from labsupport.grading.remote import addresses, command
 from labsupport.grading.sandbox import sandbox
+from labsupport.grading.term.ledger import Ledger
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.services.network import ports
 from tests.grading.classes import RIGHT, graded, outcomes
@@ -135,6 +136,9 @@ def test_a_killed_worker_a_restarted_broker_and_a_killed_grader_change_no_mark(r
     local = graded([tmp_path / "in"], tmp_path / "local", only=ONLY, jobs=2)
     assert {learner.points for learner in local.learners} == {2, 4}
     assert json.loads((out / "grades.json").read_text("utf-8")) == local.as_json()
+    assert Ledger.read(out).rows == Ledger.read(tmp_path / "local").rows
+    for name in ("term.toml", "submissions.csv"):
+        assert (out / name).read_bytes() == (tmp_path / "local" / name).read_bytes()
     until(lambda: not any(map(is_alive, descendants)), "the end of the killed worker's processes")
     with redis.Redis.from_url(servers.store.url) as client:
         assert client.keys("*:orders") + client.keys("*:replies") == []

@@ -160,7 +160,9 @@ def test_a_lowered_mark_waits_even_if_the_learner_and_the_assignment_are_renamed
     assert grade(policy=f"accept_changes = true\n{policy}").canvas("canvas_intro.csv") == {"2": "4.00"}
 
 
-@pytest.mark.parametrize(("flags", "lines", "mark"), [(["--accept", "4103:00"], "", "3.00"), ([], "4103,00,1.5", "4.50")])
+@pytest.mark.parametrize(
+    ("flags", "lines", "mark"), [(["--accept", "4103:00"], "", "3.00"), ([], "4103,00,1.5", "4.50")]
+)
 def test_a_mark_that_was_corrected_in_canvas_is_not_overwritten(flags, lines, mark, grade):
     done = grade(CANVAS_TWO | {"cedarlena_4103_9_a.ipynb": PARTLY}, listed=gradebook(cedar="4.50"))
     assert (done.status, list(done.canvas())) == (1, ["4101", "4102"])
@@ -212,7 +214,11 @@ def test_an_unreadable_file_holds_back_the_zero_that_it_may_explain(data, arriva
     first = {"ann/week1.ipynb": RIGHT, "bob/week1.ipynb": PARTLY, "cyd/week1.ipynb": RIGHT}
     second = {"ann/week2.ipynb": RIGHT_SECOND, "cyd/week2.ipynb": RIGHT_SECOND}
     broken = {"bob/week2.ipynb": data}
-    batches = {"together": [first | second | broken], "weekly": [first, second | broken], "alone": [broken, first, second]}
+    batches = {
+        "together": [first | second | broken],
+        "weekly": [first, second | broken],
+        "alone": [broken, first, second],
+    }
     for files in batches[arrival]:
         done = grade(files)
     assert (done.column()["bob"], done.column("lesson 01")["bob"], done.status) == ("3", "", 1)
@@ -316,7 +322,9 @@ def test_milestones_of_one_lesson_are_separate_assignments(grade):
 @pytest.mark.parametrize(("lines", "mark"), [("", "8.00"), ("bob,both,1\nbob,00,1", "10.00"), ("bob,01,EX", "9.00")])
 def test_an_assignment_of_two_lessons_has_one_mark(lines, mark, grade):
     policy = "[assignments.both]\nexercises = ['00', '01']\nlate_percent = 50"
-    assert grade({BOB: PARTLY, BOB_LATE: RIGHT_SECOND}, policy=policy, lines=lines).canvas("canvas_both.csv") == {"2": mark}
+    assert grade({BOB: PARTLY, BOB_LATE: RIGHT_SECOND}, policy=policy, lines=lines).canvas("canvas_both.csv") == {
+        "2": mark
+    }
 
 
 @pytest.mark.parametrize(

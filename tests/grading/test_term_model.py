@@ -152,7 +152,9 @@ class Term(RuleBasedStateMachine):
         marks = marks_in(done)
         assert marks == self.model.export(accepted), done.printed
         assert done.status == (None in marks.values()), done.printed
-        uploaded = {(name, one): float(cell) for one in NOTEBOOKS for name, cell in done.canvas(f"canvas_{one}.csv").items()}
+        uploaded = {
+            (name, one): float(cell) for one in NOTEBOOKS for name, cell in done.canvas(f"canvas_{one}.csv").items()
+        }
         assert uploaded == {key: mark for key, mark in marks.items() if mark not in (None, "EX")}
         for learner, cell in done.column("term percent").items():
             assert value(cell) == pytest.approx(self.model.percent(marks, learner), abs=0.006)
@@ -171,7 +173,9 @@ class Term(RuleBasedStateMachine):
         run(self.folder, {}, place=None, listed=CLASS)
         self.submit(batch, "zip", kill=None)
 
-    @rule(batch=st.lists(files, min_size=1, max_size=3), how=st.sampled_from(["file", "zip", "all", "inbox"]), kill=kills)
+    @rule(
+        batch=st.lists(files, min_size=1, max_size=3), how=st.sampled_from(["file", "zip", "all", "inbox"]), kill=kills
+    )
     def submit(self, batch, how, kill):
         batch = [file._replace(number=next(self.numbers)) for file in batch[: 1 if how == "file" else None]]
         self.model.files |= set(batch)

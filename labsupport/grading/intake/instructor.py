@@ -229,7 +229,9 @@ class Adjustments:
             lines.append(on_time)
             if scope and work.version and work.version not in self._covered(on_time, work.present, work):
                 change = dataclasses.replace(change, submitted=None, late=change.late or None)
-        rulings = [line for line in lines if line == on_points or (line == on_time and (change.late or change.submitted))]
+        rulings = [
+            line for line in lines if line == on_points or (line == on_time and (change.late or change.submitted))
+        ]
         return dataclasses.replace(change, lines=tuple(lines), rulings=tuple(rulings))
 
     def _covered(self, key: str, first: Collection[str], work: Work) -> set[str]:

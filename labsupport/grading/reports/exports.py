@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import collections
-from labsupport.grading.results import Learner, Paper
-from labsupport.checks.exercise import Lesson
-from labsupport.grading.intake.instructor import NO_CHANGE
 import dataclasses
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from labsupport.checks.exercise import Lesson
+from labsupport.grading.intake.instructor import NO_CHANGE
 from labsupport.grading.intake.roster import Roster
 from labsupport.grading.reports import canvas, feedback, moodle, tables
-from labsupport.grading.results import Export, Results
+from labsupport.grading.results import Export, Learner, Paper, Results
 
 
 def write(

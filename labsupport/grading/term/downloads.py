@@ -9,11 +9,11 @@ change, and equal files are hard links. A download is on record once its downloa
 
 from __future__ import annotations
 
-import re
 import contextlib
 import dataclasses
 import hashlib
 import os
+import re
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
