@@ -35,6 +35,7 @@ from labsupport.grading.options import Options, known
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.remote import addresses
 from labsupport.grading.reports import exports, pages, register, tables
+from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Paper, Results
 from labsupport.grading.sandbox import sandbox
 from labsupport.grading.term.downloads import Downloads
@@ -97,10 +98,12 @@ def grade(places: Sequence[str], out: Path, options: Options, progress: Callable
         with disk_errors_explained("writing the results", out):
             found, sheets = term.results(filed, verdicts)
             found = dataclasses.replace(found, problems=(*problems, *found.problems), weaknesses=tuple(weaknesses))
-            found = exports.write(found, out, term.lists.current, sheets, term.ledger.names)
-            tables.write(found, out)
+            stamps = Stamps(out, version=f"{course} {found.seed}")
+            found = exports.write(found, out, term.lists.current, sheets, term.ledger.names, stamps)
+            tables.write(found, out, stamps)
             register.write(filed.submissions, filed.unfiled, term.ledger.history, out)
-            pages.write(found, out)
+            pages.write(found, out, stamps)
+            stamps.save()
         term.reported()
     return found
 

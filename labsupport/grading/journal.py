@@ -31,17 +31,18 @@ class Journal:
 
     def __init__(self, folder: Path) -> None:
         self._path = folder / FILE_NAME
-        self._undecoded = {line[0]: line[1] for line in lines(self._path) if is_entry(line)}
+        self._undecoded = _index(self._path)
         self._decoded: dict[str, Any] = {}
-        _drop_partial_line(self._path)
         if FORMAT not in self._undecoded:
             self.put(FORMAT, formats.RESULTS.current)
 
     def get(self, key: str, kind: type[T]) -> T | None:
         """Return the record with this key, or None if it is absent or damaged. The caller then redoes the work."""
         if key in self._undecoded:
-            with contextlib.suppress(records.Malformed):
-                self._decoded[key] = records.from_json(kind, self._undecoded.pop(key))
+            with self._path.open("rb") as file, contextlib.suppress(ValueError):
+                file.seek(self._undecoded.pop(key))
+                _, value = json.loads(file.readline())
+                self._decoded[key] = records.from_json(kind, value)
         return self._decoded.get(key)
 
     def put(self, key: str, record: object) -> None:
@@ -73,13 +74,24 @@ def is_entry(line: object) -> bool:
     return isinstance(line, list) and len(line) == 2 and isinstance(line[0], str)
 
 
-def _drop_partial_line(path: Path) -> None:
-    """Remove the incomplete last line that a killed grader may have left in the journal.
+def _index(path: Path) -> dict[str, int]:
+    """Return the offset of each key's last line, without parsing the values.
 
-    Otherwise the next line would be appended to it and be damaged too.
+    An incomplete last line, which a killed grader may have left, is removed. Otherwise the next line would be appended
+    to it and be damaged too.
     """
-    if path.exists():
-        with path.open("rb") as file:
-            complete = sum(len(line) for line in file if line.endswith(b"\n"))
-        if complete < path.stat().st_size:
-            os.truncate(path, complete)
+    if not path.exists():
+        return {}
+    offsets = {}
+    offset = 0
+    decoder = json.JSONDecoder()
+    with path.open("rb") as file:
+        for line in file:
+            if not line.endswith(b"\n"):
+                os.truncate(path, offset)
+            elif line.startswith(b'["'):
+                with contextlib.suppress(ValueError):
+                    key, _ = decoder.raw_decode(line.decode(), 1)
+                    offsets[key] = offset
+            offset += len(line)
+    return offsets

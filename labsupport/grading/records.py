@@ -12,7 +12,8 @@ import enum
 import functools
 import json
 import typing
-from collections.abc import Callable, Mapping
+import zlib
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -25,6 +26,35 @@ PLAIN = (str, int, bool, float)
 
 class Malformed(ValueError):
     """Raised when JSON data does not match the expected record type."""
+
+
+class PackedTrace(Mapping[str, Any]):
+    """A verdict's trace, compressed. Parsed traces would take most of a term's memory, and few are drawn in a run."""
+
+    def __init__(self, trace: object) -> None:
+        self._packed = zlib.compress(json.dumps(trace, ensure_ascii=False).encode("utf-8", "replace"), level=1)
+
+    def unpacked(self) -> dict[str, Any]:
+        """Return the trace as plain data."""
+        return json.loads(zlib.decompress(self._packed))
+
+    def __getitem__(self, key: str) -> Any:
+        return self.unpacked()[key]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.unpacked())
+
+    def __len__(self) -> int:
+        return len(self.unpacked())
+
+    def __repr__(self) -> str:
+        return f"<trace with the checksum {zlib.crc32(self._packed)}>"
+
+
+def unpacked(verdict: Verdict) -> Verdict:
+    """Return a verdict whose trace is plain data."""
+    trace = verdict.trace
+    return dataclasses.replace(verdict, trace=trace.unpacked()) if isinstance(trace, PackedTrace) else verdict
 
 
 def dumps(record: object) -> str:
@@ -61,7 +91,7 @@ def to_json(value: Any) -> Any:
     if type(value) in PLAIN:
         return value
     if isinstance(value, Verdict):
-        return value.as_json()
+        return unpacked(value).as_json()
     if dataclasses.is_dataclass(value):
         return {field.name: to_json(getattr(value, field.name)) for field in dataclasses.fields(value)}
     if isinstance(value, enum.Enum):
@@ -122,7 +152,9 @@ def _verdict(data: Mapping[str, Any]) -> Verdict:
 
     Lone surrogates are replaced, because UTF-8 cannot store them.
     """
-    fields = json.loads(json.dumps(data, ensure_ascii=False).encode("utf-8", "replace"))
+    fields = json.loads(json.dumps({**data, "trace": None}, ensure_ascii=False).encode("utf-8", "replace"))
+    if data.get("trace") is not None:
+        fields["trace"] = PackedTrace(data["trace"])
     fields["outcome"] = Outcome(fields["outcome"])
     fields["evidence"] = tuple(fields["evidence"])
     fields["situations"] = tuple(map(tuple, fields.get("situations", ())))

@@ -12,6 +12,7 @@ from labsupport.grading.collect import Notebook, candidates
 from labsupport.grading.execution.orders import Judgment, Reply
 from labsupport.grading.gradebook import Filed, Folder, Gradebook
 from labsupport.grading.intake.instructor import Adjustments
+from labsupport.grading.intake.lms_names import LmsName, System
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal, verdict_key
 from labsupport.grading.judging import Judge
@@ -75,7 +76,8 @@ def test_an_answer_that_timed_out_on_a_busy_machine_is_judged_again_alone(late, 
 
 @pytest.mark.parametrize(("again", "points"), [("first", 4), ("second", 2)])
 def test_a_late_resubmission_does_not_lower_the_mark(again, points, tmp_path):
-    sent = [("first", HandIn(Owner("ann"))), (again, HandIn(Owner("ann"), late=True))]
+    on_time = HandIn(Owner("ann"), lms=LmsName(System.CANVAS, "ann"))
+    sent = [("first", on_time), (again, dataclasses.replace(on_time, late=True))]
     several = [Notebook(hand_in, f"{hand_in.late}", digest, "99", [], ANSWERS) for digest, hand_in in sent]
     verdicts = Verdicts({"99": LESSON}, Journal(tmp_path), seed=7)
     judge(verdicts, several, BusyPool(0))

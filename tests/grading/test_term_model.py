@@ -16,6 +16,7 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
 
+from labsupport.grading.reports import pages
 from tests.grading import crashes
 from tests.grading.downloads import FIRST, SECOND, notebook, run, zipped
 
@@ -40,6 +41,11 @@ class File(NamedTuple):
     def name(self):
         time = DUE + datetime.timedelta(hours=self.hours_late)
         return f"Lab_{self.learner}_attempt_{time:%Y-%m-%d-%H-%M-%S}_v{self.number}-{NOTEBOOKS[self.lesson]}"
+
+    @property
+    def path(self):
+        """The path in a download, which has one folder for each of the LMS's assignments."""
+        return f"week {self.lesson}/{self.name}"
 
     @property
     def data(self):
@@ -158,6 +164,9 @@ class Term(RuleBasedStateMachine):
         assert uploaded == {key: mark for key, mark in marks.items() if mark not in (None, "EX")}
         for learner, cell in done.column("term percent").items():
             assert value(cell) == pytest.approx(self.model.percent(marks, learner), abs=0.006)
+        for learner in done.results.learners:
+            page = (self.out / "learners" / f"{learner.name}.html").read_text("utf-8")
+            assert page == pages.learner_page(learner, done.results.seed)
         changed = {key for key in marks.keys() & self.marks.keys() if marks[key] != self.marks[key]}
         assert changed <= set(touched)
         assert changed <= {(one.learner, one.assignment) for one in done.results.changes if one.why}
@@ -179,9 +188,9 @@ class Term(RuleBasedStateMachine):
     def submit(self, batch, how, kill):
         batch = [file._replace(number=next(self.numbers)) for file in batch[: 1 if how == "file" else None]]
         self.model.files |= set(batch)
-        contents = {file.name: file.data for file in (sorted(self.model.files) if how == "all" else batch)}
+        contents = {file.path: file.data for file in (sorted(self.model.files) if how == "all" else batch)}
         if how == "file":
-            place = batch[0].name
+            place = batch[0].path
         elif how == "inbox":
             place = "downloads"
             contents = {f"{place}/{name}": data for name, data in contents.items()}
@@ -246,7 +255,7 @@ class Term(RuleBasedStateMachine):
         (other / "out").mkdir(parents=True)
         (other / "out" / "term.toml").write_text(tomlkit.dumps(self.model.policy) + POLICY)
         for start in range(min(3, len(shuffled))):
-            archive = zipped({file.name: file.data for file in shuffled[start::3]})
+            archive = zipped({file.path: file.data for file in shuffled[start::3]})
             done = run(other, {"part.zip": archive}, place="part.zip", listed=CLASS)
         assert marks_in(done) == Model(self.model.policy, self.model.files).export(accepted=())
 

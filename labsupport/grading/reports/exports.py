@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import functools
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -11,11 +12,17 @@ from labsupport.checks.exercise import Lesson
 from labsupport.grading.intake.instructor import NO_CHANGE
 from labsupport.grading.intake.roster import Roster
 from labsupport.grading.reports import canvas, feedback, moodle, tables
+from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Export, Learner, Paper, Results
 
 
 def write(
-    results: Results, folder: Path, roster: Roster, sheets: Mapping[str, moodle.Sheet], names: Sequence[str]
+    results: Results,
+    folder: Path,
+    roster: Roster,
+    sheets: Mapping[str, moodle.Sheet],
+    names: Sequence[str],
+    stamps: Stamps,
 ) -> Results:
     """Write the files for the LMS. Return `results` with the list of those files and any warnings added.
 
@@ -30,7 +37,9 @@ def write(
             tables.write_csv(folder / name, rows)
     listed = [export for plan in plans for export in plan.listed]
     for name, lesson in archives.items():
-        if count := feedback.write(_by_recipient(results, lesson), lesson, folder / name):
+        own = _by_recipient(results, lesson)
+        if count := len(own.learners):
+            stamps.refresh(folder / name, own.learners, functools.partial(feedback.write, own, lesson, folder / name))
             listed.append(Export(name, f"Upload to the assignment to return the learners' pages. Files: {count}."))
     # A file from an earlier run could hold a mark that is no longer final.
     earlier = {file for name in names for file in (f"canvas_{name}.csv", f"moodle_{name}.csv", f"feedback_{name}.zip")}

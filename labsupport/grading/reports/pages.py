@@ -20,8 +20,10 @@ import jinja2
 from markupsafe import Markup
 
 from labsupport.files import write_atomically
+from labsupport.grading import records
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reports import summary, tables
+from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Learner, Mark, Paper, Results, file_names
 from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
@@ -30,11 +32,11 @@ FOLDER = "learners"
 TEMPLATES = Path(__file__).with_name("templates")
 
 
-def write(results: Results, folder: Path) -> None:
+def write(results: Results, folder: Path, stamps: Stamps) -> None:
     """Write ``index.html`` and ``learners/NAME.html``, replacing the pages of an earlier run."""
     names = file_names(results.learners)
-    texts = (learner_page(learner, results.seed) for learner in results.learners)
-    tables.write_folder(folder / FOLDER, ".html", zip(names, texts, strict=True))
+    learners = dict(zip(names, results.learners, strict=True))
+    tables.write_folder(folder / FOLDER, ".html", learners, functools.partial(learner_page, seed=results.seed), stamps)
     write_atomically(folder / "index.html", class_page(results, names, folder))
 
 
@@ -126,7 +128,7 @@ def _card(mark: Mark) -> VerdictCard:
     # a SyntaxError.
     has_run = bool(mark.verdict.situations)
     return VerdictCard(
-        mark.verdict,
+        records.unpacked(mark.verdict),
         title=mark.exercise.title,
         misconception=mark.exercise.misconceptions.get(mark.verdict.misconception, ""),
         hints=mark.exercise.hints if has_run and mark.verdict.outcome is Outcome.FAIL else (),

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import csv
+import functools
 import io
 import json
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from labsupport.files import write_atomically
 from labsupport.grading.intake import advice
+from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Learner, Paper, Results, file_names
 
 JSON_FILE = "grades.json"
@@ -22,29 +24,30 @@ GRADESCOPE_FOLDER = "gradescope"
 FORMULA_START = re.compile(r"(^|[;\r\n\t])(?=\s*[=+@-])")
 
 
-def write(results: Results, folder: Path) -> None:
+def write(results: Results, folder: Path, stamps: Stamps) -> None:
     """Write ``grades.csv``, ``grades.json``, and Gradescope's results for each learner whose marks are final."""
     write_csv(folder / "grades.csv", [[as_text(cell) for cell in row] for row in grades_table(results)])
     named = zip(results.learners, file_names(results.learners), strict=True)
-    final = [(one, name) for one, name in named if not one.open and not all(paper.excused for paper in one.papers)]
-    write_folder(folder / GRADESCOPE_FOLDER, ".json", ((name, _json(gradescope_results(one))) for one, name in final))
+    final = {name: one for one, name in named if not one.open and not all(paper.excused for paper in one.papers)}
+    write_folder(folder / GRADESCOPE_FOLDER, ".json", final, lambda one: _json(gradescope_results(one)), stamps)
     write_atomically(folder / JSON_FILE, _json(results.as_json()))
 
 
-def write_folder(folder: Path, extension: str, texts: Iterable[tuple[str, str]]) -> None:
-    """Write the reports in `texts` that have changed, and delete the folder's other files with this extension."""
+def write_folder(
+    folder: Path, extension: str, learners: Mapping[str, Learner], render: Callable[[Learner], str], stamps: Stamps
+) -> None:
+    """Write a report for each of `learners`, by file name, and delete the folder's other files with this extension."""
+
+    def write_one(path: Path, learner: Learner) -> None:
+        write_atomically(path, render(learner), durable=False)  # The next run can restore it from the record.
+
     folder.mkdir(exist_ok=True)
-    stale = {path.name: path for path in folder.glob(f"*{extension}")}
-    current = set()
-    for name, text in texts:
-        path = folder / f"{name}{extension}"
-        data = text.encode()
-        if not stale.pop(path.name, None) or path.read_bytes() != data:
-            write_atomically(path, data, durable=False)  # The next run restores it from the record.
-        current.add(path.stat().st_ino)
-    for path in stale.values():
-        if path.stat().st_ino not in current:  # Some file systems ignore the letter case of a name.
+    for path in folder.glob(f"*{extension}"):
+        if path.stem not in learners:
             path.unlink()
+    for name, learner in learners.items():
+        path = folder / f"{name}{extension}"
+        stamps.refresh(path, [learner], functools.partial(write_one, path, learner))
 
 
 def _json(document: object) -> str:

@@ -81,6 +81,9 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
         return iter(sorted(self._current.values(), key=lambda one: (one.number, one.id)))
 
     def __exit__(self, *_: object) -> None:
+        self._delete_uncommitted()
+
+    def _delete_uncommitted(self) -> None:
         for folder in self._folder.glob("*"):
             if not (folder / MANIFEST).exists():
                 shutil.rmtree(folder, ignore_errors=True)
@@ -167,6 +170,7 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
                 shutil.rmtree(target, ignore_errors=True)
                 (self._folder / key).rename(target)
         self._committed = dict(self._current)
+        self._delete_uncommitted()
 
 
 def _batches(places: Sequence[str], out: Path) -> Iterator[tuple[Path, Path, list[str], bool]]:

@@ -1,0 +1,71 @@
+"""Remember what each learner's reports were made from, so that one late file does not redraw a whole term's diagrams."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import json
+from collections.abc import Callable, Iterable
+from pathlib import Path
+
+from labsupport.files import write_atomically
+from labsupport.grading.results import Learner, Paper
+
+FILE_NAME = "record/reports.json"
+# These fields of a `Paper` are hashed separately, or appear only on the class page.
+NESTED = ("lesson", "marks", "parts", "files", "submissions")
+
+
+class Stamps:
+    """A cache that tells whether a report is up to date. Losing it only costs time.
+
+    Args:
+        version: Changes with anything that affects all reports, such as the course and the seed.
+    """
+
+    def __init__(self, folder: Path, version: str) -> None:
+        self._path = folder / FILE_NAME
+        templates = [path.read_bytes() for path in sorted(Path(__file__).with_name("templates").glob("*.html"))]
+        self._version = _hash([version, templates])
+        self._stored: dict[str, object] = {}
+        self._current: dict[str, object] = {}
+        self._papers: dict[int, tuple[Paper, str]] = {}
+        with contextlib.suppress(OSError, ValueError, TypeError):
+            self._stored = dict(json.loads(self._path.read_bytes()))
+
+    def refresh(self, path: Path, learners: Iterable[Learner], write: Callable[[], object]) -> None:
+        """Call `write`, unless the file is unchanged since it was written for the same results of these learners."""
+        inputs = [(one.name, one.percent, one.total, *map(self._of_paper, one.papers)) for one in learners]
+        source = _hash([self._version, inputs])
+
+        def stamp() -> list[object]:
+            status = path.stat()
+            return [source, status.st_size, status.st_mtime_ns]
+
+        if not path.exists() or self._stored.get(path.name) != stamp():
+            write()
+        self._current[path.name] = stamp()
+
+    def save(self) -> None:
+        """Store the stamps of this run's reports."""
+        write_atomically(self._path, json.dumps(self._current), durable=False)
+
+    def _of_paper(self, paper: Paper) -> str:
+        if id(paper) not in self._papers:
+            assignment = paper.lesson
+            inputs = [
+                (assignment.name, assignment.title, assignment.rules.optional),
+                [getattr(paper, name) for name in paper.__dataclass_fields__ if name not in NESTED],
+                [(file.reply, file.name) for file in paper.files],
+                [
+                    (one.verdict, one.points, one.problems, one.code, one.change, one.review, one.is_waived)
+                    for one in paper.marks
+                ],
+                list(map(self._of_paper, paper.parts)),
+            ]
+            self._papers[id(paper)] = paper, _hash(inputs)  # Holding the paper keeps its ID from being reused.
+        return self._papers[id(paper)][1]
+
+
+def _hash(value: object) -> str:
+    return hashlib.sha256(repr(value).encode()).hexdigest()[:20]
