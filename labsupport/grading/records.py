@@ -110,7 +110,7 @@ def from_json(kind: type[T], data: Any) -> T:
         Malformed: A field is missing or has the wrong type.
     """
     try:
-        return _decoder(kind)(data)
+        return _decoder(typing.cast(Any, kind))(data)
     except (TypeError, ValueError, KeyError, AttributeError) as error:
         raise Malformed(f"the data is not a {kind.__name__}: {error}") from None
 

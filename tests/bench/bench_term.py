@@ -35,7 +35,8 @@ FILL = "import sys; from tests.bench.bench_term import fill; fill(sys.argv[1], *
 MEASURE = """
 import resource, sys, time
 from labsupport import cli
-assert cli.main(sys.argv[1:]) == 0
+from labsupport.grading import grade
+assert grade.main(cli._parser().parse_args(sys.argv[1:])) == 0
 peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
 print(time.process_time(), peak / (1e6 if sys.platform == "darwin" else 1e3))
 """
@@ -97,7 +98,11 @@ def fill(name: str, size: int, assignments: int) -> None:
         archives[-1].write_bytes(zipped(dict.fromkeys(names, b"")))
     roster = folder / "class.csv"
     roster.write_text("learner,id\n" + "".join(f"learner{number},{1000 + number}\n" for number in range(size)))
-    with mock.patch.object(grade, "Pool", lambda *_: contextlib.nullcontext(StandIn(passed, failed))):
+    with (
+        mock.patch.object(grade, "Pool", lambda *_: contextlib.nullcontext(StandIn(passed, failed))),
+        # The measured run never reads the old pages, so their diagrams need not be drawn.
+        mock.patch("labsupport.view.cards.VerdictCard.page", lambda card, live: ""),
+    ):
         grade.grade(list(map(str, archives)), folder / "out", dataclasses.replace(options, roster=roster), max)
 
 

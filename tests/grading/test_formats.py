@@ -7,6 +7,7 @@ without their text cells.
 
 from __future__ import annotations
 
+import html
 import json
 import pathlib
 import shutil
@@ -71,11 +72,12 @@ def test_an_old_folder_keeps_its_seed_its_marks_and_its_files(version, tmp_path)
 
 @all_formats
 def test_the_real_grader_shows_an_old_verdict_with_its_evidence(version, tmp_path):
-    old_folder(version, tmp_path)
+    message = old_folder(version, tmp_path)["learners"][1]["lessons"][0]["exercises"][0]["message"]
     options = grade.Options(jobs=1, modules=MODULES)
     results = grade.grade([str(tmp_path / "in")], tmp_path / "out", options, lambda done, total: None)
     assert {one.name: one.points for one in results.learners}["ben"] == 4.5
-    assert "questions were never answered" in (tmp_path / "out" / "learners" / "ben.html").read_text("utf-8")
+    page = html.unescape((tmp_path / "out" / "learners" / "ben.html").read_text("utf-8"))
+    assert message[1:40] in page and "Submitted code" in page
 
 
 @all_formats

@@ -233,7 +233,7 @@ def test_an_unknown_lesson_is_not_filed_under_another(grade):
 @pytest.mark.parametrize(("groups", "mark"), [("true", "5"), ("false", "0"), ("[['ann', 2]]", "5")])
 def test_a_partner_has_no_final_zero_until_the_policy_says_how_groups_work(groups, mark, grade):
     assert grade({ANN: RIGHT}, listed=PAIR).column() == {"ann": "5", "bob": "", "cyd": "0"}
-    done = grade(policy=f"[assignments.00]\ngroups = {groups}", listed=PAIR)
+    done = grade(policy=f"[assignments.00]\ngroups = {groups}")
     assert done.canvas() == {"1": "5.00", "2": f"{mark}.00", "3": "0.00"}
 
 

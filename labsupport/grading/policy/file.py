@@ -103,7 +103,11 @@ class PolicyFile:
         if not NAME.fullmatch(name):
             raise self._error(where, "needs another name: a lesson number such as 01, or a short name such as week-1")
         exercises = functools.partial(_exercises, lessons=lessons)
-        keys = {"exercises": exercises, "optional": exercises, "due": functools.partial(_due, zone=zone)}
+        keys: dict[str, Converter] = {
+            "exercises": exercises,
+            "optional": exercises,
+            "due": functools.partial(_due, zone=zone),
+        }
         implied = {"exercises": [name]} if name in lessons else {}
         values = self._converted(f"{where}.", implied | table, {**SHARED_KEYS, **ASSIGNMENT_KEYS, **keys})
         ids = values.pop("exercises", ())

@@ -1,4 +1,4 @@
-"""Remember what each learner's reports were made from, so that one late file does not redraw a whole term's diagrams."""
+"""Remember what each report was made from, so that one late file does not redraw a whole term's diagrams."""
 
 from __future__ import annotations
 

@@ -200,7 +200,7 @@ class Earlier:
         for one in everything:
             if one.file_digest in digests if isinstance(one, Notebook) else f": {one.name}: " in problems:
                 known[one.hand_in.owner].append(one)
-        replaced = {}
+        replaced: dict[str, str] = {}
         for mark in everything:
             if isinstance(mark, Carried) and not mark.is_absent:
                 files = [one for one in known[mark.owner] if one.lesson in (mark.lesson, "")]

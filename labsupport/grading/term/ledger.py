@@ -81,7 +81,7 @@ class Ledger:
         rules: The settings that each assignment had.
         decisions: See `Adjustments.bound`.
         pinned: See `Filing`.
-        class_list: The name of the last class list. See `ClassLists`.
+        class_list, class_list_path: The last class list's name in `ClassLists`, and its path in term.toml.
         assigned: The lessons that have ever been in term.toml. One that the instructor deletes is not added again.
         names: The assignments that have ever had exports, which are deleted when they are out of date.
     """
@@ -92,6 +92,7 @@ class Ledger:
     pinned: dict[str, str] = dataclasses.field(default_factory=dict)
     history: tuple[Change, ...] = ()
     class_list: str = ""
+    class_list_path: str = ""
     assigned: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
 
@@ -189,7 +190,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_accepted: 
     )
     why = _why(old, new, paper, edits)
     if not paper.is_final:
-        return new, "", why or next(iter(paper.open), "the gradebook export shows EX")
+        return new, "", next(iter(paper.open), why or "the gradebook export shows EX")
     # A new line in changes.csv is the instructor's own word on this mark, unless something else has changed too.
     rulings = {short_hash(line) for change in paper.changes for line in change.rulings}
     is_decided = bool(rulings - set(old.decisions)) and not edits

@@ -63,6 +63,9 @@ class Term:
             self.ledger.assigned = ()
         if not stored:
             self._warnings += self._earlier.notes
+        if self.ledger.class_list_path and self._file.get("class_list") is None:
+            # Pasting a policy over the file must not change who is in the class.
+            self._file.set("class_list", value=self.ledger.class_list_path)
         options.store_settings(self._file)
         self.policy = self._file.policy(lessons)
         self.chosen = options.exercises(lessons, self.policy)
@@ -283,6 +286,7 @@ class Term:
         ledger.pinned |= {key: lesson for key, lesson in self._certain.items() if key in ids}
         ledger.decisions = self._changes.bindings
         ledger.class_list = self.lists.name
+        ledger.class_list_path = self.policy.class_list
         ledger.assigned = tuple(sorted(self.policy.lessons.union(ledger.assigned)))
         ledger.save(self._out)
         found = dataclasses.replace(

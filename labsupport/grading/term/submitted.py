@@ -73,7 +73,7 @@ def read(
     ]
     for own in by_source.values():
         notebooks, refused = collect.parse(own, files)
-        everything += map(_with_id, [*notebooks, *refused])
+        everything += [*map(_with_id, notebooks), *map(_with_id, refused)]
     return Submitted(everything, expected, warnings)
 
 
