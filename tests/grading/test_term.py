@@ -171,6 +171,13 @@ def test_a_mark_that_was_corrected_in_canvas_is_not_overwritten(flags, lines, ma
     assert grade().canvas()["4103"] == mark
 
 
+def test_a_class_list_that_joins_two_spellings_keeps_the_exported_mark_on_record(grade):
+    grade({"roebob_2_13_a.ipynb": RIGHT})
+    grade({"Bob Roe/a.ipynb": PARTLY})
+    done = grade(None, "--remove", "roebob_2_13_a.ipynb", listed='learner,id\n"Roe, Bob",2')
+    assert "would drop from 5 of 5 to 3 of 5" in done.printed
+
+
 def test_the_graders_own_earlier_export_is_no_conflict(grade):
     grade({"cedarlena_4103_9_a.ipynb": PARTLY}, "--scale", listed=gradebook(maximum="100"))
     done = grade({"cedarlena_4103_10_a.ipynb": RIGHT}, listed=gradebook(maximum="100", cedar="60"))

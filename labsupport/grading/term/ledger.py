@@ -123,11 +123,15 @@ class Ledger:
         if gone := self.rows.keys() - {owner.name for owner in filed.owners}:
             newcomers = index_of(owner for owner in filed.owners if owner.name not in self.rows)
             authors = {one.hand_in.id: one.hand_in.owner for _, one in filed.submissions if not one.hand_in.is_shared}
+            known = set(self.rows)
             for name in sorted(gone):
                 found = {authors[key] for row in self.rows[name].values() for key in row.ids if key in authors}
                 found = found or set(newcomers.find(name, Match.WORD_ORDER)[1])
-                if len(found) == 1 and min(found).name not in self.rows:
-                    self.rows[min(found).name] = self.rows.pop(name)
+                if len(found) == 1 and min(found).name not in known:
+                    # Two spellings may turn out to be one learner, whose highest export must stay protected.
+                    merged = self.rows.setdefault(min(found).name, {})
+                    for key, row in self.rows.pop(name).items():
+                        merged[key] = max(merged.get(key, row), row, key=lambda one: one.exported[-1:])
         names = {_settings(assignment)["exercises"]: assignment.name for assignment, _ in filed.folders}
         for old in self.rules.keys() - names.values():
             if (new := names.get(self.rules[old]["exercises"])) and new not in self.rules:
