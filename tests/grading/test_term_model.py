@@ -228,10 +228,11 @@ class Term(RuleBasedStateMachine):
     @rule(key=st.sampled_from(list(EDITS)), kill=kills)
     def edit_the_policy(self, key, kill):
         off, on = EDITS[key]
+        before = self.affected(self.model.files)
         document = tomlkit.parse((self.out / "term.toml").read_text())
         document[key] = self.model.policy[key] = off if self.model.policy[key] else on
         (self.out / "term.toml").write_text(document.as_string())
-        self.grade(touched=[] if key == "drop_lowest" else self.affected(self.model.files), kill=kill)
+        self.grade(touched=[] if key == "drop_lowest" else before + self.affected(self.model.files), kill=kill)
 
     @has_files
     @rule(data=st.data(), kill=kills)
