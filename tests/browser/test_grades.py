@@ -13,7 +13,9 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check
 from labsupport.grading.assembly.similarity import Group
 from labsupport.grading.intake.instructor import Adjustment
+from labsupport.grading.policy.rules import Assignment, Rules
 from labsupport.grading.reports import pages
+from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Learner, Mark, Paper, Results
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
@@ -39,7 +41,7 @@ EVIL = "<img src=x onerror=\"document.title='owned'\"><script>document.title='ow
 
 @pytest.fixture(scope="module")
 def results():
-    lesson = catalogue.lesson("12")
+    lesson = Assignment.of("12", [catalogue.lesson("12")], Rules())
     lesson = dataclasses.replace(lesson, exercises=lesson.exercises[:2])
     first, second = lesson.exercises
     passed = Verdict(first.id, Outcome.PASS, "107 jobs, each counted once", seed=7)
@@ -80,7 +82,7 @@ def offline(new_context):
 
 
 def test_the_class_page_links_to_each_learners_page(results, offline, tmp_path):
-    pages.write(results, tmp_path)
+    pages.write(results, tmp_path, Stamps(tmp_path, ""))
     offline.goto((tmp_path / "index.html").as_uri())
     assert offline.locator("h1").inner_text() == "2 learners"
     captions = offline.locator("caption").all_inner_texts()
@@ -144,7 +146,7 @@ def test_pages_fit_a_narrow_window_and_print_to_pdf(results, offline, tmp_path, 
     paper = results.learners[0].papers[0]
     paper = dataclasses.replace(paper, marks=(dataclasses.replace(paper.marks[0], verdict=long),))
     results = dataclasses.replace(results, learners=(dataclasses.replace(results.learners[0], papers=(paper,)),))
-    pages.write(results, tmp_path)
+    pages.write(results, tmp_path, Stamps(tmp_path, ""))
     offline.emulate_media(color_scheme=scheme)
     offline.set_viewport_size({"width": 400, "height": 800})
     for path in (tmp_path / "index.html", tmp_path / "learners" / "Ann.html"):
@@ -156,14 +158,14 @@ def test_pages_fit_a_narrow_window_and_print_to_pdf(results, offline, tmp_path, 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_a_failed_exercise_shows_verdict_picture_misconception_and_hint(offline, tmp_path, scheme):
-    lesson = catalogue.lesson("00")
+    lesson = Assignment.of("00", [catalogue.lesson("00")], Rules())
     echo, ping = lesson.exercises
     name = "drops_fields"
     failed = run_check(echo, Answer.from_file(echo.takes, WRONG / echo.id / f"{name}.py"), seed=7)
     assert failed.misconception == name and failed.trace is not None
     others = [Verdict(ping.id, outcome, "one more") for outcome in (Outcome.PASS, Outcome.UNKNOWN, Outcome.NOT_STARTED)]
     paper = Paper(lesson, (Mark(echo, failed), *(Mark(ping, verdict) for verdict in others)))
-    pages.write(Results((Learner("Ann", "", (paper,)),), (lesson,), (), 7), tmp_path)
+    pages.write(Results((Learner("Ann", "", (paper,)),), (lesson,), (), 7), tmp_path, Stamps(tmp_path, ""))
     offline.emulate_media(color_scheme=scheme)
     offline.goto((tmp_path / "learners" / "Ann.html").as_uri())
     section = offline.locator("section").filter(has_text=f"{echo.id}: 0 of")
