@@ -10,6 +10,7 @@ from __future__ import annotations
 import functools
 import json
 import pathlib
+import threading
 
 import pytest
 
@@ -22,6 +23,7 @@ from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.notebooks import read
 from labsupport.grading.execution import worker
 from labsupport.lessons import catalogue
+from labsupport.lessons.l12_work_queues.checks import labels
 from labsupport.node.verdict import Verdict
 from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import once_known
@@ -132,3 +134,28 @@ def test_an_early_redelivery_on_a_busy_machine_does_not_fail_a_right_answer(monk
     monkeypatch.setattr(Streams, "give_back", too_early)
     verdict = verdict_on(TESTS / "right_answers" / "04.3" / "context_manager_and_receipts.py", judge)
     assert is_right(verdict, None), VerdictCard(verdict).text()
+
+
+@pytest.mark.xdist_group("12.3")
+def test_a_client_that_is_stalled_for_longer_than_the_outage_still_experiences_it(monkeypatch, judge):
+    sleep = labels.Labels.sleep
+
+    def stall_the_client_when_the_server_is_killed(stage, seconds):
+        sleep(stage, seconds)
+        if seconds != labels.FAILURE_DELIVERY_S:
+            return
+        client = [child for child, name in stage._names.items() if name == "client"][-1]
+        node = stage.server.nodes[0]
+
+        def kill():
+            del node.kill
+            client.pause()
+            threading.Timer(2 * labels.DOWNTIME_S, client.resume).start()
+            node.kill()
+
+        node.kill = kill
+
+    monkeypatch.setattr(labels.Labels, "sleep", stall_the_client_when_the_server_is_killed)
+    path = TESTS / "wrong_answers" / "12.3" / "takes_silence_for_failure-impatient_reconnect.py"
+    verdict = verdict_on(path, judge)
+    assert is_right(verdict, "takes_silence_for_failure"), VerdictCard(verdict).text()

@@ -192,7 +192,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
                     cpu_at_halftime_s = self.worked_s
             elif waited_s > timeout_s:
                 cpu_s = self.worked_s - cpu_at_halftime_s
-                is_stuck = cpu_s > BUSY_LOOP_CPU_S or self._is_asleep
+                is_stuck = cpu_s > BUSY_LOOP_CPU_S or self.is_asleep
                 # If the process is getting some CPU time, wait longer, so that an endless loop can use enough CPU time
                 # to be recognized.
                 factor = TIMEOUT_FACTOR**2 if cpu_s > BUSY_LOOP_CPU_S / TIMEOUT_FACTOR else TIMEOUT_FACTOR
@@ -309,7 +309,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         return platforms.cpu_time_s(self.pid)
 
     @property
-    def _is_asleep(self) -> bool:
+    def is_asleep(self) -> bool:
         """Return whether all threads of the child process are blocked.
 
         A thread that is runnable or waiting for a disk does not count as blocked.

@@ -19,7 +19,8 @@ from labsupport.services import Gearman
 MAX_ATTEMPTS = 3
 ENDLESS_ATTEMPTS = 10  # More attempts than this indicate an endless loop rather than a counting error.
 EARLY_RETURN_S = 2.5  # A client that does not wait for the result returns within this time.
-FAILURE_DELIVERY_S = 1.0  # The client has this long to receive a job's failure before the server is killed.
+FAILURE_DELIVERY_S = 1.0  # A client that polls has this long to read a job's failure before the server is killed.
+REACTION_CPU_S = 0.05  # A client that never blocks has read its connection after this much CPU time.
 DOWNTIME_S = 1.5  # The exercise states that the server restarts "a second or two later".
 NAMES = ("Zoë", "Jürgen", "Łukasz", "Tomáš", "Siân", "Renée", "Jiří", "Åsa", "Inês", "Björn")
 
@@ -163,8 +164,10 @@ class Labels(Stage):
         )
         self.wait_until_queued(client)
         self.sleep(FAILURE_DELIVERY_S)
+        self.wait_for_reaction(client)
         self.wire.note("check: the job server is killed and restarts with an empty queue")
         self.server.nodes[0].kill()
+        self.wait_for_reaction(client)
         self.sleep(DOWNTIME_S)  # A client that retries only once gives up during this time.
         self.server.nodes[0].restart()
         name = "takes_silence_for_failure" if self.result_of(client) else "takes_silence_for_success"
@@ -194,6 +197,17 @@ class Labels(Stage):
             return any(counts.jobs and not counts.running for counts in self.server.queues().values())
 
         self.until(lambda: has_queued_job() or client.returned, what="the client to submit a job", by=client)
+
+    def wait_for_reaction(self, client: Child) -> None:
+        """Wait until the client has processed what its connection has received, however long it waits for a CPU.
+
+        The check observes the process, because a wiretap would accept the connections that a crashed server refuses.
+        """
+        enough_s = client.worked_s + REACTION_CPU_S
+        self.settles(
+            lambda: not client.running or client.is_asleep or client.worked_s >= enough_s,
+            what="the client to get processor time",
+        )
 
     def attempts(self, text: str = "") -> int:
         """Return how often label() was called with this text, or with any text if none is given."""
