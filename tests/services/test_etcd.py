@@ -8,7 +8,8 @@ import pytest
 
 from labsupport.errors import ServiceError
 from labsupport.services import Etcd
-from labsupport.services.probes import http
+from labsupport.services.probes import NotYet, http
+from tests.waiting import until
 
 
 def encoded(text):
@@ -72,7 +73,7 @@ def test_a_killed_leader_is_replaced_and_nothing_is_lost(cluster):
     assert get(second, "before") == "the election"
     put(second, "meanwhile", "without the first")
     first.restart()
-    assert get(first, "meanwhile") == "without the first"
+    assert until(lambda: get(first, "meanwhile"), errors=(OSError, NotYet)) == "without the first"
 
 
 def test_a_paused_leader_is_replaced_and_is_no_longer_reported_after_it_resumes(cluster):
@@ -81,7 +82,7 @@ def test_a_paused_leader_is_replaced_and_is_no_longer_reported_after_it_resumes(
     second = cluster.leader(timeout_s=30)
     first.resume()
     assert second is not first
-    assert cluster.leader() is not first
+    assert cluster.leader(timeout_s=30) is not first
 
 
 def test_without_a_majority_there_is_no_leader_but_a_member_can_restart():

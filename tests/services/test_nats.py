@@ -113,10 +113,10 @@ def test_a_cluster_replaces_the_leader_of_a_stream(cluster):
     first.kill()
     second = cluster.leader("REPLICATED", timeout_s=30)
     assert second is not first
-    assert run(stored(cluster.urls, "REPLICATED")) == 10
+    until(lambda: run(stored(cluster.urls, "REPLICATED")) == 10, "all ten messages", errors=(nats.errors.Error,))
     first.restart()
     assert [node.state for node in cluster.nodes] == ["running"] * 3
-    assert run(stored(first.url, "REPLICATED")) == 10
+    until(lambda: run(stored(first.url, "REPLICATED")) == 10, "all ten messages", errors=(nats.errors.Error,))
 
 
 def test_a_paused_stream_leader_is_replaced_and_acknowledged_messages_survive(cluster):
