@@ -268,6 +268,7 @@ class Proxy(http.server.BaseHTTPRequestHandler):
         pass
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("installer", ["pip", "uv"])
 @pytest.mark.parametrize("trouble", ["no network", "proxy", "certificate"])
 def test_network_proxy_and_certificate_failures_each_get_their_own_advice(trouble, installer, begun):

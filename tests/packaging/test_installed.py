@@ -142,9 +142,12 @@ def from_git(scratch, repository):
     return install(scratch, "from-git", f"git+{repository.as_uri()}")
 
 
-@pytest.fixture(params=["from_wheel", "from_git"])
-def installed(request, from_wheel, from_git):
-    """Return each installation in turn, and verify that using it wrote nothing into site-packages."""
+@pytest.fixture(params=["from_wheel", pytest.param("from_git", marks=pytest.mark.long)])
+def installed(request, scratch):
+    """Return each installation in turn, and verify that using it wrote nothing into site-packages.
+
+    Requesting `scratch` keeps the test in the process that has built the installation.
+    """
     installation = request.getfixturevalue(request.param)
     before = installation.files()
     yield installation
