@@ -17,6 +17,7 @@ from labsupport.workspace.repository import Entry, Repository
 
 LESSON = re.compile(r"lessons/\d\d_\w+\.ipynb")
 LESSON_ASSETS = ("lessons/idl/", "lessons/images/", f"lessons/{glossary.FILE_NAME}")
+RELEASE_FOLDERS = ("labsupport", "solutions")
 
 
 class History:
@@ -52,22 +53,17 @@ class History:
         return self.lessons(ours) | dict(self.lessons(theirs).items() - shared)
 
     def overwritten_work(self, ours: str, theirs: str) -> dict[str, bytes]:
-        """Return the notebooks that the learner pushed after `ours`, and that `theirs` has replaced with unedited ones.
-
-        Other authors' commits do not count, because an instructor may have withdrawn a notebook on purpose.
-        """
-        email = re.search("<.+>", self._repository.optional("var", "GIT_AUTHOR_IDENT"))
-        if email is None:
-            return {}
-        own_commits = ("--fixed-strings", f"--author={email[0]}", f"{ours}..{theirs}")
+        """Return the notebooks that the learner pushed after `ours`, and that `theirs` replaced with unedited ones."""
         tree = self._repository.tree(theirs)
         found = {}
         for name, lesson in self.lessons(theirs).items():
             if self._repository.content(tree.get(name)) != lesson:
                 continue
-            for commit in self._repository.commits_of(name, *own_commits):
+            for commit in self._repository.commits_of(name, f"{ours}..{theirs}"):
                 data = self._repository.content(self._repository.tree(commit).get(name))
-                if data and data != self.lessons(commit).get(name, data):
+                if not data or data == lesson or not self._is_learners(commit, theirs):
+                    continue
+                if data != self.lessons(commit).get(name, data):
                     found[name] = data
                     break
         return found
@@ -75,7 +71,7 @@ class History:
     def assets(self) -> dict[str, bytes]:
         """Return the lessons' other files, as of the last commit that changed the package and came from upstream."""
         base = self._repository.text("merge-base", "HEAD", "@{upstream}")
-        commit = self._repository.text("rev-list", "-1", base, "--", "labsupport", "solutions")
+        commit = self._repository.text("rev-list", "-1", base, "--", *RELEASE_FOLDERS)
         tree = self._repository.tree(commit or base)
         names = [name for name in tree if name.startswith(LESSON_ASSETS)]
         return {name: self._repository.read(tree[name].blob) for name in names}
@@ -85,6 +81,24 @@ class History:
         for name, digest in self._edited:
             known.get(name, {}).pop(digest, None)
         versions.extend(known, self._given)
+
+    def _is_learners(self, commit: str, tip: str) -> bool:
+        """Return whether a commit is the learner's. An instructor may have withdrawn a solved notebook on purpose.
+
+        The learner's computers may have different Git identities, or none. Another author therefore counts too, if a
+        release follows their commit and they have never made one.
+        """
+        [author] = self._authors("-1", commit)
+        if author in self._repository.optional("var", "GIT_AUTHOR_IDENT").lower():
+            return True
+        # A learner can be the author of a merge, or of the first commit of a repository created from a template.
+        releases = ("--min-parents=1", "--no-merges", tip, "--", *RELEASE_FOLDERS)
+        return author not in self._authors(*releases) and bool(self._authors(f"^{commit}", *releases))
+
+    def _authors(self, *selection: str) -> set[str]:
+        """Return the email addresses, in angle brackets, of the commits that ``git log`` selects."""
+        emails = self._repository.text("log", "--no-show-signature", "--format=<%ae>", *selection)
+        return set(emails.lower().splitlines())
 
     def _released_names(self, tree: Mapping[str, Entry]) -> set[str]:
         """Return the names of a release's files, which include a lesson that the learner has renamed."""

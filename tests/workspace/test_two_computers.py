@@ -147,6 +147,24 @@ def test_a_conflict_between_two_working_folders_of_the_package_is_repaired(compu
     assert "first = 1" in quoted
 
 
+@pytest.mark.parametrize(
+    ("author", "next_release", "is_recovered"), [("laptop", 1, True), ("instructor", 1, False), ("assistant", 0, False)]
+)
+def test_an_overwritten_answer_with_another_email_is_recovered_but_a_withdrawn_solution_is_not(
+    computers, monkeypatch, author, next_release, is_recovered
+):
+    first, second = computers
+    edit(second / LESSON, task=ANSWER)
+    for name, files in ((author, {}), ("instructor", release(next_release))):
+        with monkeypatch.context() as patch:
+            patch.setenv("GIT_AUTHOR_EMAIL", f"{name}@example.invalid")
+            push(second, files)
+    update(first)
+    cells = sources(first / LESSON)
+    assert cells["text"] == f"Release {next_release}"
+    assert cells["task"] == (ANSWER if is_recovered else "pass  # stub 0")
+
+
 def tokens_in(path):
     """Return the answers in the working files. Backups and Git's history do not count."""
     return {token for data in versions.files_in(path, "lessons").values() for token in TOKEN.findall(data.decode())}
