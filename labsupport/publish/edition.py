@@ -62,7 +62,7 @@ def given_out(withheld: Collection[str] = ()) -> dict[str, bytes]:
     """Return the files of the learners' edition by name. It has no solutions, tests or `withheld` notebooks."""
     places = [ROOT / name for name in FOR_LEARNERS if (ROOT / name).exists()]
     paths = [path for place in places for path in (sorted(place.rglob("*")) if place.is_dir() else [place])]
-    names = [str(path.relative_to(ROOT)) for path in paths if path.is_file()]
+    names = [str(path.relative_to(ROOT)) for path in paths if path.is_file() and not _may_hold_answers(path)]
     files = {name: (ROOT / name).read_bytes() for name in names if not NOT_GIVEN_OUT.search(name)}
     for notebook in withheld:
         del files[notebook]
@@ -78,6 +78,15 @@ def given_out(withheld: Collection[str] = ()) -> dict[str, bytes]:
     versions.add(known, {name: data for name, data in files.items() if name.startswith("lessons/")})
     files[f"labsupport/publish/{versions.RELEASED_FILE.name}"] = versions.dumps(known).encode()
     return {name: for_learners(name, data) for name, data in files.items()}
+
+
+def _may_hold_answers(path: pathlib.Path) -> bool:
+    """Return whether a file is a project or a copy of a lesson, which the instructor's own work leaves in lessons/."""
+    return path.is_relative_to(ROOT / "lessons") and any(
+        path.name == lesson.project_file
+        or (path.suffix == ".ipynb" and lesson.notebook in path.stem and path != ROOT / file_of(lesson))
+        for lesson in catalogue.lessons()
+    )
 
 
 def for_learners(name: str, data: bytes) -> bytes:

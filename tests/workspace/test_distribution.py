@@ -124,3 +124,10 @@ def test_the_container_updates_a_clone_that_git_for_windows_made_on_the_host(tmp
     assert cli.main(["update"]) == 2
     assert commands.DOCKER_UPDATE_FROM in capsys.readouterr().err
     assert commands.DOCKER_UPDATE_FROM in (ROOT / "docs/servers.md").read_text()
+
+
+def test_the_edition_leaves_out_the_instructors_own_project_and_copies_of_lessons(monkeypatch, tmp_path):
+    monkeypatch.setattr(edition, "ROOT", tmp_path)
+    kept = {LESSON, "lessons/syllabus.ipynb"}
+    write(tmp_path, dict.fromkeys([*kept, "lessons/00_start_here-Copy1.ipynb", "lessons/raft.py"], FIRST[LESSON]))
+    assert {name for name in edition.given_out() if name.startswith("lessons/")} == kept
