@@ -86,7 +86,7 @@ def test_the_grader_uses_the_instructors_check_and_not_a_submitted_one(course, t
         lenient = CHECK.replace("earlier < later", "True")
         (folder / "lab_checks" / "l50_tokens" / "tokens.py").write_text(lenient)
     graded = labsupport(
-        "grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", course, "--json", "--jobs", 1
+        "grade", tmp_path / "class", "--seed=7", "--out", tmp_path / "out", "--extra", course, "--json", "--jobs", 1
     )
     assert graded.returncode == 0, graded.stdout + graded.stderr
     marks = {
@@ -166,7 +166,9 @@ def test_the_grader_shows_the_exception_of_a_broken_check(course, tmp_path):
     notebook.cells[1].source = SOLUTION
     (tmp_path / "class" / "ada").mkdir(parents=True)
     nbformat.write(notebook, tmp_path / "class" / "ada" / NOTEBOOK)
-    graded = labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", broken, "--jobs", 1)
+    graded = labsupport(
+        "grade", tmp_path / "class", "--seed=7", "--out", tmp_path / "out", "--extra", broken, "--jobs", 1
+    )
     assert graded.returncode == 1, graded.stdout + graded.stderr
     assert "has no attribute 'rand_int'" in graded.stdout
     assert "--regrade" in graded.stdout

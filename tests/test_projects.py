@@ -225,7 +225,7 @@ def test_the_grader_accepts_files_notebooks_and_archives(course, tmp_path):
     submit(f"gus/{FILE}", RIGHT.encode("utf-16"))
     submit(f"hal/{FILE}", "print('something else')")
 
-    graded = labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", course, "--json")
+    graded = labsupport("grade", tmp_path / "class", "--seed=7", "--out", tmp_path / "out", "--extra", course, "--json")
     assert graded.returncode == 1, graded.stdout + graded.stderr
     points = {
         learner["learner"]: [mark["points"] for lesson in learner["lessons"] for mark in lesson["exercises"]]

@@ -60,7 +60,17 @@ def reload_and_download(notebook, path):
 
 
 def grade(folder, exercises):
-    command = [sys.executable, "-m", "labsupport", "grade", folder, "--out", folder.with_name("results"), "--json"]
+    command = [
+        sys.executable,
+        "-m",
+        "labsupport",
+        "grade",
+        folder,
+        "--seed=7",
+        "--out",
+        folder.with_name("results"),
+        "--json",
+    ]
     graded = subprocess.run([*command, "--only", exercises], cwd=ROOT, capture_output=True, text=True)
     assert graded.returncode == 0, graded.stdout + graded.stderr
     [learner] = json.loads(graded.stdout)["learners"]
