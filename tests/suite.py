@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -48,7 +49,12 @@ def main(words: Sequence[str]) -> int:
     _install_for(paths)
     # The suite starts thousands of Pythons, and each would compile the package anew if nothing were kept.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
-    return subprocess.call([sys.executable, "-m", "pytest", *OPTIONS, *arguments], cwd=ROOT, env=environ)
+    # Ctrl-C also reaches pytest, which needs time to stop its servers and to report the failures so far.
+    handler = signal.signal(signal.SIGINT, lambda number, frame: None)
+    try:
+        return subprocess.call([sys.executable, "-m", "pytest", *OPTIONS, *arguments], cwd=ROOT, env=environ)
+    finally:
+        signal.signal(signal.SIGINT, handler)
 
 
 def _install_for(paths: Sequence[Path]) -> None:
