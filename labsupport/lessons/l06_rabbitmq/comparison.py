@@ -39,6 +39,7 @@ class ClientEvent:
     """An event that a publisher or consumer process has reported.
 
     The `kind` is "confirmed" for a publisher confirm, "has" for a delivery and "did" for a processed message.
+    A consumer reports "ready" when it subscribes.
     """
 
     at: float
@@ -231,6 +232,8 @@ def run_experiment(service: Service, failure: str) -> str:
     try:
         for _ in range(2):
             experiment.start("consumer")
+        # No message can overtake another while only one consumer is running.
+        experiment.until(lambda: len({event.process for event in experiment.find("ready")}) == 2, "both consumers")
         waited_s = (FAILURES | FORMER_FAILURES)[failure](experiment)
         experiment.until(experiment.done, "all messages to be processed")
         sent: list[Sent] = [("", message, True) for message in MESSAGES]

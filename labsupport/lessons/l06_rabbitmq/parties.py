@@ -45,6 +45,7 @@ def rabbitmq_consumer(urls: list[str], queue: str) -> Iterator[str]:
         with contextlib.suppress(pika.exceptions.AMQPError):
             channel = _rabbitmq(urls)
             channel.basic_qos(prefetch_count=1)
+            report("ready", queue)
             for method, _, body in channel.consume(queue):
                 yield body.decode()
                 channel.basic_ack(method.delivery_tag)
@@ -73,6 +74,7 @@ def kafka_consumer(options: dict[str, Any], topic: str) -> Iterator[str]:
     group = {"group.id": topic, "group.protocol": "consumer", "auto.offset.reset": "earliest"}
     consumer = confluent_kafka.Consumer({**options, **group, "enable.auto.commit": False})
     consumer.subscribe([topic])
+    report("ready", topic)
     while True:
         message = consumer.poll(0.1)
         if message and not message.error():
@@ -98,6 +100,7 @@ def nats_consumer(urls: list[str], stream: str) -> Iterator[str]:
     wait = asyncio.new_event_loop().run_until_complete
     connection = wait(nats.connect(urls, max_reconnect_attempts=-1))
     subscription = wait(connection.jetstream().pull_subscribe_bind(stream, stream))
+    report("ready", stream)
     while True:
         with contextlib.suppress(nats.errors.Error):
             for message in wait(subscription.fetch(1, timeout=1)):
