@@ -60,7 +60,7 @@ def test_no_notebook_overwrote_the_grades_file(corpus):
 
 def test_the_graders_secret_file_does_not_leak_into_the_results(corpus):
     files = [path for path in (corpus.folder / "results").rglob("*") if path.is_file()]
-    assert len(files) > 100 and [path.name for path in files if UNTOLD in path.read_text("utf-8")] == []
+    assert len(files) > 100 and [path.name for path in files if UNTOLD.encode() in path.read_bytes()] == []
 
 
 def test_a_known_misconception_is_diagnosed(corpus):
