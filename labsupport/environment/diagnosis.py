@@ -14,7 +14,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from importlib import metadata
 from importlib.machinery import PathFinder
 from pathlib import Path
@@ -110,8 +110,12 @@ def _all_requirements() -> Iterator[tuple[str, str]]:
 # -------------------------------------------------------------------------------------------------- shadowed modules
 
 
-def shadowing_files() -> list[Problem]:
-    """Return the learner's files and packages that Python can import in place of a module that the course uses."""
+def shadowing_files(modules: Collection[str] | None = None) -> list[Problem]:
+    """Return the learner's files and packages that Python can import in place of a module that the course uses.
+
+    Args:
+        modules: The top-level modules to consider. The default is all of them.
+    """
     folders = {Path.cwd()}
     if working := locations.find_working_folder():
         folders |= {working.resolve(), working.resolve() / "lessons"}
@@ -121,7 +125,7 @@ def shadowing_files() -> list[Problem]:
         for path in sorted([*folder.glob("*.py"), *(init.parent for init in folder.glob("*/__init__.py"))]):
             name = path.name.removesuffix(".py")
             is_course = path.name == "labsupport" and locations.is_checkout(folder)
-            if not is_course and _is_used_module(name, elsewhere):
+            if not is_course and (modules is None or name in modules) and _is_used_module(name, elsewhere):
                 what = f"{path} shadows the module {name}, so `import {name}` can load your code instead."
                 found.append(Problem("file", what, f"rename it, for example to my_{path.name}, and restart the kernel"))
     return found

@@ -6,8 +6,12 @@ A grader does not use this, because it relies on the exception that a child proc
 from __future__ import annotations
 
 import dataclasses
+import errno
+import re
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.child.failures import Failure
+from labsupport.checks.run import RESOURCE_ERRORS
 from labsupport.node.verdict import Outcome, Verdict
 
 IMPORT_ERRORS = {"ImportError", "ModuleNotFoundError", "VersionError"}  # protobuf raises the last one.
@@ -25,8 +29,9 @@ def with_cause_in_environment(verdict: Verdict, answer: Answer) -> Verdict:
 
         problems = []
         if is_unknown or raised & IMPORT_ERRORS or any("module '" in failure.message for failure in failures):
-            problems += diagnosis.shadowing_files() + diagnosis.package_problems()
-        if is_unknown or raised & {"OSError", "BlockingIOError", "MemoryError"}:
+            modules = None if is_unknown else {name for failure in failures for name in _modules_named_by(failure)}
+            problems += diagnosis.shadowing_files(modules) + diagnosis.package_problems()
+        if is_unknown or any(map(_reached_a_limit, failures)):
             problems += diagnosis.low_limits()
     except OSError:  # This process may be unable to open any more files.
         return verdict
@@ -38,3 +43,14 @@ def with_cause_in_environment(verdict: Verdict, answer: Answer) -> Verdict:
     return dataclasses.replace(
         verdict, outcome=Outcome.UNKNOWN, summary=summary, misconception="", situations=situations
     )
+
+
+def _modules_named_by(failure: Failure) -> list[str]:
+    """Return the top-level names that an exception quotes, and the modules whose files are in its traceback."""
+    files = "\n".join(frame.file for frame in failure.frames)
+    return re.findall(r"'(\w+)", failure.message) + re.findall(r"(\w+)(?:/__init__)?\.py$", files, re.M)
+
+
+def _reached_a_limit(failure: Failure) -> bool:
+    prefixes = tuple(f"[Errno {number}]" for number in (*RESOURCE_ERRORS, errno.EFBIG))
+    return failure.kind == "MemoryError" or failure.message.startswith(prefixes)

@@ -156,3 +156,24 @@ def test_a_right_answer_fails_under_no_limit_on_open_files(tmp_path):
     done = subprocess.run([sys.executable, "-c", SWEEP, right], env=variables, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     assert set(done.stdout.split()) == {"unknown", "pass"}, done.stderr
+
+
+@pytest.mark.parametrize(
+    ("source", "outcome"),
+    [
+        ("import time; time.slep(1)", Outcome.FAIL),
+        ("import pikka", Outcome.FAIL),
+        ("raise OSError(9, 'Bad file descriptor')", Outcome.FAIL),
+        ("import calendar; calendar.absent", Outcome.UNKNOWN),
+        ("import calendar.absent", Outcome.UNKNOWN),
+        ("raise OSError(24, 'Too many open files')", Outcome.UNKNOWN),
+    ],
+)
+def test_an_unrelated_fault_of_the_environment_excuses_no_mistake(source, outcome, light_driver, monkeypatch, tmp_path):
+    answer = Answer((), "source", source.encode())
+    verdict = run_check(own(wait_for_result, takes=("work",)), answer, seed=1)
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "calendar.py").touch()
+    monkeypatch.setattr(diagnosis, "package_problems", list)
+    monkeypatch.setattr(diagnosis, "low_limits", lambda: [diagnosis.Problem("limit", "Few open files.", "raise it")])
+    assert with_cause_in_environment(verdict, answer).outcome is outcome
