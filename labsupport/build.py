@@ -32,6 +32,7 @@ def code_files() -> dict[str, Path]:
     package = locations.PACKAGE
     course = locations.COURSE
     sources = [path for path in package.rglob("*.py") if not path.is_relative_to(package / "course_files")]
+    sources += package.glob("environment/*.txt")  # The locks decide the versions of the libraries that checks use.
     interfaces = [path for path in (course / "lessons" / "idl").glob("*") if path.suffix in (".proto", ".thrift")]
     files = {path.relative_to(package.parent).as_posix(): path for path in sources}
     return files | {path.relative_to(course).as_posix(): path for path in (*interfaces, *course.glob("pyproject.toml"))}

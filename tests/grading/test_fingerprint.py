@@ -27,10 +27,11 @@ def test_an_installed_package_has_the_fingerprint_of_its_checkout(monkeypatch, t
     assert fingerprint([]) == of_checkout
 
 
-@pytest.mark.parametrize("name", [*COURSE_FILES, "../check.py"])
+@pytest.mark.parametrize("name", [*COURSE_FILES, "../check.py", "../environment/everything.txt"])
 def test_a_changed_file_changes_the_fingerprint_of_an_installed_package(monkeypatch, tmp_path, name):
     course = use_course(monkeypatch, tmp_path, installed=True)
     before = fingerprint([])
+    (course / name).parent.mkdir(exist_ok=True)
     (course / name).write_text("changed")
     assert fingerprint([]) != before
 
