@@ -21,6 +21,11 @@ OF_A_LESSON = re.compile(r"(?:labsupport/lessons/l|solutions/|lessons/|tests/les
 # Judging a stored answer runs no code of these parts. A test verifies that against the imports.
 ABOVE_THE_CHECKS = re.compile(r"labsupport/(cli|browser|workspace|publish/site|grading/(reports|remote))/")
 READS_THE_MANUAL = re.compile(r"\bdocs\b|\.md\b")
+READS_EVERY_LESSON = re.compile(r"\.lessons\(\)|\*\.ipynb|walk_packages")
+# These tests build or inspect the whole course, so they depend on lessons and pages that their code never names.
+OF_THE_WHOLE_COURSE = re.compile(r"tests/((bench|packaging|releases|site|workspace)/|test_)")
+# ANSWER_TESTS also judges the solved notebooks of this release.
+JUDGED_RELEASE = re.compile(r"tests/releases/998f4f2/(?:(\d\d)_|points\.json)")
 
 
 @dataclasses.dataclass
@@ -49,11 +54,15 @@ class Changes:
         for name in names:
             if lesson := OF_A_LESSON.match(name):
                 changes.lessons.add(lesson[1])
-            elif name.endswith(".md"):
+            elif released := JUDGED_RELEASE.match(name):
+                changes.tools = True
+                changes.lessons |= {released[1]} if released[1] else {number for number, _ in _lesson_sources()}
+            elif name.endswith(".md") and not name.startswith(("labsupport/", "tests/")):
                 changes.manual = True
             elif ROOT / name in imported:
                 changes.test_code.add(ROOT / name)
-                changes.lessons |= _lessons_that_mention(name.removesuffix(".py").replace("/", "."))
+                changes.tools |= name.startswith("tests/bench/")  # Any test can run the `bench` command.
+                changes.lessons |= _lessons_whose_answers_import(ROOT / name)
             elif ABOVE_THE_CHECKS.match(name) or name.startswith((".github/", "tests/bench/", "tests/releases/")):
                 changes.tools = True
             else:
@@ -66,11 +75,11 @@ class Changes:
         """Return whether a test in `file` can be affected. `lesson` is the one that its parameters name, if any."""
         if self.everything or self.test_code & files_of(file):
             return True
-        if file != ANSWER_TESTS and (self.tools or (self.manual and READS_THE_MANUAL.search(code_of(file)))):
+        if file != ANSWER_TESTS and (self.tools or (self.manual and _reads(file, READS_THE_MANUAL))):
             return True
         if lesson:
             return lesson in self.lessons
-        return any(_uses_lesson(file, number) for number in self.lessons)
+        return any(_reads(file, READS_EVERY_LESSON) or _uses_lesson(file, number) for number in self.lessons)
 
 
 def changed_files(ref: str, root: Path = ROOT) -> list[str]:
@@ -95,9 +104,24 @@ def changed_files(ref: str, root: Path = ROOT) -> list[str]:
 
 
 @functools.cache
+def _reads(file: Path, sign: re.Pattern[str]) -> bool:
+    """Return whether a test file covers the whole course, or its code has the sign of reading one part of it."""
+    return bool(OF_THE_WHOLE_COURSE.match(file.relative_to(ROOT).as_posix()) or sign.search(code_of(file)))
+
+
+@functools.cache
 def _uses_lesson(file: Path, number: str) -> bool:
     """Return whether a test file names a lesson's package, notebook, exercise or number."""
-    return bool(re.search(rf"\bl?{number}_[a-z]|[\"'/,]{number}(\.\d)?[\"'/,]", code_of(file)))
+    return bool(re.search(rf"\bl?{number}_[a-z*]|[\"'/,]{number}(\.\d)?[\"'/,]", code_of(file)))
+
+
+def _lessons_whose_answers_import(module: Path) -> set[str]:
+    return {answer.parent.name[:2] for answer in _answers_that_import_tests() if module in files_of(answer)}
+
+
+@functools.cache
+def _answers_that_import_tests() -> list[Path]:
+    return [path for path in ROOT.glob("tests/*_answers/*/*.py") if b"tests" in path.read_bytes()]
 
 
 def _users_of(number: str) -> set[str]:
@@ -110,8 +134,9 @@ def _lessons_that_mention(words: str) -> set[str]:
 
 @functools.cache
 def _lesson_sources() -> list[tuple[str, str]]:
-    """Return the lesson number and the text of every lesson's modules, notebook and stored answers."""
+    """Return the lesson number and the text of every lesson's modules, notebook, stored answers and their helpers."""
     patterns = ("labsupport/lessons/l*/**/*.py", "solutions/*.ipynb", "tests/*_answers/*/*.py")
     paths = [path for pattern in patterns for path in ROOT.glob(pattern)]
     matches = {path: OF_A_LESSON.match(path.relative_to(ROOT).as_posix()) for path in paths}
-    return [(match[1], path.read_text("utf-8")) for path, match in matches.items() if match]
+    sources = [(match[1], path.read_text("utf-8")) for path, match in matches.items() if match]
+    return sources + [(answer.parent.name[:2], code_of(answer)) for answer in _answers_that_import_tests()]

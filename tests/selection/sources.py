@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import ast
 import functools
+import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+RUNS_ALL_BENCHMARKS = ROOT / "tests" / "bench" / "test_smallest.py"
+# A string names a module in `python -m tests.try_answer`, in `import_module` and in the code for a child process.
+NAMED_IN_A_STRING = re.compile(r"\btests(?:\.\w+)+")
 
 
 @functools.cache
 def files_of(test: Path) -> frozenset[Path]:
-    """Return a test file, the conftest.py of its folder, and the modules of tests/ that they import at any depth.
+    """Return a test file, the conftest.py of its folder, and the modules of tests/ that they load at any depth.
 
     The top-level conftest.py is left out, because every test has it.
     """
@@ -32,6 +36,8 @@ def libraries_of(test: Path) -> set[str]:
 def _reachable(test: Path, packages: tuple[str, ...]) -> frozenset[Path]:
     found = set()
     waiting = [test] if test.parent == ROOT / "tests" else [test, test.with_name("conftest.py")]
+    if test == RUNS_ALL_BENCHMARKS:
+        waiting += test.parent.glob("*.py")
     while waiting:
         path = waiting.pop()
         if path in found or not path.is_file():
@@ -57,4 +63,6 @@ def _imports(path: Path) -> list[str]:
             names += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and node.module:
             names += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
+        elif isinstance(node, ast.Constant) and isinstance(node.value, str):
+            names += NAMED_IN_A_STRING.findall(node.value)
     return names
