@@ -49,6 +49,7 @@ NEEDS_TIME = (
     "add a line with that time in the column submitted, or with no in the column late{due}"
 )
 SET_DUE = "; a time also needs the assignment's due date in term.toml"
+SET_ZONE = "; a local time, also one from the LMS, needs time_zone in term.toml"
 UNFILED = "{file}: {why} (its assignment is not known, so grade it with --lesson NN, or discard it with --remove {id})"
 
 
@@ -414,6 +415,7 @@ class Gradebook:
             marks.append(mark)
         lateness = _lateness(part, one.hand_in, overall)
         needs_time = lateness.needs_time and not overall.confirmed and any(mark.earned for mark in marks)
+        advice = SET_DUE if not part.rules.due else "" if self.policy.time_zone else SET_ZONE
         return Paper(
             part,
             tuple(marks),
@@ -421,9 +423,7 @@ class Gradebook:
             lateness.percent,
             change,
             review=one.undecided if isinstance(one, Carried) else (),
-            reopened=(NEEDS_TIME.format(name=assignment.name, due="" if part.rules.due else SET_DUE),)
-            if needs_time
-            else (),
+            reopened=(NEEDS_TIME.format(name=assignment.name, due=advice),) if needs_time else (),
             is_settled=isinstance(one, Carried) and one.is_final,
             submitted=overall.submitted or one.hand_in.time,
             due=part.rules.deadline(overall.due),
@@ -433,7 +433,10 @@ class Gradebook:
 def _work(folder: Folder, submissions: Sequence[Notebook | Refused]) -> Work:
     files = [one.hand_in for one in submissions if not (isinstance(one, Carried) and one.is_absent)]
     groups = tuple(sorted({file.submitted_as for file in files if file.is_shared or file.is_assigned}))
-    return Work(frozenset(file.work for file in files), folder.seen, "", groups, folder.is_reconfirmed)
+    readable = [one.hand_in for one in folder.submissions if isinstance(one, Notebook) and one.begun]
+    timed = {file.work for file in readable if file.time or (_is_dated(file) and not file.late)}
+    untimed = frozenset(file.work for file in readable) - timed
+    return Work(frozenset(file.work for file in files), folder.seen, "", groups, folder.is_reconfirmed, untimed)
 
 
 def _answers(part: Assignment, one: Notebook) -> list[tuple[Exercise, Assembled]]:
@@ -456,14 +459,15 @@ def _lateness(assignment: Assignment, file: HandIn, change: Adjustment) -> Laten
     found = rules.lateness(time, file.late, change.due)
     if change.late and not (found.is_late and time):
         return dataclasses.replace(rules, grace=datetime.timedelta()).lateness(None, is_flagged=True)
-    if file.needs_time and not time and rules.has_penalty and rules.deadline(change.due):
+    has_deadline = rules.deadline(change.due) or file.system is System.CANVAS
+    if file.needs_time and not time and rules.has_penalty and has_deadline:
         return Lateness(needs_time=True)
     return found
 
 
 def _is_dated(file: HandIn) -> bool:
     """Return whether it is known if a file was on time. Canvas states no time, but flags every late file."""
-    return bool(file.time or file.late) or file.system is System.CANVAS
+    return bool(file.time or file.late) or (file.system is System.CANVAS and not file.needs_time)
 
 
 def _is_undated(paper: Paper) -> bool:

@@ -19,6 +19,8 @@ HEADER = "learner,lesson,points,late,comment,belongs_to,due,submitted\n"
 ANN = "ann_1_11_work.ipynb"
 BOB = "bob_2_12_work.ipynb"
 BOB_LATE = "bob_LATE_2_13_work.ipynb"
+NEW_PAIR = "learner,id,group\nann,1,A\nbob,2,\ncyd,3,A\n"
+EARLY = "Lab_bob_attempt_2020-01-01-09-00-00_a.ipynb"
 DAILY = 'time_zone = "Europe/Berlin"\nlate_percent_per_day = 10\n[assignments.00]\ndue = "2020-01-10 12:00"\n'
 WORKSHEET = "Identifier,Full name,Status,Group,Grade,Maximum Grade,Last modified (submission),Last modified (grade)\n"
 
@@ -351,3 +353,89 @@ def test_the_term_total_follows_the_policy(policy, lines, percent, grade):
     done = grade({f"ann/{FIRST}": PARTLY, f"ann/{SECOND}": RIGHT_SECOND}, policy=policy, lines=lines)
     assert json.loads((done.out / "grades.json").read_text())["totals"][0]["percent"] == percent
     assert f">{percent}%<" in (done.out / "index.html").read_text("utf-8")
+
+
+# ------------------------------------------------------------------------------------------------ later arrivals
+
+
+@pytest.mark.parametrize("first", [BOB, EARLY])
+def test_the_time_of_a_late_resubmission_leaves_the_punctual_version_alone(first, grade):
+    grade({first: PARTLY}, policy=DAILY, listed=CLASS)
+    grade({BOB_LATE: RIGHT})
+    assert grade(lines="bob,00,,,,,,2020-01-18 11:00").column()["bob"] == "3"
+    assert grade(lines="bob,00,,,,,,2020-01-11 11:00").column()["bob"] == "4.5"
+
+
+def test_the_time_of_a_late_lesson_leaves_the_rest_of_its_assignment_alone(grade):
+    policy = f"{DAILY}exercises = ['00', '01']"
+    done = grade({BOB: RIGHT, BOB_LATE: RIGHT_SECOND}, policy=policy, lines="bob,00,,,,,,2020-01-11 11:00")
+    assert done.points == {"bob": 14}
+
+
+def test_a_time_that_fits_several_versions_is_no_consent_to_a_lower_mark(grade):
+    grade({BOB_LATE: PARTLY}, policy=DAILY, lines="bob,00,,,,,,2020-01-11 11:00")
+    grade({BOB_LATE: RIGHT})
+    assert "would drop from 2.7 of 5 to 1 of 5" in grade(lines="bob,00,,,,,,2020-01-18 11:00").printed
+
+
+@pytest.mark.parametrize(("version", "mark"), [(0, "2.5"), (1, "")])
+def test_late_work_does_not_become_punctual_as_an_attachment_to_the_next_assignment(version, mark, grade):
+    grade({ANN: RIGHT, BOB_LATE: RIGHT}, "--late-percent", "50")
+    done = grade({ANN: RIGHT_SECOND, BOB: RIGHT_SECOND, "bob_2_14_old.ipynb": notebook(version=version)})
+    assert done.column()["bob"] == mark
+    assert grade(lines="bob,00,,yes").column()["bob"] == "2.5"
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {f"bob/{EARLY}": RIGHT, "ann/a.ipynb": RIGHT},
+        {f"bob_2_assignsubmission_file/{EARLY}": RIGHT},
+        {"bob_LATE_2_13_a.zip": zipped({EARLY: RIGHT})},
+        {"bob.zip": zipped({EARLY: RIGHT}), "ann.zip": zipped({"a.ipynb": RIGHT})},
+    ],
+)
+def test_a_name_that_the_learner_chose_states_no_time(files, grade):
+    done = grade(files, policy=DAILY, listed=CLASS)
+    assert not any(row[3].startswith("2020") for row in done.rows("submissions.csv"))
+
+
+def test_a_deadline_anywhere_on_earth_is_not_the_time_zone_of_the_lms(grade):
+    policy = 'late_percent = 50\n[assignments.00]\ndue = "2019-12-31 23:59 AoE"'
+    done = grade({EARLY: RIGHT}, policy=policy)
+    assert done.column() == {"bob": ""} and "time_zone" in done.printed
+    assert grade(policy=f'time_zone = "Europe/Berlin"\n{policy}').column() == {"bob": "5"}
+
+
+def test_a_renamed_file_keeps_its_stated_time(grade):
+    grade({"laptop/a.ipynb": RIGHT}, "--submitted", "2020-01-11 11:00", policy=DAILY)
+    assert grade({"bob/a.ipynb": RIGHT}, "--replace").column() == {"bob": "4.5"}
+    with pytest.raises(LearnerError, match="would lose the times"):
+        grade({"bob/a.ipynb": RIGHT, "ann/a.ipynb": PARTLY}, "--replace")
+
+
+def test_a_late_file_counts_for_the_group_of_its_own_week(grade):
+    grade({ANN: PARTLY}, listed=PAIR, policy="groups = true")
+    grade({ANN: RIGHT_SECOND}, listed=NEW_PAIR)
+    assert grade({ANN: RIGHT}).column() == {"ann": "5", "bob": "5", "cyd": "0"}
+    assert grade({ANN: PARTLY}, "--accept", listed=NEW_PAIR).column() == {"ann": "5", "bob": "0", "cyd": "5"}
+
+
+def test_a_growing_folder_keeps_the_groups_of_earlier_weeks(grade, tmp_path):
+    grade(policy="groups = true")
+    run(tmp_path, {f"ann/{FIRST}": RIGHT}, listed=PAIR)
+    done = run(tmp_path, {f"ann/{SECOND}": RIGHT_SECOND}, listed=NEW_PAIR)
+    assert done.points == {"ann": 15, "bob": 5, "cyd": 10}
+
+
+def test_a_mistyped_class_list_is_not_replaced_by_the_previous_one(grade):
+    grade({ANN: RIGHT}, listed=CLASS)
+    with pytest.raises(LearnerError, match=r"clas\.csv"):
+        grade(policy='class_list = "../clas.csv"')
+
+
+def test_stacked_points_still_wait_after_the_mark_was_undecided(grade, monkeypatch):
+    grade({BOB_LATE: PARTLY}, lines="bob,00,2")
+    monkeypatch.setattr(downloads, "OUTCOMES", {})
+    assert grade(None, "--learner", "bob", policy=DAILY).points == {}
+    assert "earn more than when you added" in grade(lines="bob,00,2,no").printed

@@ -100,6 +100,7 @@ class Work(NamedTuple):
         version: The one version whose lateness is wanted.
         groups: The groups that submitted it.
         is_reconfirmed: Whether the instructor has extended the earlier decisions to the present work.
+        untimed: The work that has no time of submission, and that the LMS does not show as on time either.
     """
 
     present: frozenset[str] = frozenset()
@@ -107,6 +108,7 @@ class Work(NamedTuple):
     version: str = ""
     groups: tuple[str, ...] = ()
     is_reconfirmed: bool = False
+    untimed: frozenset[str] = frozenset()
 
 
 NO_WORK = Work()
@@ -225,13 +227,16 @@ class Adjustments:
                 change = dataclasses.replace(change, points=0.0, confirmed=False, comment="", lapsed=(lapsed,))
             elif change.points or change.confirmed:
                 lines.append(on_points)
+        if change.submitted and change.late is not False and work.untimed:
+            # The time of a late resubmission must not make the learner's earlier work late too.
+            work = work._replace(present=work.untimed)
         if change.submitted or change.late is not None:
             lines.append(on_time)
             if scope and work.version and work.version not in self._covered(on_time, work.present, work):
                 change = dataclasses.replace(change, submitted=None, late=change.late or None)
-        rulings = [
-            line for line in lines if line == on_points or (line == on_time and (change.late or change.submitted))
-        ]
+        # One time cannot be right for several versions, so it is no consent to a lower mark.
+        sets_lateness = change.late or (change.submitted and len(work.present) <= 1)
+        rulings = [line for line in lines if line == on_points or (line == on_time and sets_lateness)]
         return dataclasses.replace(change, lines=tuple(lines), rulings=tuple(rulings))
 
     def _covered(self, key: str, first: Collection[str], work: Work) -> set[str]:

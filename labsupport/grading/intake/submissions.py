@@ -112,7 +112,7 @@ class HandIn:
         is_assigned: Whether the instructor has named its submitter in changes.csv.
         submitted_as: The name in its path, which may be spelled differently from `owner.name`.
         time: When it was submitted, according to the LMS or the instructor.
-        needs_time: Whether the LMS states a time that cannot be read, or that belongs to earlier work.
+        needs_time: Whether the LMS states a time that cannot be read, or that belongs to other work.
         is_shared: Whether it counts for `owner` as the work of a partner or a group.
         source: The ID of its download in the term's record.
         id: The ID of one notebook or unreadable file in it, as submissions.csv shows it.

@@ -8,7 +8,7 @@ from pathlib import Path
 from labsupport.errors import LearnerError
 from labsupport.files import write_atomically
 from labsupport.grading.intake import roster
-from labsupport.grading.term.downloads import RECORD
+from labsupport.grading.term.downloads import RECORD, Download
 
 
 class ClassLists:
@@ -44,6 +44,11 @@ class ClassLists:
     def current(self) -> roster.Roster:
         """The latest class list. It is empty if the term has none."""
         return self[self.name]
+
+    def groups(self, download: Download) -> set[frozenset[str]]:
+        """Return the names in each group of the last list that a download was graded with."""
+        last = download.class_lists[-1] if download.class_lists else ""
+        return {frozenset(entry.name for entry in members) for members in self[last].groups}
 
     def commit(self) -> None:
         """Store a copy of the current list."""

@@ -15,7 +15,7 @@ import hashlib
 import os
 import re
 import shutil
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from labsupport.errors import LearnerError, disk_errors_explained
@@ -126,7 +126,7 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
         self._current[download.id] = download
         return download
 
-    def absorb_earlier(self, download: Download) -> None:
+    def absorb_earlier(self, download: Download, groups: Callable[[Download], object]) -> None:
         """Drop the earlier copies of a folder that has only grown, unless the instructor stated more about them."""
         for old in self:
             is_part = old.origin == download.origin and old.files.items() < download.files.items()
@@ -135,6 +135,7 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
                 is_part
                 and not has_time
                 and (old.exercises, old.is_limited) == (download.exercises, download.is_limited)
+                and (not groups(old) or groups(old) == groups(download))
             ):
                 lists = (*(name for name in old.class_lists if name not in download.class_lists), *download.class_lists)
                 download = self.update(dataclasses.replace(download, class_lists=lists))

@@ -144,13 +144,12 @@ class Filing:
 
     def _folders(self, assignment: Assignment, submissions: Sequence[Submission]) -> dict[Owner, Folder]:
         folders: dict[Owner, Folder] = collections.defaultdict(Folder)
-        partners = functools.cache(functools.partial(self._partners, assignment))
-        for submission in submissions:
+        partners = self._partners(assignment, self._list_with_groups(submissions))
+        for submission in map(self._without_foreign_deadline, submissions):
             authored = list(self._by_author(submission, assignment))
             first = authored[0]
             if len(authored) == 1 and not (isinstance(first, Carried) and first.is_absent):
-                class_list = (self._lists.name, *self._downloads[first.hand_in.source].class_lists)[-1]
-                for partner in partners(class_list).get(first.hand_in.owner, ()):
+                for partner in partners.get(first.hand_in.owner, ()):
                     if assignment.rules.groups:
                         authored.append(changed(first, owner=partner, reply="", is_shared=True))
                     elif first.hand_in.source:
@@ -164,6 +163,25 @@ class Filing:
                 if not folders[stray.owner].submissions:
                     folders[stray.owner].doubts.append(ONLY_STRAY.format(other=stray.lesson, lesson=lesson))
         return dict(folders)
+
+    def _list_with_groups(self, submissions: Sequence[Submission]) -> str:
+        """Return the class list of an assignment's first download, leaving out the few learners who worked ahead.
+
+        A late file or a repeated download must count for the groups of its own week, even if they have changed since.
+        """
+        submitters = {(one.hand_in.source, one.hand_in.owner) for one in submissions}
+        sizes = collections.Counter(source for source, _ in submitters)
+        enough = ASSIGNED_SHARE * max(sizes.values())
+        downloads = [one for one in self._downloads.values() if sizes[one.id] >= enough]
+        names = [one.class_lists[-1] if one.class_lists else self._lists.name for one in downloads]
+        return next((name for name in names if self._lists[name].groups), "")
+
+    def _without_foreign_deadline(self, one: Submission) -> Submission:
+        """Mark a file's time as unknown if Canvas shows only that it met the deadline of a later lesson."""
+        file = one.hand_in
+        if file.system is not System.CANVAS or file.late or self._is_in_place(one):
+            return one
+        return changed(one, needs_time=True) if one.lesson < max(self._usual[file.export]) else one
 
     @functools.cached_property
     def _strays(self) -> list[Notebook]:

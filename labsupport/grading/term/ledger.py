@@ -193,18 +193,19 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_accepted: 
         overwritten=old.overwritten,
     )
     why = _why(old, new, paper, edits)
-    if not paper.is_final:
-        return new, "", next(iter(paper.open), why or "the gradebook export shows EX")
     # A new line in changes.csv is the instructor's own word on this mark, unless something else has changed too.
     rulings = {short_hash(line) for change in paper.changes for line in change.rulings}
     is_decided = bool(rulings - set(old.decisions)) and not edits
     is_decided = is_decided and (new.work, new.verdicts) == (old.work, old.verdicts)
+    has_risen = new.work == old.work and _earned(new) > _earned(old) and new.verdicts.keys() == old.verdicts.keys()
+    is_stacked = paper.adjustment > 0 and not is_decided and (has_risen or old.is_stacked)
+    if not paper.is_final:
+        new = dataclasses.replace(new, is_stacked=is_stacked)
+        return new, "", next(iter(paper.open), why or "the gradebook export shows EX")
     held = ""
     cause = why or old.waiting or ("the review is settled" if old.shown == "undecided" else "the class list changed")
     if old.exported and score.is_below(old.exported[-1]) and not is_decided:
         held = f"the exported mark for {paper.lesson.name} would drop from {old.exported[-1]} to {score} ({cause})"
-    has_risen = new.work == old.work and _earned(new) > _earned(old) and new.verdicts.keys() == old.verdicts.keys()
-    is_stacked = paper.adjustment > 0 and not is_decided and (has_risen or old.is_stacked)
     if is_stacked:
         held = (
             f"the answers for {paper.lesson.name} earn more than when you added {paper.adjustment:g} points in "

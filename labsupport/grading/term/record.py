@@ -70,7 +70,8 @@ class Term:
         self.policy = self._file.policy(lessons)
         self.chosen = options.exercises(lessons, self.policy)
         class_list = options.roster or self._path(self.policy.class_list)
-        self.lists = ClassLists(out, class_list, previous="" if options.roster else self.ledger.class_list)
+        is_same_list = not options.roster and self.policy.class_list == self.ledger.class_list_path
+        self.lists = ClassLists(out, class_list, previous=self.ledger.class_list if is_same_list else "")
         self._changes = instructor.read_changes(out, self._path(self.policy.changes), self.policy)
         self._changes.bound = self.ledger.decisions
         names = [*lessons, *(one.name.zfill(2) for one in self.policy.assignments)]
@@ -101,13 +102,29 @@ class Term:
                 is_limited=download.is_limited and bool(self.chosen or self._is_for_milestones(download)),
                 class_lists=lists,
                 worksheets=tuple(dict.fromkeys([*download.worksheets, *worksheet])),
-                submitted=time or download.submitted,
+                submitted=time or download.submitted or self._time_of_replaced(download),
             )
             self._named.append(self._downloads.update(download))
-            self._downloads.absorb_earlier(download)
+            self._downloads.absorb_earlier(download, self.lists.groups)
             self._compare_with_earlier(download)
         self._to_remove = [text for text in options.remove if not self._remove_downloads(text)]
         self._downloads.verify()
+
+    def _time_of_replaced(self, download: Download) -> str:
+        """Return the stated time of the copies that ``--replace`` removes, if it holds for all the new copy's files."""
+        if not self._options.replace:
+            return ""
+        times: dict[str, str] = {}
+        for one in self._downloads:
+            if one.origin == download.origin:
+                times = dict.fromkeys(one.files.values(), one.submitted) | times
+        stated = {times[digest] for digest in download.files.values()}
+        if len(stated) > 1:
+            raise LearnerError(
+                f"--replace would lose the times that --submitted stated for some files in {download.origin}.",
+                do="grade the folder without --replace, and discard the wrong files with --remove",
+            )
+        return stated.pop()
 
     def _is_for_milestones(self, download: Download) -> bool:
         """Return whether a download was passed for one of several assignments that share a lesson."""

@@ -130,6 +130,8 @@ def with_times(
     """
     by_id = {one.id: one for one in downloads}
     zones = {number: one.rules.due.tzinfo for one in policy.assignments if one.rules.due for number in one.parts}
+    # "Anywhere on Earth" describes a deadline, and is not the zone in which an LMS shows its times.
+    zones = {number: zone for number, zone in zones.items() if zone != dates.zone("AoE")}
     worksheet_times = _WorksheetTimes(lists)
     first_in: dict[tuple[str, str], Download] = {}
     found = []
