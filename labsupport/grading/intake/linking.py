@@ -108,6 +108,8 @@ def _linked(work: Work, submitted: Mapping[str, str]) -> Work:
     beside = {answer_files.as_python_file(path): text for path, text in submitted.items()}
 
     def completed(attempt: A, folder: str = home) -> A:
+        if not beside and not attempt.files:
+            return attempt
         code = "\n".join(part.source for part in attempt.parts)
         return dataclasses.replace(attempt, files=answer_files.needed(code, beside, folder, own=attempt.files))
 
