@@ -428,6 +428,13 @@ def test_a_growing_folder_keeps_the_groups_of_earlier_weeks(grade, tmp_path):
     assert done.points == {"ann": 15, "bob": 5, "cyd": 10}
 
 
+def test_a_new_assignment_never_damages_a_policy_with_dotted_keys(grade, tmp_path):
+    policy = "assignments.a.exercises = ['00.1']\nassignments.b.exercises = ['00.2']\nlate_percent = 10\n"
+    with pytest.raises(LearnerError, match="use table headers"):
+        grade({ANN: RIGHT_SECOND}, policy=policy)
+    assert (tmp_path / "out" / "term.toml").read_text() == policy
+
+
 def test_a_mistyped_class_list_is_not_replaced_by_the_previous_one(grade):
     grade({ANN: RIGHT}, listed=CLASS)
     with pytest.raises(LearnerError, match=r"clas\.csv"):

@@ -61,12 +61,18 @@ class PolicyFile:
             head, bracket, rest = self._document.as_string().partition("\n[")
             self._document = tomlkit.parse(example.sub(r"\1", head, count=1) + bracket + rest)
         table = self._document
+        is_new_table = False
         for name in tables:
             if name not in table:
                 table[name] = {}
+                is_new_table = True
             table = table[name]
         if table.get(key) != value:
             table[key] = value
+            # tomlkit puts a new table between dotted keys, which moves the keys below it into that table.
+            if is_new_table and tomlkit.parse(self._document.as_string()).unwrap() != self._document.unwrap():
+                problem = "cannot be added among keys with periods; use table headers such as [assignments.00] instead"
+                raise self._error(".".join(tables), problem)
 
     def save(self) -> None:
         """Write the file if it is new or was edited."""
