@@ -60,6 +60,7 @@ def main():
     if not __package__:  # started as `python3 path/to/labsupport`, from any directory
         sys.path[0] = ROOT
     if sys.argv[1:2] == ["doctor"]:  # It must report a learner's random.py or redis.py, and not import it.
+        __import__("labsupport")  # After the sorting, Python could find another copy of the course first.
         sys.path.sort(key=lambda entry: entry in ("", os.getcwd(), ROOT))
     from labsupport.cli import main as run_command
 
