@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import os
 import stat
+import zlib
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -26,7 +27,9 @@ def write_atomically(path: Path, content: str | bytes, *, durable: bool = True) 
         durable: Whether to flush the content to the disk first, so that the guarantee also covers a power failure.
     """
     path = path.resolve()
-    partial = path.with_name(f".{path.name}.partial")
+    # A name of the greatest length leaves no room for a suffix.
+    stem = path.name if len(os.fsencode(path.name)) < 200 else zlib.crc32(os.fsencode(path.name))
+    partial = path.with_name(f".{stem}.partial")
     old = path.stat() if path.exists() else None
     partial.unlink(missing_ok=True)
     try:
@@ -43,6 +46,18 @@ def write_atomically(path: Path, content: str | bytes, *, durable: bool = True) 
     except BaseException:
         partial.unlink(missing_ok=True)
         raise
+    if durable:
+        _sync_folder(path.parent)
+
+
+def _sync_folder(folder: Path) -> None:
+    """Flush a folder's entries where the file system allows it, so that a backup is stored before later writes."""
+    with contextlib.suppress(OSError):
+        descriptor = os.open(folder, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
 
 
 def _copy_access(old: os.stat_result, descriptor: int) -> None:

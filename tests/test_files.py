@@ -55,3 +55,9 @@ def test_a_second_holder_announces_its_wait_and_enters_after_the_first(tmp_path,
         assert waiting.wait(60)
         order.append("first")
     assert order == ["first", "second"]
+
+
+def test_a_file_with_the_longest_name_can_be_written(tmp_path):
+    path = tmp_path / ("é" * 127)
+    write_atomically(path, "new")
+    assert path.read_text() == "new"

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from labsupport.errors import LearnerError, SetupError
+from labsupport.files import write_atomically
 from labsupport.processes import orphans, private_network
 
 SECTION = "MappingKernelManager"
@@ -70,13 +71,12 @@ def _read_config() -> dict[str, Any]:
 
 def _write_config(config: dict[str, Any]) -> None:
     """Replace the file atomically. Jupyter ignores a file that it cannot read, and would then isolate nothing."""
-    partial = SERVER_CONFIG.with_suffix(".partial")
-    mode = SERVER_CONFIG.stat().st_mode if SERVER_CONFIG.exists() else 0o644
+    is_new = not SERVER_CONFIG.exists()
     try:
         SERVER_CONFIG.parent.mkdir(parents=True, exist_ok=True)
-        partial.write_text(json.dumps(config, indent=2) + "\n", "utf-8")
-        partial.chmod(mode)
-        partial.replace(SERVER_CONFIG)
+        write_atomically(SERVER_CONFIG, json.dumps(config, indent=2) + "\n")
+        if is_new:
+            SERVER_CONFIG.chmod(0o644)
     except OSError as error:
         raise SetupError(
             f"{SERVER_CONFIG} cannot be written: {error.strerror}.",
