@@ -22,7 +22,7 @@ def describe() -> str:
     for folder in folders:
         for path in folder.rglob("*"):
             name = path.relative_to(folder.parent)
-            if path.is_file() and not any(part.startswith((".", "__pycache__")) for part in name.parts):
+            if path.is_file() and _is_visible(name):
                 everything[name.as_posix()] = path
     return f"labsupport {formats.VERSION} (code {digest(code)}, build {digest(everything)})"
 
@@ -35,7 +35,13 @@ def code_files() -> dict[str, Path]:
     sources += package.glob("environment/*.txt")  # The locks decide the versions of the libraries that checks use.
     interfaces = [path for path in (course / "lessons" / "idl").glob("*") if path.suffix in (".proto", ".thrift")]
     files = {path.relative_to(package.parent).as_posix(): path for path in sources}
-    return files | {path.relative_to(course).as_posix(): path for path in (*interfaces, *course.glob("pyproject.toml"))}
+    files |= {path.relative_to(course).as_posix(): path for path in (*interfaces, *course.glob("pyproject.toml"))}
+    return {name: path for name, path in files.items() if _is_visible(Path(name))}
+
+
+def _is_visible(name: Path) -> bool:
+    """Return False for the caches and backups that Python and editors leave."""
+    return not any(part.startswith((".", "__pycache__")) for part in name.parts)
 
 
 def digest(files: Mapping[str, Path]) -> str:

@@ -48,4 +48,5 @@ def test_the_version_tells_two_builds_apart_but_ignores_a_learners_work(monkeypa
     before = build.describe()
     assert version_after_writing(course / "lessons" / "00.ipynb") == before
     assert version_after_writing(course / "labsupport" / "__pycache__" / "check.pyc") == before
+    assert version_after_writing(course / "labsupport" / ".ipynb_checkpoints" / "check.py") == before
     assert version_after_writing(course / name) != before
