@@ -113,7 +113,8 @@ assert subprocess.call([program]) == 7
 assert not os.access(program, os.W_OK)
 """
     with sandbox.Zygote(isolated=True) as zygote, sandbox.Sandbox(zygote) as box, started(box, cell) as child:
-        child.result(120)  # This raises if the cell does.
+        child.result(120)
+    assert child.failure is None
 
 
 def test_memory_is_counted_when_only_a_daemon_is_left(monkeypatch):
