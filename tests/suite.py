@@ -18,13 +18,12 @@ from labsupport.environment.programs import SystemPackage
 from labsupport.services import prefetch
 from tests.selection.changes import changed_files
 from tests.selection.quick import quick_files
-from tests.selection.sources import libraries_of
+from tests.selection.sources import RUNS_ALL_BENCHMARKS, libraries_of
 
 # The headless shell comes first because it needs the least processor time.
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 CHROMIUM = SystemPackage("Chromium", commands=BROWSERS, apt="chromium-headless-shell")
 IPROUTE = SystemPackage("iproute2", commands=("ip",), apt="iproute2")  # One benchmark builds a network with it.
-RUNS_ALL_BENCHMARKS = ROOT / "tests" / "bench" / "test_smallest.py"
 # selection/plugin.py groups and orders the tests, and chooses the number of processes.
 OPTIONS = ["-n", "auto", "--dist", "loadgroup", "--no-loadscope-reorder", "--durations", "10"]
 # The value of one of these options selects no test file, even if a file has that name.

@@ -171,7 +171,7 @@ def test_the_grader_shows_the_exception_of_a_broken_check(course, tmp_path):
     )
     assert graded.returncode == 1, graded.stdout + graded.stderr
     assert "has no attribute 'rand_int'" in graded.stdout
-    assert "--regrade" in graded.stdout
+    assert "correct it, and run the same command again" in graded.stdout
 
 
 def test_a_rejected_folder_leaves_the_course_as_it_was(tmp_path):

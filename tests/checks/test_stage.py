@@ -17,6 +17,7 @@ from labsupport.checks.run import run_check, situation
 from labsupport.checks.stage import Stage
 from labsupport.errors import ServiceError
 from labsupport.node.verdict import Outcome
+from labsupport.processes import platforms
 from labsupport.services import Redis
 from tests.checks.own_exercises import own
 
@@ -99,10 +100,10 @@ def test_a_program_does_not_count_as_connected_because_an_earlier_one_had_the_sa
 def test_a_timeout_error_is_unknown_only_if_the_program_was_starved_of_cpu(tmp_path, store, monkeypatch):
     lines = "time.sleep(0.5); raise TimeoutError('no answer')"
     play = lambda actors, worker: actors.until(lambda: False, "a key", by=worker)  # noqa: E731
-    monkeypatch.setattr(stage._ProgressTimer, "_read_starved_s", lambda self: 0.0)
+    monkeypatch.setattr(platforms.CpuWait, "read_s", lambda self: 0.0)
     assert verdict_on(tmp_path, store, lines, play).outcome is Outcome.FAIL
     starved_s = itertools.count(0, 2)
-    monkeypatch.setattr(stage._ProgressTimer, "_read_starved_s", lambda self: next(starved_s))
+    monkeypatch.setattr(platforms.CpuWait, "read_s", lambda self: next(starved_s))
     assert verdict_on(tmp_path, store, lines, play).outcome is Outcome.UNKNOWN
 
 
