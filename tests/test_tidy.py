@@ -336,7 +336,8 @@ def test_a_lesson_and_its_notebook_agree_on_the_exercises(lesson):
     assert list(tagged(path, "check").values()) == [exercise.call for exercise in lesson.exercises]
     if not lesson.project_file:
         assert len(tagged(path, "exercise")) == len(lesson.exercises)
-    if any(exercise.replay for exercise in lesson.exercises):  # their failing checks show a call of it
+    # The failing check of a simulated exercise shows a call of `replay`.
+    if any(not exercise.needs_servers and exercise.replay for exercise in lesson.exercises):
         names = re.findall(r"from labsupport import ([^\n(]+|\([^)]+)", "\n".join(written(path, "code").values()))
         assert "replay" in re.findall(r"\w+", " ".join(names))
 

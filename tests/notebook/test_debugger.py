@@ -11,7 +11,12 @@ from labsupport.view import recorded_run
 from labsupport.view.rewind import RewindView
 from tests.judging import answer_files, misconception
 
-SIMULATED = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises if exercise.replay]
+SIMULATED = [
+    exercise
+    for lesson in catalogue.lessons()
+    for exercise in lesson.exercises
+    if not exercise.needs_servers and exercise.replay
+]
 
 
 @message

@@ -19,8 +19,7 @@ PATTERNS = (
     "grading/test_identities.py",
     "grading/test_judging.py",
     "grading/test_lms_exports.py",
-    "grading/test_notebooks.py",
-    "grading/test_pace.py",
+    "grading/test_policy.py",
     "grading/test_records.py",
     "grading/test_similarity.py",
     "grading/test_spreadsheets.py",
@@ -49,7 +48,6 @@ PATTERNS = (
     "view/test_time_series.py",
     "view/test_waterfall.py",
     "workloads/test_simulated.py",
-    "workloads/test_verdicts.py",
     "workloads/test_workloads.py",
     "workspace/test_update.py",
 )
