@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from labsupport import environment, services
-from labsupport.environment import programs
+from labsupport.environment import programs, requirements
 from labsupport.errors import SetupError
 from labsupport.services import RabbitMQ, erlang, external, pins
 from labsupport.services.jvm import MavenService
@@ -138,10 +138,11 @@ def test_versions_compare_as_numbers():
     assert pins.numbers("3.10.8") > pins.numbers("3.9.27") > pins.numbers("3.9") > pins.numbers("")
 
 
-def test_every_pinned_wheel_is_a_requirement_of_the_project():
-    required = (ROOT / "pyproject.toml").read_text()
+def test_every_pinned_wheel_has_the_version_of_the_lock():
+    locked = requirements.locked_versions()
     for system in WITH_WHEEL:
-        assert f'"{PINS[system].wheel}' in required
+        wheel = PINS[system].wheel
+        assert locked[requirements.name_of(wheel)] == wheel.partition("==")[2]
 
 
 def test_a_program_in_a_wheel_is_found_regardless_of_path():
