@@ -14,8 +14,11 @@ from typing import ClassVar
 
 from labsupport.checks.run import situation
 from labsupport.lessons.l19_time.checks.monitored import (
-    LONG_DELAY_S,
+    DELAYS_S,
+    LONG_HISTORY,
+    LONGEST_DELAY_S,
     STARTUP_S,
+    STRINGS,
     BrokenRequirement,
     MonitoredTrial,
     Request,
@@ -24,10 +27,9 @@ from labsupport.lessons.l19_time.checks.monitored import (
     read_fields,
 )
 from labsupport.sim.scripted import Observer, Packet, ScriptedWorld
-from labsupport.sim.scripted_faults import CRASHES, FaultInjector, generate
-from labsupport.sim.swarm import some_of
 
 SLACK_MS = 30
+MAX_BURST = 6  # Each write of a burst can add a millisecond of waiting, which must fit into the slack.
 # A clock's error is this fraction of its bound. The margin absorbs floating-point rounding.
 FAST = 0.999
 SLOW = -0.999
@@ -103,7 +105,7 @@ class TrueTimeMonitor(RequestMonitor):
 
     def _judge_commit(self, write: Write, request: Request, reply: Packet) -> None:
         (timestamp,) = read_fields(reply, "write_committed", timestamp=int)
-        stamped = f"{write.shard} gave {write.fields['write_id']} the timestamp {timestamp}"
+        stamped = f"{write.shard} gave {write.fields['write_id']!r} the timestamp {timestamp}"
         nodes = [write.shard]
         if write.timestamp not in (None, timestamp):
             has_restarted = self.started_s(write.shard) * 1000 > write.acknowledged_ms
@@ -115,7 +117,7 @@ class TrueTimeMonitor(RequestMonitor):
         for other in self.writes.values():
             if other is not write and (other.fields["key"], other.timestamp) == (write.fields["key"], timestamp):
                 raise BrokenRequirement(
-                    f"{stamped}, which {other.fields['write_id']} already has for the same key",
+                    f"{stamped}, which {other.fields['write_id']!r} already has for the same key",
                     misconception="timestamp_reused",
                     nodes=nodes,
                 )
@@ -139,7 +141,7 @@ class TrueTimeMonitor(RequestMonitor):
         shard = reply.sender
         sources = [one for one in self.writes.values() if (one.fields["key"], one.fields["value"]) == (key, value)]
         if value is not None and not sources:
-            raise BrokenRequirement(f"{shard} returned {value!r}, which no client wrote to {key}", nodes=[shard])
+            raise BrokenRequirement(f"{shard} returned {value!r}, which no client wrote to {key!r}", nodes=[shard])
         self._reads.append(Read(shard, key, timestamp, sources, self.now_ms, self.started_s(shard) * 1000))
 
     def _judge_read(self, read: Read) -> None:
@@ -149,7 +151,7 @@ class TrueTimeMonitor(RequestMonitor):
         eligible = [timestamp for timestamp in timestamps if timestamp <= read.timestamp]
         returned = max(eligible, default=min(timestamps, default=-1))
         value = f"{read.sources[0].fields['value']!r} (timestamp {returned})" if read.sources else "None"
-        result = f"a read of {read.key} at timestamp {read.timestamp} returned {value}"
+        result = f"a read of {read.key!r} at timestamp {read.timestamp} returned {value}"
         if returned > min(read.timestamp, read.answered_ms):
             # After a crash, the read may have seen the same write under an earlier timestamp that was never saved.
             is_certain = self.started_s(read.shard) * 1000 == read.started_ms
@@ -197,6 +199,7 @@ class CommitWaitCheck(MonitoredTrial):
 
     passed = "timestamp order agreed with real time, and every read was a stable snapshot, despite clock errors"
     weights: ClassVar = {SEARCH: 25}
+    monitor: TrueTimeMonitor
 
     @situation("shards with fast and slow clocks commit in turn")
     def fast_and_slow(self) -> None:
@@ -204,15 +207,15 @@ class CommitWaitCheck(MonitoredTrial):
             self.start(bound_ms, bound_ms)
             for shard, error in (("n1", FAST), ("n2", SLOW)):
                 self.set_clock(shard, error)
-                self.write(shard)
+                self.write(shard, key=f"key of {shard}")
                 self.settle()
             self.finish()
 
     @situation("a client reads old versions while a write waits")
     def old_versions(self) -> None:
         self.start(50)
-        for _ in range(3):
-            self.write("n1")
+        for value in ("open", "", "closed"):
+            self.write("n1", value=value)
             self.settle()
         self.wait(0.3)
         self.write("n1")
@@ -287,7 +290,6 @@ class CommitWaitCheck(MonitoredTrial):
             self.write("n1")
             self.read("n1", ahead_ms=14)
             self.settle()
-            self.world.cancel_crashes_at_saves()
             self.finish()
 
     @situation("a shard crashes as soon as a client has learned of a write")
@@ -321,67 +323,81 @@ class CommitWaitCheck(MonitoredTrial):
                 self.write("n1")
             self.finish()
 
-    @situation("new writes give a key a value that it has had before")
-    def repeated_values(self) -> None:
-        self.start(7)
-        for value in ("open", "closed", "open", "open", ""):
-            self.write("n1", value=value)
+    @situation("clients read and retry old writes after many others, and after weeks")
+    def long_history(self) -> None:
+        for keys in (1, LONG_HISTORY):
+            self.start(20)
+            for number in self.affordable_steps(LONG_HISTORY, effort=15_000 if keys == 1 else 5000):
+                self.write("n1", key=f"k{number % keys}")
+                self.wait(0.0011)
             self.settle()
-        self.finish()
-
-    @situation("a shard restarts during a commit wait, and its clock repeats a reading")
-    def reading_repeats(self) -> None:
-        for restarts in (1, 2):
-            self.start(50)
-            self.write("n1")
-            self.settle()
-            written_ms = self.monitor.now_ms
-            self.write("n1")
-            for _ in range(restarts):
-                self.world.reboot("n1", 0.001)
-                self.wait(0.002)
-            self.set_clock("n1", (written_ms - self.monitor.now_ms) / self.bounds_ms["n1"])
-            self.write("n1")
+            self.wait_long(LONGEST_DELAY_S, effort=1000)
+            self.write("n1", key="k0")
             self.finish()
-
-    @situation("a client reads and retries a write that was overwritten over a minute ago")
-    def long_ago(self) -> None:
-        self.start(7)
-        for pause_s in (0.0, LONG_DELAY_S, 0.0):
-            self.write("n1")
-            self.settle()
-            self.wait(pause_s)
-        self.finish()
-        self.retry(self.monitor.writes["w1"])
-        self.settle()
+            self.retry_acknowledged()
+            self.world.reboot("n1", 0.001)
+            self.finish()
+            self.retry_acknowledged()
 
     @situation(SEARCH)
     def search(self) -> None:
         random = self.random
-        largest_ms = random.choice((2, 7, 20, 50, 120))
-        self.start(largest_ms, *(random.randint(1, largest_ms) for _ in range(random.randrange(3))))
-        keys = "xyz"[: random.randint(1, 3)]
-        gap_s = largest_ms / 1000 * random.choice((0.3, 1, 3))
-        injector = FaultInjector(self.world)
-        if random.random() < 0.5:
-            injector.schedule(generate(random, some_of(random, CRASHES), 12 * gap_s, leader_share=0)[::3])
-        for shard in self.world.servers:
+        largest_ms = random.choice((1, 2, 7, 20, 50, 50, 200))
+        bounds_ms = [largest_ms, *(random.randint(1, largest_ms) for _ in range(random.randrange(3)))]
+        self.start(*random.sample(bounds_ms, len(bounds_ms)))
+        shards = self.world.servers
+        unused_keys = random.sample(STRINGS, len(STRINGS))
+        keys = {shard: [unused_keys.pop() for _ in range(random.choice((1, 1, 2, 3)))] for shard in shards}
+        self.unusual_ids = random.sample(STRINGS, random.choice((0, len(STRINGS))))
+        values = random.choice(((None,), (None,), STRINGS, ("", "a")))
+        gap_s = largest_ms / 1000 * random.choice((0.05, 0.3, 1, 3))
+        for shard in shards:
             self.set_clock(shard, random.choice((FAST, SLOW)))
-        mix = {"write": 4, "read": 3, **some_of(random, {"step": 3, "retry": 1, "old": 1})}
-        for action in random.choices(list(mix), list(mix.values()), k=24):
-            shard = random.choice(self.world.servers)
-            if action == "write":
-                self.write(shard, random.choice(keys))
-            elif action == "step":
-                self.set_clock(shard, random.choice((FAST, SLOW, random.uniform(SLOW, FAST))))
-            elif action == "retry" and self.monitor.writes:
-                self.retry(random.choice(list(self.monitor.writes.values())))
-            else:
-                ahead_ms = random.randint(0, 2 * largest_ms) * (-2 if action == "old" else 1)
-                self.read(shard, random.choice(keys), ahead_ms=ahead_ms)
-            self.wait(random.uniform(0.0, gap_s))
-        injector.end_faults()
+        faults = {"step": 3, "collide": 2, "retry": 2, "next reply": 2, "restart": 2, "crash at save": 1, "idle": 1}
+        shard = shards[0]
+        for action in self.random_actions(30, {"write": 5, "read": 5}, faults):
+            # Most mistakes need several consecutive events at one shard.
+            if random.random() < 0.15:
+                shard = random.choice(shards)
+            self.perform(action, shard, random.choice(keys[shard]), random.choice(values))
+            if action in ("write", "read", "retry"):
+                self.wait(random.choice((0.0, random.uniform(0.0, gap_s))))
         self.finish()
+        self.retry_acknowledged()
+
+    def perform(self, action: str, shard: str, key: str, value: str | None) -> None:
+        """Perform one action of the search."""
+        random = self.random
+        bound_ms = self.bounds_ms[shard]
+        # Comparisons go wrong at the timestamps of recent reads and writes, so other requests aim at those.
+        recent_ms = random.choice(self.used_timestamps[-3:] or [0])
+        if action == "step":
+            opposite = SLOW if self.world.hosts[shard].offset > 0 else FAST
+            self.set_clock(shard, random.choice((opposite, opposite, random.uniform(SLOW, FAST))))
+        elif action == "next reply":
+            waiting = len(self.monitor.pending)
+            self.step_until(lambda: len(self.monitor.pending) < max(waiting, 1), self.monitor.limit_ms / 1000)
+        elif action == "restart":
+            self.world.reboot(shard, 0.0001)
+            self.wait(random.choice((0.0002, 0.0002, 0.0002, STARTUP_S + 0.001)))
+        elif action == "crash at save":
+            self.world.crash_at_save(shard, random.randrange(4), random.choice((0.0, 0.001)))
+        elif action == "idle":
+            self.wait_long(random.choice(DELAYS_S))
+        elif action == "retry" and self.monitor.writes:
+            self.retry(random.choice(list(self.monitor.writes.values())[-random.choice((1, 30)) :]))
+        elif action == "read":
+            now_ms = int(self.monitor.now_ms)
+            reach_ms = 2 * max(self.bounds_ms.values())
+            nearby = (0, reach_ms, random.randint(0, reach_ms), -random.randint(0, 3 * reach_ms))
+            aimed = (recent_ms, recent_ms, recent_ms + random.choice((-1, 1)), self.latest_ms(shard), 0)
+            ahead_ms = random.choice((*nearby, *(timestamp - now_ms for timestamp in aimed)))
+            self.read(shard, key, ahead_ms=max(min(ahead_ms, reach_ms), -now_ms))
+        else:
+            if action == "collide":
+                error = (recent_ms - 0.5 - bound_ms - self.monitor.now_ms) / bound_ms
+                self.set_clock(shard, min(max(error, SLOW), FAST))
+            self.write(shard, key, value=value)
 
     def start(self, *bounds_ms: int) -> None:
         """Start one shard for each error bound."""
@@ -391,6 +407,9 @@ class CommitWaitCheck(MonitoredTrial):
             self.world.hosts[shard].disk["clock_bound_ms"] = bound_ms
         self.monitor = TrueTimeMonitor(self.world, max(bounds_ms))
         self.write_count = 0
+        self.unusual_ids: list[str] = []
+        self.used_timestamps: list[int] = []
+        self.burst_end_ms = 0.0
         self.wait(STARTUP_S + 0.1003)
         for shard, bound_ms in self.bounds_ms.items():
             self.world.remark(f"time on {shard} has an error bound of {bound_ms} ms")
@@ -398,35 +417,73 @@ class CommitWaitCheck(MonitoredTrial):
     def set_clock(self, shard: str, error: float) -> None:
         self.world.set_clock(shard, error * self.bounds_ms[shard] / 1000)
 
+    def latest_ms(self, shard: str) -> int:
+        return math.ceil(self.monitor.now_ms + self.world.hosts[shard].offset * 1000) + self.bounds_ms[shard]
+
     def write(self, shard: str, key: str = "x", *, value: str | None = None) -> None:
         self.write_count += 1
-        number = self.write_count
+        write_id = self.unusual_ids.pop() if self.unusual_ids else f"w{self.write_count}"
         if value is None:
-            value = f"v{number}"
-        self.request(shard, "commit_write", write_id=f"w{number}", key=f"{shard}/{key}", value=value)
+            value = f"v{self.write_count}"
+        self.limit_burst()
+        self.used_timestamps.append(self.latest_ms(shard))
+        self.request(shard, "commit_write", write_id=write_id, key=key, value=value)
 
     def retry(self, write: Write) -> None:
+        self.limit_burst()
         self.request(write.shard, "commit_write", **write.fields)
 
+    def limit_burst(self) -> None:
+        """Delay the next write if it would be over `MAX_BURST` writes ahead of a rate of one per millisecond."""
+        now_ms = self.monitor.now_ms
+        self.burst_end_ms = max(self.burst_end_ms, now_ms) + 1
+        if (excess_ms := self.burst_end_ms - now_ms - MAX_BURST) > 0:
+            self.wait(excess_ms / 1000)
+
     def read(self, shard: str, key: str = "x", *, ahead_ms: int) -> None:
-        self.request(shard, "read_at", key=f"{shard}/{key}", timestamp=int(self.monitor.now_ms) + ahead_ms)
+        timestamp = int(self.monitor.now_ms) + ahead_ms
+        if ahead_ms >= 0:
+            self.used_timestamps.append(timestamp)
+        self.request(shard, "read_at", key=key, timestamp=timestamp)
+
+    def some_acknowledged(self, count: int) -> list[Write]:
+        """Return at most `count` acknowledged writes, including the first and the last."""
+        writes = [write for write in self.monitor.writes.values() if write.timestamp is not None]
+        if len(writes) <= count:
+            return writes
+        return [writes[0], *self.random.sample(writes[1:-1], count - 2), writes[-1]]
 
     def read_versions(self) -> None:
-        """Read at the timestamp of each acknowledged write, and immediately before it."""
-        for write in self.monitor.writes.values():
-            if write.timestamp is not None:
-                for timestamp in (write.timestamp, write.timestamp - 1):
-                    self.request(write.shard, "read_at", key=write.fields["key"], timestamp=timestamp)
+        """Read at the timestamps of acknowledged writes, and immediately before them."""
+        for write in self.some_acknowledged(8):
+            assert write.timestamp is not None
+            for timestamp in (write.timestamp, write.timestamp - 1):
+                self.request(write.shard, "read_at", key=write.fields["key"], timestamp=timestamp)
+
+    def retry_acknowledged(self) -> None:
+        """Repeat some finished writes, which must not change their keys' current values."""
+        writes = self.some_acknowledged(3)
+        for write in writes:
+            self.retry(write)
+        self.settle()
+        self.wait(2 * self.monitor.limit_ms / 1000)
+        for write in writes:
+            self.read(write.shard, write.fields["key"], ahead_ms=-self.monitor.limit_ms)
+        self.settle()
 
     def settle(self) -> None:
         """Require all replies. The wait exceeds every limit, to tell a late reply from a missing one."""
         self.wait_until(lambda: not self.monitor.unanswered(), 20.0)
-        self.must_progress(self.monitor)
+        self.must_progress()
 
     def finish(self) -> None:
-        """Let the shards start, retry the writes whose outcome is unknown, and read every version."""
-        self.wait_until(lambda: not self.monitor.pending, STARTUP_S)
-        self.wait(STARTUP_S + 0.01)
+        """Let the shards start, retry the writes whose outcome is unknown, and read the versions."""
+        self.wait_for_startup()
+        for write in self.monitor.writes.values():
+            if write.timestamp is None:
+                # An interrupted write must not block a reader until its client retries.
+                self.read(write.shard, write.fields["key"], ahead_ms=-self.monitor.limit_ms)
+        self.settle()
         for write in self.monitor.writes.values():
             if write.timestamp is None:
                 self.retry(write)

@@ -12,6 +12,7 @@ from typing import ClassVar
 
 from labsupport.checks.run import situation
 from labsupport.lessons.l19_time.checks.monitored import (
+    DELAYS_S,
     STARTUP_S,
     BrokenRequirement,
     MonitoredTrial,
@@ -20,14 +21,15 @@ from labsupport.lessons.l19_time.checks.monitored import (
     read_fields,
 )
 from labsupport.sim.scripted import Packet, ScriptedWorld
-from labsupport.sim.scripted_faults import CRASHES, FaultInjector, generate
-from labsupport.sim.swarm import some_of
 
 MAX_ERROR_S = 0.24
 MAX_OFFSET_MS = 500
 REPLY_S = 0.01
 ROUNDING_MS = 0.5001  # A node may round its reading to the nearest millisecond instead of truncating it.
 ZERO = [0, 0]
+ERROR_CODE = 22
+LARGE_COUNTERS = (9, 99, 255, 999, 1023, 4095, 9999, 65_535)  # Each is the last value of a fixed-width counter.
+DISTANT_LEAD_MS = 10**13  # This is still too far ahead after any delay.
 SEARCH = "random requests, clock steps and crashes"
 
 
@@ -37,9 +39,11 @@ class ClockMonitor(RequestMonitor):
     def __init__(self, world: ScriptedWorld) -> None:
         super().__init__(world)
         self.issued = [ZERO]
-        self._previous: dict[str, list[int]] = {}
+        self.previous: dict[str, list[int]] = {}
         self._restarted: set[str] = set()  # These nodes have issued no timestamp since their crash.
-        self._arrival_ms: dict[int, float] = {}
+        self._interrupted: set[str] = set()  # These nodes may have saved a timestamp that they never sent.
+        # A node may use any reading between a request and its reply. This holds the extremes, by message number.
+        self._readings_ms: dict[int, list[float]] = {}
         self._rejected_ms: set[int] = set()
         self._highest_ms = 0.0
 
@@ -47,39 +51,55 @@ class ClockMonitor(RequestMonitor):
         return (self.world.now_s + self.world.hosts[node].offset) * 1000
 
     def read_clocks(self) -> None:
-        """Update the highest reading of any clock. Call this before a clock steps backward."""
+        """Record the current readings. Call this before and after a clock steps."""
         self._highest_ms = max(self._highest_ms, *map(self.reading_ms, self.world.servers))
+        for request in self.pending.values():
+            self._readings_ms[request.packet.number].append(self.reading_ms(request.packet.receiver))
+
+    def _has_open_request(self, node: str) -> bool:
+        return any(request.packet.receiver == node for request in self.pending.values())
 
     def crashed(self, server: str) -> None:
+        if self._has_open_request(server):
+            self._interrupted.add(server)
         super().crashed(server)
         self._restarted.add(server)
 
     def requested(self, request: Request) -> None:
-        self._arrival_ms[request.packet.number] = self.reading_ms(request.packet.receiver)
+        self._readings_ms[request.packet.number] = [self.reading_ms(request.packet.receiver)]
 
     def replied(self, request: Request, reply: Packet) -> None:
         node = reply.sender
         after = request.packet.fields["after"]
-        arrival_ms = self._arrival_ms[request.packet.number]
-        lead = f"after={after} when its clock showed {math.floor(arrival_ms)} ms"
+        readings_ms = [*self._readings_ms.pop(request.packet.number), self.reading_ms(node)]
+        lead = f"after={after} when its clock showed {math.floor(readings_ms[0])} ms"
         if not request.during_startup and (delay_s := reply.at_s - request.packet.at_s) > REPLY_S + 1e-5:
             raise BrokenRequirement(f"{node} took {delay_s * 1000:.0f} ms to reply; the limit is 10 ms", nodes=[node])
-        if after[0] > arrival_ms + MAX_OFFSET_MS:
-            if reply.type != "error":
-                raise BrokenRequirement(f"{node} accepted {lead}", misconception="accepts_far_future", nodes=[node])
+        is_far_ahead = after[0] > min(readings_ms) + MAX_OFFSET_MS
+        if reply.type == "error":
+            if not is_far_ahead:
+                raise BrokenRequirement(f"{node} rejected {lead}, which is not over 500 ms ahead", nodes=[node])
+            if (code := reply.fields.get("code")) != ERROR_CODE:
+                raise BrokenRequirement(f"{node} replied with the error code {code!r} instead of 22", nodes=[node])
             self._rejected_ms.add(after[0])
             return
-        if reply.type == "error":
-            if request.during_startup:
-                return
-            raise BrokenRequirement(f"{node} rejected {lead}, which is not over 500 ms ahead", nodes=[node])
+        if after[0] > max(readings_ms) + MAX_OFFSET_MS + ROUNDING_MS:
+            timestamp = reply.fields.get("timestamp")
+            raise BrokenRequirement(
+                f"{node} did not reject {lead}",
+                misconception={"accepts_far_future": type(timestamp) is list and after[0] in timestamp},
+                nodes=[node],
+            )
+        if is_far_ahead:
+            return  # The clock had advanced enough by the time of the reply.
         (timestamp,) = read_fields(reply, "stamped", timestamp=list)
         if len(timestamp) != 2 or not all(type(part) is int and part >= 0 for part in timestamp):
             raise BrokenRequirement(f"{node} issued {timestamp}, which is not two non-negative integers", nodes=[node])
-        self._require_physical_time(node, timestamp, min(arrival_ms, self.reading_ms(node)))
+        self._require_physical_time(node, timestamp, min(readings_ms))
         self._require_order(node, timestamp, after)
-        self._previous[node] = timestamp
+        self.previous[node] = timestamp
         self._restarted.discard(node)
+        self._interrupted.discard(node)
         self.issued.append(timestamp)
 
     def _require_physical_time(self, node: str, timestamp: list[int], reading_ms: float) -> None:
@@ -98,7 +118,7 @@ class ClockMonitor(RequestMonitor):
             )
 
     def _require_order(self, node: str, timestamp: list[int], after: list[int]) -> None:
-        previous = self._previous.get(node, ZERO)
+        previous = self.previous.get(node, ZERO)
         if timestamp <= previous:
             raise BrokenRequirement(
                 f"{node} issued {timestamp}, which is not greater than its previous timestamp {previous}",
@@ -115,8 +135,8 @@ class ClockMonitor(RequestMonitor):
                 misconception="counter_too_low" if timestamp[0] == after[0] else "no_merge_on_receipt",
                 nodes=[node],
             )
-        # A restarted node may have saved a timestamp that it never sent.
-        if timestamp[1] and timestamp[0] > max(previous[0], after[0]) and node not in self._restarted:
+        may_have_unsent = node in self._interrupted or (node in self._restarted and self._has_open_request(node))
+        if timestamp[1] and timestamp[0] > max(previous[0], after[0]) and not may_have_unsent:
             raise BrokenRequirement(
                 f"{node} issued {timestamp} after {max(previous, after)}: millis advanced, but the counter is not 0",
                 misconception="counter_not_reset",
@@ -128,7 +148,8 @@ class HybridClockCheck(MonitoredTrial):
     """Request timestamps from nodes whose clocks disagree and jump."""
 
     passed = "the timestamps respected happens-before and stayed near physical time, despite clock steps and crashes"
-    weights: ClassVar = {SEARCH: 30}
+    weights: ClassVar = {SEARCH: 36}
+    monitor: ClockMonitor
 
     @situation("events happen at one node, some within the same millisecond")
     def one_node(self) -> None:
@@ -173,60 +194,62 @@ class HybridClockCheck(MonitoredTrial):
                 self.world.reboot("n2", 0.001)
             else:
                 self.world.crash_at_save("n2", crash_point, 0.001)
-            for _ in range(10):
-                self.stamp("n2")
-                self.wait(0.05)
-            self.finish()
-
-    @situation("a client sends a timestamp from the future")
-    def far_future(self) -> None:
-        self.start(MAX_ERROR_S, -MAX_ERROR_S)
-        for lead_ms in (3_600_000, MAX_OFFSET_MS + 20):
-            self.stamp("n2", after=self.stamp("n1"))
-            self.stamp("n2", after=[int(self.monitor.reading_ms("n2")) + lead_ms, 0])
-            self.stamp("n2")
-        self.finish()
-
-    @situation("a client sends a timestamp that is too far ahead only because the clock has stepped backward")
-    def future_after_step(self) -> None:
-        self.start(MAX_ERROR_S)
-        self.stamp("n1")
-        self.set_clock("n1", -MAX_ERROR_S)
-        self.stamp("n1", after=[int(self.monitor.reading_ms("n1")) + MAX_OFFSET_MS + 20, 0])
-        self.finish()
-
-    @situation("a node restarts twice in quick succession")
-    def restarts_twice(self) -> None:
-        for events_between in (0, 2):
-            self.start(MAX_ERROR_S, -MAX_ERROR_S)
-            self.stamp("n2", after=self.stamp("n1"), times=3)
-            for events in (events_between, 1):
-                self.world.reboot("n2", 0.001)
-                self.wait(0.002)
-                self.stamp("n2", times=events)
+            # The last request arrives just before the slow clock passes the earlier timestamps.
+            for gap_s in (0.002, 0.05, 0.2, 0.226, 0.0):
+                self.request("n2", "stamp", after=ZERO)
+                self.wait(gap_s)
             self.finish()
 
     @situation(SEARCH)
     def search(self) -> None:
         random = self.random
-        error_s = random.choice((0.0, 0.002, 0.03, MAX_ERROR_S))
-        gap_s = random.choice((0.001, 0.01, 0.1))
-        self.start(*(random.uniform(-error_s, error_s) for _ in range(random.randint(2, 5))))
-        injector = FaultInjector(self.world)
-        if random.random() < 0.5:
-            injector.schedule(generate(random, some_of(random, CRASHES), 10 * gap_s, leader_share=0)[::2])
-        mix = {"recent": 4, **some_of(random, {"local": 3, "old": 2, "step": 2, "future": 1})}
-        for action in random.choices(list(mix), list(mix.values()), k=40):
-            node = random.choice(self.world.servers)
-            issued = self.monitor.issued
-            if action == "step":
-                self.set_clock(node, random.choice((-error_s, error_s, random.uniform(-error_s, error_s))))
-            else:
-                afters = {"recent": issued[-1], "local": ZERO, "old": random.choice(issued), "future": [10**6, 3]}
-                self.request(node, "stamp", after=afters[action])
+        error_s = random.choice((0.002, 0.03, MAX_ERROR_S, MAX_ERROR_S, MAX_ERROR_S))
+        gap_s = random.choice((0.0, 0.001, 0.01, 0.1))
+        self.start(*random.choices((-error_s, error_s), k=random.choice((1, 2, 2, 3, 4, 5))))
+        requests = {"local": 3, "highest": 2}
+        others = {"old": 2, "large counter": 1, "future": 2, "step": 3, "repeat reading": 1, "catch up": 1}
+        others |= {"restart": 2, "crash at save": 1, "idle": 1}
+        node = "n1"
+        for action in self.random_actions(36, requests, others):
+            # Most mistakes need several consecutive events at one node.
+            if random.random() < 0.3:
+                node = random.choice(self.world.servers)
+            self.perform(action, node, error_s)
             self.wait(random.choice((0.0, random.uniform(0.0, gap_s))))
-        injector.end_faults()
         self.finish()
+        # This comes last, because a node that waits a few milliseconds may rightly adopt the value.
+        self.stamp(node, after=[round(self.monitor.reading_ms(node)) + MAX_OFFSET_MS + 1, 0])
+        self.must_progress()
+
+    def perform(self, action: str, node: str, error_s: float) -> None:
+        """Perform one action of the search, and keep the node's clock within `error_s` of the true time."""
+        random = self.random
+        issued = self.monitor.issued
+        previous_s = (self.monitor.previous.get(node, ZERO)[0] + 0.2) / 1000
+        if action == "step":
+            opposite_s = -math.copysign(error_s, self.world.hosts[node].offset)
+            self.set_clock(node, random.choice((opposite_s, opposite_s, random.uniform(-error_s, error_s))))
+        elif action == "repeat reading":
+            self.set_clock(node, min(max(previous_s - self.world.now_s, -error_s), error_s))
+        elif action == "catch up":
+            lead_s = previous_s - self.monitor.reading_ms(node) / 1000
+            self.wait(max(lead_s + random.choice((-0.001, 0.0, 0.001, 0.11, 0.26)), 0.0))
+        elif action == "restart":
+            self.world.reboot(node, 0.0001)
+            self.wait(0.0002)
+        elif action == "crash at save":
+            self.world.crash_at_save(node, random.randrange(4), random.choice((0.0, 0.001)))
+        elif action == "idle":
+            self.wait_long(random.choice((STARTUP_S, random.choice(DELAYS_S))))
+        elif action == "future":
+            leads_ms = (520, 520, 900, 3_600_000) if self.monitor.is_ready(node) else ()
+            lead_ms = random.choice((*leads_ms, DISTANT_LEAD_MS))
+            self.stamp(node, after=[int(self.monitor.reading_ms(node)) + lead_ms, random.choice((0, 3))])
+        elif action == "large counter":
+            self.request(node, "stamp", after=[max(issued)[0], random.choice(LARGE_COUNTERS) - random.randrange(2)])
+        else:
+            afters = {"local": ZERO, "highest": max(issued), "old": random.choice(issued[-random.choice((3, 30)) :])}
+            self.request(node, "stamp", after=afters[action])
 
     def start(self, *offsets_s: float) -> None:
         """Start one node for each clock offset."""
@@ -239,18 +262,18 @@ class HybridClockCheck(MonitoredTrial):
     def set_clock(self, node: str, offset_s: float) -> None:
         self.monitor.read_clocks()
         self.world.set_clock(node, offset_s)
+        self.monitor.read_clocks()
 
     def stamp(self, node: str, after: list[int] = ZERO, times: int = 1) -> list[int]:
         """Request timestamps from a node, and return the latest one that was issued."""
         for _ in range(times):
             self.request(node, "stamp", after=after)
-        self.wait_until(lambda: not self.monitor.pending, REPLY_S)
+        self.wait_until(lambda: not self.monitor.unanswered(), REPLY_S + 0.001, step_s=0.002)
         return self.monitor.issued[-1]
 
     def finish(self) -> None:
         """End the faults, and require every node to issue a timestamp."""
-        self.world.end_faults()
-        self.wait(STARTUP_S + 0.01)
+        self.wait_for_startup()
         for node in self.world.servers:
             self.stamp(node, after=self.monitor.issued[-1])
-        self.must_progress(self.monitor)
+        self.must_progress()

@@ -3,26 +3,45 @@
 A test case only produces requests and faults. The monitor knows what no node can know, such as the true time and the
 causal order, and derives each diagnosis from the run. It never interprets the metadata that the learner's nodes
 exchange, so any design can pass.
+
+Each check has a few short cases, which give the common mistakes a readable run, and then a search. A run of the search
+enables a random subset of the actions that the exercise allows, and ends with a liveness phase. Long delays and long
+histories are limited by *effort* instead of a fixed size. They thereby outlast the timeouts and tables of a typical
+answer, and stay affordable for one that polls or sends its whole history.
 """
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Sequence
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NoReturn
 
 from labsupport.checks.run import Named, proved
-from labsupport.checks.trial import MAX_EVIDENCE_LINES, Nodes
+from labsupport.checks.trial import MAX_EVIDENCE_LINES, Nodes, names_of
 from labsupport.lessons.weighted_trial import WeightedTrial
 from labsupport.node.faults import NO_FAULT
 from labsupport.node.letters import letter
 from labsupport.node.trace import brief
 from labsupport.sim.core import Violated
 from labsupport.sim.scripted import BrokenInvariant, Observer, Packet, ScriptedWorld, StandIn
+from labsupport.sim.swarm import some_of
 
 CLIENT = "client"
 STARTUP_S = 1.0  # Exercises 19.1 and 19.5 let a node delay or ignore requests for this long after it starts.
-LONG_DELAY_S = 65.0  # Where an exercise allows any delay, this one outlasts the common timeouts of up to a minute.
+SLICE_S = 0.2
+LONGEST_DELAY_S = 5_000_000.0  # These 58 days also overflow a 32-bit count of milliseconds.
+DELAYS_S = (3.0, 15.0, 100.0, 4000.0, LONGEST_DELAY_S)
+LONG_HISTORY = 1100  # This many steps overflow a table of 1,024 entries.
+# One unit of effort is one event in the trace, or this many characters that are sent or saved.
+CHARS_PER_EFFORT = 100
+HISTORY_EFFORT = 15_000
+SEARCH_EFFORT = 1200
+DELAY_EFFORT = 60
+# These names are not numbered in order, and one is a prefix of others.
+NAMES = ("n1", "n10", "n11", "n2", "eu-a")
+# These strings are falsy, contain separators, sort differently as numbers, or differ only in case or spacing.
+STRINGS = ("", "0", "9", "10", "a", "A", "a ", "a:1", "b-1", "c-1", "a/b,c|d")
 
 
 class BrokenRequirement(BrokenInvariant):
@@ -63,6 +82,10 @@ class Monitor(Observer):
         """Raise `BrokenRequirement` if some work is unfinished. A case calls this after its liveness phase."""
         raise NotImplementedError
 
+    def allows_pause(self) -> bool:
+        """Return whether the exercise lets nodes be paused, and no time limit is running."""
+        return False
+
 
 @dataclasses.dataclass
 class Request:
@@ -78,6 +101,8 @@ class RequestMonitor(Monitor):
     def __init__(self, world: ScriptedWorld) -> None:
         super().__init__(world)
         self.pending: dict[int | None, Request] = {}
+        self._started_s: dict[str, float] = {}
+        self._records_read = 0
 
     def requested(self, request: Request) -> None:
         """Observe that a request has reached its node."""
@@ -109,8 +134,15 @@ class RequestMonitor(Monitor):
 
     def started_s(self, server: str) -> float:
         """Return the time of a server's latest start."""
-        restarts = (at for at, kind, node, _ in reversed(self.world.records) if kind == "restart" and node == server)
-        return next(restarts, 0) / 1e6
+        for at_us, kind, node, _ in self.world.records[self._records_read :]:
+            if kind == "restart":
+                self._started_s[node] = at_us / 1e6
+        self._records_read = len(self.world.records)
+        return self._started_s.get(server, 0.0)
+
+    def is_ready(self, server: str) -> bool:
+        """Return whether a server must answer a request that arrives now."""
+        return self.world.hosts[server].up and self.world.now_s > self.started_s(server) + STARTUP_S
 
     def unanswered(self) -> list[Packet]:
         """Return the open requests that their nodes may not ignore."""
@@ -129,6 +161,7 @@ class MonitoredTrial(WeightedTrial):
 
     makes: type[ScriptedWorld] = ScriptedWorld
     world: ScriptedWorld
+    monitor: Monitor
 
     def create_world(self, nodes: Nodes, client: str = CLIENT, **faults: Any) -> None:
         """Create the simulation. The client's messages take no time, so a request arrives when it is sent."""
@@ -143,7 +176,23 @@ class MonitoredTrial(WeightedTrial):
 
     def wait(self, seconds: float) -> None:
         """Continue the simulation."""
-        self.go_on(self.world.now_s + seconds)
+        until_s = self.world.now_s + seconds
+        # The limit on events applies to each slice, because many requests that poll at once are not a flood.
+        while self.world.now_s + SLICE_S < until_s:
+            self.go_on(self.world.now_s + SLICE_S)
+        self.go_on(until_s)
+        self._require_no_violation()
+
+    def _advance(self, until_s: float, max_events: int) -> bool:
+        """Simulate at most `max_events` events, and return whether the time `until_s` was reached."""
+        limit = self.world.events + max_events
+        self.world.advance(until_s, max_events)
+        self._require_no_violation()
+        return self.world.events < limit
+
+    def _require_no_violation(self) -> None:
+        if self.world.violation is not None:
+            self._reject_violation(self.world.violation)
         # The world does not stop by itself if the offending node crashed within the same handler.
         if isinstance(self.world.found, BrokenRequirement):
             self._report(self.world.found)
@@ -154,10 +203,59 @@ class MonitoredTrial(WeightedTrial):
         while not condition() and self.world.now_s < deadline_s:
             self.wait(step_s)
 
-    def must_progress(self, monitor: Monitor) -> None:
+    def step_until(self, condition: Callable[[], object], timeout_s: float) -> None:
+        """Stop at the very event that makes the condition hold, so that the next fault strikes at that moment."""
+        deadline_s = self.world.now_s + timeout_s
+        for _ in self.affordable_steps(effort=SEARCH_EFFORT):
+            if condition() or self._advance(deadline_s, max_events=1):
+                return
+
+    def wait_long(self, seconds: float, effort: int = DELAY_EFFORT) -> None:
+        """Let a long time pass. If nodes use up the effort by polling, pause them for the rest, or else stop early."""
+        deadline_s = self.world.now_s + seconds
+        for _ in self.affordable_steps(effort=effort):
+            if self._advance(deadline_s, max_events=10):
+                return
+        if self.monitor.allows_pause():
+            nodes = [name for name, host in self.world.hosts.items() if host.kind is not StandIn]
+            for node in nodes:
+                self.world.pause(node)
+            self._advance(deadline_s, max_events=sys.maxsize)
+            for node in nodes:
+                self.world.resume(node)
+
+    def affordable_steps(self, count: int = sys.maxsize, effort: float = HISTORY_EFFORT) -> Iterator[int]:
+        """Count like `range`, but stop once the body of the loop has used up the effort."""
+        records = self.world.records
+        for step in range(count):
+            known = len(records)
+            yield step
+            for _, kind, _, detail in records[known:]:
+                effort -= 1
+                if kind in ("send", "save"):
+                    values = self.world.packets[detail[0]].fields if kind == "send" else detail
+                    effort -= len(str(values)) / CHARS_PER_EFFORT
+            if effort <= 0:
+                return
+
+    def random_actions(self, count: int, always: Mapping[str, int], sometimes: Mapping[str, int]) -> Iterator[str]:
+        """Yield up to `count` actions with the given frequencies. A run uses only a subset of `sometimes`."""
+        mix = {**always, **some_of(self.random, sometimes)}
+        actions = self.random.choices(list(mix), list(mix.values()), k=count)
+        return (actions[step] for step in self.affordable_steps(count, SEARCH_EFFORT))
+
+    def random_names(self, count: int) -> Sequence[str]:
+        return self.random.choice((names_of(count), self.random.sample(NAMES, count)))
+
+    def wait_for_startup(self) -> None:
+        """End the faults, and continue until the first moment at which every node must answer."""
+        self.world.end_faults()
+        self.wait(STARTUP_S + 0.001)
+
+    def must_progress(self) -> None:
         """Fail the answer if the monitor still waits for something."""
         try:
-            monitor.require_progress()
+            self.monitor.require_progress()
         except BrokenRequirement as broken:
             self._report(broken)
 

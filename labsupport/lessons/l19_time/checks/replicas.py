@@ -9,6 +9,8 @@ from labsupport.lessons.l19_time.checks.monitored import read_fields
 from labsupport.lessons.l19_time.comments import Fetched, Inserted
 from labsupport.sim.scripted import Observer, Packet, ScriptedWorld
 
+FAULTS = ("lost requests", "lost responses", "slow requests", "slow responses")
+
 
 def merged(versions: Iterable[Mapping[str, int]]) -> dict[str, int]:
     """Return the entry-wise maximum of version vectors."""
@@ -25,6 +27,7 @@ class Replicas(Observer):
     Attributes:
         topics: For each replica, the topic of every comment that it has.
         versions: The version vector of each replica.
+        handled: The requests that have reached a replica so far.
         reachable: The replicas whose messages get through in both directions.
         sync_before_insert: Maps a replica to another, whose writes it receives immediately before its next insert.
     """
@@ -33,7 +36,9 @@ class Replicas(Observer):
         self.world = world
         self.names = list(names)
         self.topics: dict[str, dict[str, str]] = {name: {} for name in names}
-        self.versions = {name: dict.fromkeys(names, 0) for name in names}
+        # Each replica lists its own entry first, so the order of the entries means nothing.
+        self.versions = {name: dict.fromkeys([name, *names], 0) for name in names}
+        self.handled: list[Packet] = []
         self.reachable = list(names)
         self.sync_before_insert: dict[str, str] = {}
         world.observers.append(self)
@@ -44,20 +49,29 @@ class Replicas(Observer):
             return
         if packet.type == "insert" and name in self.sync_before_insert:
             self.sync(self.sync_before_insert.pop(name), name)
+        self.handled.append(packet)
         topics = self.topics[name]
         version = self.versions[name]
         response: Fetched | Inserted
         if packet.type == "insert":
             topic, comment = read_fields(packet, "insert", topic=str, comment=str)
-            if comment not in topics:
-                topics[comment] = topic
-                version[name] += 1
+            self.insert(name, topic, comment)
             response = Inserted(comment, dict(version))
         else:
             (topic,) = read_fields(packet, "fetch", topic=str)
             comments = [comment for comment in topics if topics[comment] == topic]
             response = Fetched(topic, comments, dict(version))
         self.world.later(0.0, functools.partial(self.world.respond, packet, response))
+
+    def insert(self, name: str, topic: str, comment: str) -> None:
+        if comment not in self.topics[name]:
+            self.topics[name][comment] = topic
+            self.versions[name][name] += 1
+
+    def assume_earlier_writes(self, counts: Mapping[str, int]) -> None:
+        """Start all replicas at this version, as if they had that many writes in topics that no session reads."""
+        for version in self.versions.values():
+            version.update(counts)
 
     def sync(self, source: str, target: str) -> None:
         """Give `target` all the writes that `source` has."""
@@ -69,8 +83,8 @@ class Replicas(Observer):
     def covers(self, name: str, version: Mapping[str, int]) -> bool:
         return all(self.versions[name][origin] >= count for origin, count in version.items())
 
-    def reach_only(self, *names: str, fault: str = "requests") -> None:
-        """Make the other replicas unreachable: lose their "requests" or "responses", or make them "slow"."""
+    def reach_only(self, *names: str, fault: str = "lost requests") -> None:
+        """Make the other replicas unreachable, with one of the `FAULTS`."""
         self.reachable = list(names)
         self.world.lift(*self.world.interferences)
         others = [name for name in self.names if name not in names]
@@ -78,8 +92,8 @@ class Replicas(Observer):
             return
 
         def selects(packet: Packet) -> bool:
-            return (packet.sender if fault == "responses" else packet.receiver) in others
+            return (packet.sender if "responses" in fault else packet.receiver) in others
 
-        what = f"the messages {'from' if fault == 'responses' else 'to'} {', '.join(others)}"
-        interfere = self.world.hold if fault == "slow" else self.world.drop
+        what = f"the messages {'from' if 'responses' in fault else 'to'} {', '.join(others)}"
+        interfere = self.world.hold if "slow" in fault else self.world.drop
         interfere(what=what, selects=selects)

@@ -7,12 +7,19 @@ The monitor judges the guarantees by the comments themselves, and treats a token
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import json
+import reprlib
+from collections.abc import Sequence
 from typing import Any, ClassVar
 
 from labsupport.checks.run import situation
 from labsupport.lessons.l19_time.checks.monitored import (
-    LONG_DELAY_S,
+    DELAYS_S,
+    LONG_HISTORY,
+    LONGEST_DELAY_S,
+    NAMES,
+    STRINGS,
     BrokenRequirement,
     MonitoredTrial,
     Request,
@@ -20,13 +27,16 @@ from labsupport.lessons.l19_time.checks.monitored import (
     describe,
     read_fields,
 )
-from labsupport.lessons.l19_time.checks.replicas import Replicas, merged
+from labsupport.lessons.l19_time.checks.replicas import FAULTS, Replicas, merged
 from labsupport.node.faults import Link
 from labsupport.sim.scripted import Packet, ScriptedWorld, StandIn
-from labsupport.sim.swarm import some_of
 
 GATEWAYS = ("g1", "g2")
 TOPICS = ("lunch", "travel", "music")
+USERS = ("ann", "bob", "cleo", "dan", "eve", "finn")
+# With every link, a replica responds within 20 ms.
+LINKS = (Link(delay_ms=2, least_ms=5), Link(delay_ms=4.4, least_ms=1), Link(delay_ms=0, least_ms=9.9))
+EARLIER_WRITES = (0, 8, 9, 99, 255, 999, 65_535)  # The next writes need another digit or byte.
 REPLY_S = 2.0
 MAX_TOKEN_CHARS = 300
 SEARCH = "random sessions, lag, unreachable replicas and gateway crashes"
@@ -70,7 +80,7 @@ class SessionMonitor(RequestMonitor):
 
     def requested(self, request: Request) -> None:
         session = self._sessions[request.packet.request_id] = self.sender
-        if comment := session.operation.get("comment"):
+        if (comment := session.operation.get("comment")) is not None:
             self._authors[comment] = dataclasses.replace(session, written={**session.written}, read={**session.read})
 
     def delivered(self, packet: Packet) -> None:
@@ -91,7 +101,7 @@ class SessionMonitor(RequestMonitor):
             if earlier not in self.replicas.topics[packet.receiver]:
                 is_own = earlier in author.written
                 raise BrokenRequirement(
-                    f"{packet.sender} inserted {comment} at {packet.receiver}, which lacks {earlier}, although "
+                    f"{packet.sender} inserted {comment!r} at {packet.receiver}, which lacks {earlier!r}, although "
                     f"{author.name} had {'written' if is_own else 'read'} that comment before",
                     misconception="write_overtakes_write" if is_own else "write_overtakes_read",
                     nodes=GATEWAYS,
@@ -125,7 +135,7 @@ class SessionMonitor(RequestMonitor):
         ]
         if not sources:
             raise BrokenRequirement(
-                f"{reply.sender} acknowledged {comment} before any replica had confirmed it", nodes=GATEWAYS
+                f"{reply.sender} acknowledged {comment!r} before any replica had confirmed it", nodes=GATEWAYS
             )
         session.written[comment] = session.operation["topic"]
         return sources
@@ -140,14 +150,14 @@ class SessionMonitor(RequestMonitor):
             if response.fields.get("topic") == topic
             and sorted(response.fields["comments"]) == sorted(comments, key=str)
         ]
-        result = f"{session.name}'s read of {topic!r} returned {comments}"
+        result = f"{session.name}'s read of {topic!r} returned {reprlib.repr(comments)}"
         if not sources:
             raise BrokenRequirement(f"{result}, which no replica had returned during that request", nodes=GATEWAYS)
         for earlier, its_topic in (session.written | session.read).items():
             if its_topic == topic and earlier not in comments:
                 is_own = earlier in session.written
                 raise BrokenRequirement(
-                    f"{result}, without {earlier}, which that session had {'written' if is_own else 'read'} before",
+                    f"{result}, without {earlier!r}, which that session had {'written' if is_own else 'read'} before",
                     misconception="misses_own_write" if is_own else "read_goes_backward",
                     nodes=GATEWAYS,
                 )
@@ -160,14 +170,20 @@ class SessionMonitor(RequestMonitor):
         replicas = self.replicas
         return [(one, name) for one in waiting for name in replicas.reachable if replicas.covers(name, one.served)]
 
+    def allows_pause(self) -> bool:
+        return not self.servable()
+
     def require_progress(self) -> None:
         for session, replica in self.servable():
             since_s = self.world.now_s - REPLY_S
-            recent = [one for one in session.responses if one.sender == replica and one.at_s > since_s]
+            has_tried = any(
+                (one.sender, one.receiver) == (session.gateway, replica) and one.at_s > since_s
+                for one in self.world.packets.values()
+            )
             raise BrokenRequirement(
                 f"{session.gateway} did not answer {session.name} within {REPLY_S:g} s, although {replica} was "
                 "reachable and recent enough for that session",
-                misconception={"replica_not_tried": not recent},
+                misconception={"replica_not_tried": not has_tried},
                 nodes=[session.gateway],
             )
 
@@ -176,8 +192,8 @@ class SessionsCheck(MonitoredTrial):
     """Move sessions between gateways and replicas, while the script controls replication."""
 
     passed = "every session had all four guarantees, and was served whenever a reachable replica was recent enough"
-    weights: ClassVar = {SEARCH: 20}
-    link = Link(delay_ms=2, least_ms=5)
+    weights: ClassVar = {SEARCH: 18}
+    monitor: SessionMonitor
 
     @situation("a session writes, and then reads near a lagging replica")
     def reads_own_write(self) -> None:
@@ -224,15 +240,12 @@ class SessionsCheck(MonitoredTrial):
 
     @situation("the only reachable replica catches up after a long time")
     def long_lag(self) -> None:
-        for action, lag_s in (("read", 3.0), ("write", 8.0), ("read", LONG_DELAY_S), ("write", LONG_DELAY_S)):
-            self.start(2)
+        for action, (replicas, lag_s) in itertools.product(("read", "write"), ((5, 3.0), (2, LONGEST_DELAY_S))):
+            self.start(replicas)
             self.operate("ann", "write", at="r1")
             self.operate("ann", action, at="r2")
-            self.wait(lag_s)
-            # The replica catches up just after a response, so the gateway's whole pause counts against the limit.
-            self.wait_for_response(self.sessions["ann"])
-            self.replicas.sync("r1", "r2")
-            self.must_serve()
+            self.wait_long(lag_s, effort=4500)
+            self.catch_up("r2")
 
     @situation("several sessions write at once, and only the first write is replicated")
     def racing_writes(self) -> None:
@@ -249,7 +262,7 @@ class SessionsCheck(MonitoredTrial):
 
     @situation("a replica becomes unreachable in the middle of a write")
     def interrupted_write(self) -> None:
-        for fault in ("requests", "responses", "slow"):
+        for fault in FAULTS:
             self.start(2)
             self.operate("ann", "write", at="r1")
             self.begin(self.sessions["ann"], "write", TOPICS[0], self.replicas.names)
@@ -260,11 +273,14 @@ class SessionsCheck(MonitoredTrial):
             self.must_serve()
             self.finish()
 
-    @situation("a session writes many comments")
+    @situation("a session uses many topics, and then reads one with many comments")
     def long_session(self) -> None:
         self.start(2)
-        for number in range(45):
-            self.operate("ann", "write", at="r1", topic=f"topic-{number}")
+        for number in range(80):
+            self.operate("ann", "read" if number % 2 else "write", at="r1", topic=f"topic-{number}")
+        for number in range(LONG_HISTORY):
+            self.replicas.insert("r1", TOPICS[0], f"guest-{number}")
+        self.operate("ann", "read", at="r1")
 
     @situation("a session reads an empty topic, and then only its farthest replica is recent enough")
     def farthest_replica(self) -> None:
@@ -292,34 +308,87 @@ class SessionsCheck(MonitoredTrial):
     @situation(SEARCH)
     def search(self) -> None:
         random = self.random
-        self.start(random.randint(2, 5))
+        count = random.randint(2, 5)
+        self.start(random.choice((count, random.sample(NAMES, count))), random.choice(LINKS), random.choice((2, 3, 6)))
         names = self.replicas.names
-        topics = TOPICS[: random.randint(1, 3)]
-        sessions = list(self.sessions.values())[: random.randint(2, 3)]
-        mix = {"read": random.randint(3, 8), "write": random.randint(3, 8), "sync": random.randint(1, 5)}
-        mix |= some_of(random, {"requests": 1, "responses": 1, "slow": 1, "crash": 1, "settle": 1})
-        for action in random.choices(list(mix), list(mix.values()), k=30):
-            if action in ("read", "write"):
-                if idle := [session for session in sessions if not session.operation]:
-                    self.begin(random.choice(idle), action, random.choice(topics), random.sample(names, len(names)))
-            elif action == "sync":
+        if random.random() < 0.5:
+            self.replicas.assume_earlier_writes({name: random.choice(EARLIER_WRITES) for name in names})
+        strings = random.choice(((), (*STRINGS, "long" * 80)))
+        self.unusual_comments = random.sample(strings, len(strings))
+        topics = random.sample(strings or TOPICS, random.randint(1, 3))
+        self.switch_probability = random.choice((0.0, 0.5, 1.0))
+        always = {"read": random.randint(3, 8), "write": random.randint(3, 8), "sync": random.randint(1, 3)}
+        faults = {"outage": 2, "interrupt": 2, "one suitable": 2, "none suitable": 1, "crash": 1, "idle": 1}
+        for action in self.random_actions(24, always, faults):
+            session = random.choice(list(self.sessions.values()))
+            if action == "sync":
                 self.replicas.sync(*random.sample(names, 2))
+            elif action == "outage":
+                self.reach(random.sample(names, random.randint(0, count)))
             elif action == "crash":
                 self.crash(random.choice(GATEWAYS))
-            elif action == "settle":
+            elif action == "idle":
                 self.must_serve()
+                self.wait_long(random.choice(DELAYS_S))
             else:
-                self.replicas.reach_only(*random.sample(names, random.randint(1, len(names))), fault=action)
+                self.random_request(session, action, random.choice(topics))
             self.wait(random.choice((0.0, 0.01, 0.04, 0.08)))
-        self.finish()
+        if random.random() < 0.3:
+            self.crash(random.choice(GATEWAYS), restarts=False)
+        self.finish(topics[0])
 
-    def start(self, replicas: int) -> None:
-        names = [f"r{number}" for number in range(1, replicas + 1)]
-        self.create_world({**dict.fromkeys(GATEWAYS, self.kind), **dict.fromkeys(names, StandIn)})
+    def random_request(self, session: Session, action: str, topic: str) -> None:
+        """Start a request unless the session has an open one, and apply the action's fault to that request."""
+        random = self.random
+        names = random.sample(self.replicas.names, len(self.replicas.names))
+        lagging = [name for name in names if not self.replicas.covers(name, session.served)]
+        if action == "one suitable":
+            self.reach([name for name in names if name not in lagging][-1:])
+        elif action == "none suitable":
+            self.reach(lagging)
+        if not session.operation:
+            kind = action if action in ("read", "write") else random.choice(("read", "write", "write"))
+            self.begin(session, kind, topic, names)
+        if action == "interrupt":
+            self.interrupt()
+        elif action == "none suitable":
+            self.wait_long(random.choice((0.3, *DELAYS_S)))
+            self.catch_up(random.choice(lagging or names))
+        if action not in ("read", "write"):
+            self.must_serve()
+            self.reach(names)
+
+    def interrupt(self) -> None:
+        """Make a replica unreachable at one of the next steps of a request, and perhaps crash the gateway too."""
+        random = self.random
+        handled = self.replicas.handled
+        target = len(handled) + random.randint(1, 3)
+        known = len(handled)
+        self.step_until(lambda: len(handled) >= target or any(one.type == "insert" for one in handled[known:]), 0.3)
+        if len(handled) == known:
+            return
+        packet = handled[-1]
+        others = [name for name in self.replicas.names if name != packet.receiver]
+        self.wait(random.choice((0.0, 0.0001)))  # This decides whether the response still gets through.
+        self.reach(others)
+        if random.random() < 0.5:
+            self.replicas.sync(packet.receiver, random.choice(others))
+        if random.random() < 0.3:
+            self.crash(packet.sender)
+        self.wait(0.25)
+
+    def reach(self, names: Sequence[str]) -> None:
+        self.replicas.reach_only(*names, fault=self.random.choice(FAULTS))
+
+    def start(self, replicas: int | Sequence[str], link: Link = LINKS[0], users: int = 3) -> None:
+        names = [f"r{number}" for number in range(1, replicas + 1)] if isinstance(replicas, int) else replicas
+        self.create_world({**dict.fromkeys(GATEWAYS, self.kind), **dict.fromkeys(names, StandIn)}, link=link)
         self.replicas = Replicas(self.world, names)
         self.monitor = SessionMonitor(self.world, self.replicas)
-        self.sessions = {name: Session(name) for name in ("ann", "bob", "cleo")}
+        self.sessions = {name: Session(name) for name in USERS[:users]}
         self.comments = 0
+        self.unusual_comments: list[str] = []
+        self.switch_probability = 1.0
         self.wait(0.01)
 
     def operate(self, user: str, action: str, *, at: str, topic: str = TOPICS[0]) -> None:
@@ -334,35 +403,52 @@ class SessionsCheck(MonitoredTrial):
         session.operation = {"topic": topic}
         if action == "write":
             self.comments += 1
-            session.operation["comment"] = f"{session.name}-{self.comments}"
+            unusual = self.unusual_comments
+            session.operation["comment"] = unusual.pop() if unusual else f"{session.name}-{self.comments}"
         self.submit(session, replicas)
 
-    def submit(self, session: Session, replicas: list[str]) -> None:
-        """Send a session's open request to the gateway that it did not use last."""
-        session.gateway = next(name for name in GATEWAYS if name != session.gateway)
+    def submit(self, session: Session, replicas: list[str], *, is_retry: bool = False) -> None:
+        """Send a session's open request to a gateway that is running. A retry goes to the other gateway."""
+        running = [name for name in GATEWAYS if self.world.hosts[name].up]
+        if is_retry or session.gateway not in running or self.random.random() < self.switch_probability:
+            session.gateway = next((name for name in running if name != session.gateway), session.gateway)
         self.monitor.sender = session
         wire_type = "add_comment" if "comment" in session.operation else "list_comments"
         self.request(session.gateway, wire_type, **session.operation, token=session.token, replicas=replicas)
 
-    def crash(self, gateway: str) -> None:
-        """Reboot a gateway, and retry the requests that it was serving."""
-        self.world.reboot(gateway, 0.001)
+    def crash(self, gateway: str, *, restarts: bool = True) -> None:
+        """Crash a gateway, and retry the requests that it was serving."""
+        if restarts:
+            self.world.reboot(gateway, 0.001)
+        else:
+            self.world.crash(gateway)
         self.wait(0.002)
         for session in self.sessions.values():
             if session.operation and session.gateway == gateway:
-                self.submit(session, self.random.sample(self.replicas.names, len(self.replicas.names)))
+                self.submit(session, self.random.sample(self.replicas.names, len(self.replicas.names)), is_retry=True)
 
-    def wait_for_response(self, session: Session) -> None:
-        """Continue until the session's gateway receives its next response from a replica, or has given up."""
-        received = len(session.responses)
-        self.wait_until(lambda: len(session.responses) > received, LONG_DELAY_S)
+    def catch_up(self, replica: str) -> None:
+        """Make a replica suitable just after a gateway has tried it, so that the gateway's whole pause counts."""
+        packets = self.world.packets
+        known = len(packets)
+
+        def was_tried() -> bool:
+            new = itertools.islice(reversed(packets.values()), len(packets) - known)
+            return any(packet.receiver == replica for packet in new)
+
+        self.step_until(was_tried, timeout_s=60.0)
+        self.wait(0.01)
+        for name in self.replicas.names:
+            self.replicas.sync(name, replica)
+        self.replicas.reach_only(replica)
+        self.must_serve()
 
     def must_serve(self) -> None:
         """Require a reply to each open request for which a reachable replica is recent enough."""
         self.wait_until(lambda: not self.monitor.servable(), REPLY_S)
-        self.must_progress(self.monitor)
+        self.must_progress()
 
-    def finish(self) -> None:
+    def finish(self, topic: str = TOPICS[0]) -> None:
         """Bring one replica up to date and make all others permanently unreachable. Every session must continue."""
         survivor = self.random.choice(self.replicas.names)
         self.replicas.reach_only(survivor)
@@ -371,5 +457,5 @@ class SessionsCheck(MonitoredTrial):
             self.replicas.sync(name, survivor)
         self.must_serve()
         for session in self.sessions.values():
-            self.begin(session, "read", TOPICS[0], self.replicas.names)
+            self.begin(session, "read", topic, self.replicas.names)
         self.must_serve()

@@ -12,8 +12,13 @@ from collections import Counter, defaultdict
 from typing import ClassVar
 
 from labsupport.checks.run import situation
+from labsupport.checks.trial import Nodes
 from labsupport.lessons.l19_time.checks.monitored import (
-    LONG_DELAY_S,
+    DELAY_EFFORT,
+    DELAYS_S,
+    LONG_HISTORY,
+    LONGEST_DELAY_S,
+    STRINGS,
     BrokenRequirement,
     Monitor,
     MonitoredTrial,
@@ -22,11 +27,11 @@ from labsupport.lessons.l19_time.checks.monitored import (
 from labsupport.node.faults import Link
 from labsupport.sim.fifo import FifoWorld
 from labsupport.sim.scripted import Packet, ScriptedWorld
-from labsupport.sim.swarm import some_of
 
 OFFICE = "office"
 OPENING_BALANCE = 1000
 REPORT_S = 2.0
+MAX_DIAGNOSED_CUTS = 1000
 SEARCH = "random payments, snapshots and stalled channels"
 
 
@@ -50,9 +55,15 @@ class Snapshot:
     """
 
     name: str
+    requested_s: float
     first: dict[str, int]
     candidates: dict[str, list[State]] = dataclasses.field(default_factory=dict)
     in_flight: dict[str, dict[str, list[int]]] = dataclasses.field(default_factory=dict)
+
+
+def listed(amounts: list[int]) -> str:
+    """Return a channel's contents as a verdict shows them."""
+    return str(amounts) if len(amounts) <= 20 else f"{len(amounts)} transfers that begin with {amounts[:5]}"
 
 
 class CutMonitor(Monitor):
@@ -60,12 +71,14 @@ class CutMonitor(Monitor):
 
     Attributes:
         unsent: The sender, receiver and amount of the payment whose transfer is due, if any.
+        stalled_until_s: The end of the last stall.
     """
 
     def __init__(self, world: ScriptedWorld) -> None:
         super().__init__(world)
         self.snapshots: dict[str, Snapshot] = {}
         self.unsent: tuple[str, str, int] | None = None
+        self.stalled_until_s = 0.0
         self._states = {node: [State(OPENING_BALANCE, Counter(), Counter())] for node in world.servers}
         self._amounts: dict[tuple[str, str], list[int]] = defaultdict(list)
 
@@ -75,7 +88,7 @@ class CutMonitor(Monitor):
             self.unsent = (packet.receiver, fields["to"], fields["amount"])
         elif packet.sender == OFFICE:
             first = {node: len(states) - 1 for node, states in self._states.items()}
-            self.snapshots.setdefault(fields["snapshot_id"], Snapshot(fields["snapshot_id"], first))
+            self.snapshots.setdefault(fields["snapshot_id"], Snapshot(fields["snapshot_id"], packet.at_s, first))
         elif packet.type == "transfer":
             states = self._states[packet.receiver]
             last = states[-1]
@@ -101,7 +114,12 @@ class CutMonitor(Monitor):
         if snapshot is None:
             raise BrokenRequirement(f"{node} reported the snapshot {name!r}, which was never requested", nodes=[node])
         if node in snapshot.candidates:
-            raise BrokenRequirement(f"{node} reported {name} twice", misconception="reports_twice", nodes=[node])
+            raise BrokenRequirement(f"{node} reported {name!r} twice", misconception="reports_twice", nodes=[node])
+        if (delay_s := packet.at_s - max(snapshot.requested_s, self.stalled_until_s)) > REPORT_S + 1e-5:
+            raise BrokenRequirement(
+                f"{node} reported {name!r} after {delay_s:.2f} s on a healthy network; the limit is {REPORT_S:g} s",
+                nodes=[node],
+            )
         for peer, amounts in in_flight.items():
             is_list = type(amounts) is list and all(type(amount) is int for amount in amounts)
             if not is_list or (amounts and peer not in self.world.hosts[node].peers):
@@ -112,7 +130,7 @@ class CutMonitor(Monitor):
         if not candidates:
             raise BrokenRequirement(
                 f"{node} reported a balance of {balance}, but its transfers have not added up to that at any moment "
-                f"since {name} was requested",
+                f"since {name!r} was requested",
                 nodes=[node],
             )
         snapshot.candidates[node] = candidates
@@ -121,23 +139,33 @@ class CutMonitor(Monitor):
             self._judge_snapshot(snapshot)
 
     def _judge_snapshot(self, snapshot: Snapshot) -> None:
-        flaws = []
-        for states in itertools.product(*snapshot.candidates.values()):
-            flaw = self._flaw(snapshot, dict(zip(snapshot.candidates, states, strict=True)))
-            if flaw is None:
-                return
-            flaws.append(flaw)
-        if len({flaw.misconception for flaw in flaws}) == 1:
+        # Extending only the partial cuts that fit avoids trying every combination of equal balances.
+        if self._can_complete(snapshot, {}):
+            return
+        combinations = list(itertools.islice(itertools.product(*snapshot.candidates.values()), MAX_DIAGNOSED_CUTS))
+        cuts = (dict(zip(snapshot.candidates, states, strict=True)) for states in combinations)
+        flaws = [flaw for cut in cuts if (flaw := self._flaw(snapshot, cut))]
+        if len(flaws) < MAX_DIAGNOSED_CUTS and len({flaw.misconception for flaw in flaws}) == 1:
             raise flaws[0]
-        raise BrokenRequirement(f"no consistent cut has the balances and the transfers reported for {snapshot.name}")
+        raise BrokenRequirement(f"no consistent cut has the balances and transfers reported for {snapshot.name!r}")
+
+    def _can_complete(self, snapshot: Snapshot, cut: dict[str, State]) -> bool:
+        """Return whether the states of some branches are part of a cut that the reports describe."""
+        if self._flaw(snapshot, cut):
+            return False
+        for node, states in snapshot.candidates.items():
+            if node not in cut:
+                return any(self._can_complete(snapshot, {**cut, node: state}) for state in states)
+        return True
 
     def _flaw(self, snapshot: Snapshot, cut: dict[str, State]) -> BrokenRequirement | None:
         """Return the reason why the reports do not describe this cut, or None if they do."""
-        for (sender, receiver), amounts in self._amounts.items():
+        for sender, receiver in itertools.permutations(cut, 2):
+            amounts = self._amounts[sender, receiver]
             sent = cut[sender].sent[receiver]
             if cut[receiver].received[sender] > sent:
                 return BrokenRequirement(
-                    f"{snapshot.name} is not a consistent cut: {receiver}'s balance of {cut[receiver].balance} "
+                    f"{snapshot.name!r} is not a consistent cut: {receiver}'s balance of {cut[receiver].balance} "
                     f"includes a transfer of {amounts[sent]} that {sender} sent after its balance of "
                     f"{cut[sender].balance}",
                     misconception="inconsistent_cut",
@@ -148,8 +176,8 @@ class CutMonitor(Monitor):
             reported = snapshot.in_flight[receiver].get(sender, [])
             if reported != actual:
                 return BrokenRequirement(
-                    f"in {snapshot.name}, {receiver} reported {reported} as in flight from {sender}, but at the "
-                    f"reported balances that channel held {actual}",
+                    f"in {snapshot.name!r}, {receiver} reported {listed(reported)} as in flight from {sender}, but at "
+                    f"the reported balances that channel held {listed(actual)}",
                     misconception={
                         "omits_channel_state": Counter(reported) < Counter(actual),
                         "counts_transfer_twice": Counter(reported) > Counter(actual),
@@ -157,6 +185,12 @@ class CutMonitor(Monitor):
                     nodes=[sender, receiver],
                 )
         return None
+
+    def balance(self, node: str) -> int:
+        return self._states[node][-1].balance
+
+    def allows_pause(self) -> bool:
+        return self.world.now_s < self.stalled_until_s or not self.missing()
 
     def missing(self) -> list[tuple[str, str]]:
         """Return the snapshot and the branch of each report that has not been sent."""
@@ -166,7 +200,7 @@ class CutMonitor(Monitor):
     def require_progress(self) -> None:
         for name, node in self.missing():
             raise BrokenRequirement(
-                f"{node} did not report {name} within {REPORT_S:g} s on a healthy network", nodes=[node]
+                f"{node} did not report {name!r} within {REPORT_S:g} s on a healthy network", nodes=[node]
             )
 
 
@@ -174,15 +208,16 @@ class SnapshotCheck(MonitoredTrial):
     """Request snapshots while branches pay each other over FIFO channels."""
 
     passed = "every snapshot was a consistent cut with the exact transfers in flight, and payments never paused"
-    weights: ClassVar = {SEARCH: 30}
+    weights: ClassVar = {SEARCH: 20}
+    monitor: CutMonitor
     makes = FifoWorld
     world: FifoWorld
 
     @situation("a snapshot is taken while no transfer is in flight")
     def quiet(self) -> None:
-        for branches in (3, 2):
+        for branches, amount in ((3, 30), (2, OPENING_BALANCE), (2, 0)):
             self.start(branches)
-            self.pay("n1", "n2", 30)
+            self.pay("n1", "n2", amount)
             self.wait(0.1)
             self.take("n1")
             self.finish()
@@ -190,11 +225,10 @@ class SnapshotCheck(MonitoredTrial):
     @situation("transfers are in flight on a slow channel")
     def slow_channel(self) -> None:
         self.start(3)
-        self.world.stall("n2", "n1", LONG_DELAY_S)
+        self.stall("n2", "n1", 0.5)
         for amount in (20, 7, 20):
             self.pay("n2", "n1", amount)
         self.take("n1")
-        self.wait(LONG_DELAY_S)
         self.finish()
 
     @situation("a branch pays immediately after it starts a snapshot")
@@ -208,13 +242,12 @@ class SnapshotCheck(MonitoredTrial):
     @situation("payments continue while one channel delays the snapshot")
     def continues(self) -> None:
         self.start(3)
-        self.world.stall("n3", "n2", 0.5)
-        self.world.stall("n3", "n1", 0.5)
+        self.stall("n3", "n2", 0.5)
+        self.stall("n3", "n1", 0.5)
         self.take("n1")
         self.wait(0.2)
         self.pay("n1", "n2", 13)
         self.pay("n2", "n1", 40)
-        self.wait(0.3)
         self.finish()
 
     @situation("several branches start the same snapshot, one of them late")
@@ -230,13 +263,12 @@ class SnapshotCheck(MonitoredTrial):
     @situation("two snapshots overlap")
     def overlapping(self) -> None:
         self.start(3)
-        self.world.stall("n3", "n1", 0.5)
+        self.stall("n3", "n1", 0.5)
         self.pay("n3", "n1", 17)
         self.take("n1", "audit-7")
         self.wait(0.1)
         self.pay("n3", "n1", 5)
         self.take("n2", "audit-2")
-        self.wait(0.4)
         self.finish()
 
     @situation("a branch starts two snapshots and pays, and then receives one request again")
@@ -248,37 +280,56 @@ class SnapshotCheck(MonitoredTrial):
         self.take("n1", "audit-1")
         self.finish()
 
-    @situation("the office repeats an ID long after its snapshot, and after many others")
-    def late_repeat(self) -> None:
+    @situation("a channel stalls for weeks with many transfers in flight")
+    def long_stall(self) -> None:
         self.start(2)
-        for number in range(1, 21):
-            self.pay("n1", "n2", number)
+        self.pay("n1", "n2", 500)
+        self.wait(0.1)
+        self.stall("n2", "n1", LONGEST_DELAY_S)
+        for _ in self.affordable_steps(LONG_HISTORY):
+            self.pay("n2", "n1", 1)
+        self.take("n1")
+        self.finish(effort=2000)
+
+    @situation("many snapshots overlap, and the office repeats the first IDs after many more")
+    def long_history(self) -> None:
+        self.start(2, Link(delay_ms=0.5))
+        self.stall("n2", "n1", 1.4)
+        self.pay("n2", "n1", 8)
+        for number in self.affordable_steps(LONG_HISTORY):
             self.take("n1", f"audit-{number}")
-            self.finish()
-        self.wait(LONG_DELAY_S)
-        self.take("n2")
+            self.wait(0.01)
+        self.finish()
+        self.take("n1", "audit-0")
+        self.take("n2", "audit-1")
         self.wait(REPORT_S)
 
     @situation(SEARCH)
     def search(self) -> None:
         random = self.random
-        self.start(random.randint(2, 5), Link(delay_ms=random.choice((2, 10, 24))))
+        nodes = self.random_names(random.choice((2, 3, 3, 4, 5)))
+        self.start(nodes, random.choice((Link(delay_ms=2), Link(delay_ms=24), Link(delay_ms=2, least_ms=45))))
         gap_s = random.choice((0.002, 0.01, 0.05))
-        names = [f"audit-{number}" for number in random.sample(range(20), random.randint(1, 3))]
-        mix = {"pay": 12, "take": 2, **some_of(random, {"stall": 2, "idle": 1})}
-        for action in [*random.choices(list(mix), list(mix.values()), k=25), "take", "pay", "pay"]:
-            node, peer = random.sample(self.world.servers, 2)
+        ids = random.sample(random.choice((STRINGS, [f"audit-{number}" for number in range(20)])), random.randint(1, 4))
+        amounts = random.choice((range(1, 60), range(1, 60), (5,), (0, 5, 10), (1, 300, 5 * OPENING_BALANCE)))
+        for action in self.random_actions(28, {"pay": 12, "take": 3}, {"stall": 2, "long stall": 1, "idle": 1}):
+            node, peer = random.sample(nodes, 2)
             if action == "pay":
-                self.pay(node, peer, random.randint(1, 35))
+                self.pay(node, peer, min(random.choice(amounts), self.monitor.balance(node)))
             elif action == "take":
-                self.take(node, random.choice(names))
-            elif action == "stall":
-                self.world.stall(node, peer, random.uniform(0.02, 0.4))
-            self.wait(0.1 if action == "idle" else random.uniform(0.0, gap_s))
-        self.wait(0.4)
+                self.take(node, random.choice(ids))
+            elif action == "idle":
+                self.idle(random.choice((0.1, *DELAYS_S)))
+            else:
+                self.stall(node, peer, random.uniform(0.02, 0.4) if action == "stall" else random.choice(DELAYS_S))
+            self.wait(random.choice((0.0, random.uniform(0.0, 2 * gap_s))))
+        self.finish()
+        self.idle(random.choice(DELAYS_S))
+        for snapshot_id in ("last", *ids):
+            self.take(random.choice(nodes), snapshot_id)
         self.finish()
 
-    def start(self, branches: int, link: Link | None = None) -> None:
+    def start(self, branches: Nodes, link: Link | None = None) -> None:
         self.create_world(branches, client=OFFICE, link=link or self.link)
         self.monitor = CutMonitor(self.world)
         self.wait(0.01)
@@ -295,8 +346,18 @@ class SnapshotCheck(MonitoredTrial):
     def take(self, node: str, name: str = "audit-1") -> None:
         self.request(node, "take_snapshot", snapshot_id=name)
 
-    def finish(self) -> None:
-        """Require all reports, and keep watching for a second one."""
+    def stall(self, sender: str, receiver: str, seconds: float) -> None:
+        self.world.stall(sender, receiver, seconds)
+        self.monitor.stalled_until_s = max(self.monitor.stalled_until_s, self.world.now_s + seconds)
+
+    def idle(self, seconds: float) -> None:
+        """Send no request for a time, but at most until the last stall ends, when the time limit starts to run."""
+        remaining_s = self.monitor.stalled_until_s - self.world.now_s
+        self.wait_long(min(seconds, remaining_s) if remaining_s > 0 else seconds)
+
+    def finish(self, effort: int = DELAY_EFFORT) -> None:
+        """Let the stalls end, require all reports, and keep watching for a second one."""
+        self.wait_long(max(self.monitor.stalled_until_s - self.world.now_s, 0.0), effort)
         self.wait_until(lambda: not self.monitor.missing(), REPORT_S)
-        self.must_progress(self.monitor)
+        self.must_progress()
         self.wait(0.2)
