@@ -1,18 +1,27 @@
 """The reference solutions of lesson 19 have the guarantees and the limits that its text states beyond the checks."""
 
+import asyncio
 import math
 import random
+import shutil
+import subprocess
+import threading
+import types
+from concurrent.futures import ThreadPoolExecutor
 
+import psycopg
 import pytest
 
-from labsupport import Error, History, Node, Operation, message, transactions
+from labsupport import Error, History, Node, Operation, PostgreSQL, message, transactions
+from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.l19_time.checks.broadcast import BroadcastCheck
-from labsupport.lessons.l19_time.checks.sessions import SessionsCheck
+from labsupport.lessons.l19_time.checks.sessions import Session, SessionsCheck
 from labsupport.node.messages import KNOWN
 from labsupport.sim.scripted import ScriptedWorld, StandIn
 from tests.lessons.test_copied_protocols import run_cells
 from tests.releases.notebooks import marks_of
+from tests.waiting import until
 
 
 @pytest.fixture
@@ -76,8 +85,7 @@ def test_duplicates_leave_nothing_in_the_hold_back_queue(lesson):
 
 
 def test_a_forged_token_waits_forever_and_blocks_no_other_session(lesson):
-    trial = SessionsCheck({"Gateway": lesson.Gateway}, "", 1)
-    trial.start(2)
+    trial = sessions(lesson)
     ann = trial.sessions["ann"]
     ann.token = ann.served = {"r1": 99}
     trial.operate("ann", "read", at="r1")
@@ -141,3 +149,253 @@ def test_commit_wait_is_strictly_serializable_only_while_the_clocks_keep_their_b
     world.run()
     assert len(operations) == 73
     assert bool(transactions(History(operations), model="strict-serializable")) == holds
+
+
+def reboot(world, node, lose_disk=False):
+    world.crash(node, lose_disk=lose_disk)
+    world.restart(node)
+
+
+def sessions(lesson):
+    trial = SessionsCheck({"Gateway": lesson.Gateway}, "", 1)
+    trial.start(2)
+    return trial
+
+
+def test_a_client_that_forgets_its_timestamp_can_get_a_smaller_one(lesson):
+    world = started(lesson.HybridClock, "client")
+    world.set_clock("n1", 0.2)
+    [first] = ask(world, "client", "n1", lesson.Stamp([0, 0]))
+    [forgotten] = ask(world, "client", "n2", lesson.Stamp([0, 0]))
+    [remembered] = ask(world, "client", "n2", lesson.Stamp(first["timestamp"]))
+    assert forgotten["timestamp"] < first["timestamp"] < remembered["timestamp"]
+
+
+def test_a_client_that_forgets_its_token_can_miss_its_write(lesson):
+    trial = sessions(lesson)
+    trial.operate("ann", "write", at="r1")
+    restarted = trial.sessions["ann"] = Session("ann")
+    trial.operate("ann", "read", at="r2")
+    assert (restarted.operation, restarted.read) == ({}, {})
+
+
+def test_a_reused_snapshot_id_gets_no_reports_and_only_the_ids_accumulate(lesson):
+    world = started(lesson.Branch, "office")
+    assert [len(ask(world, "office", "n1", lesson.TakeSnapshot(name))) for name in "121"] == [2, 2, 0]
+    assert (world["n1"].joined, world["n1"].reports, world["n1"].recording) == ({"1", "2"}, {}, {})
+
+
+def test_a_new_write_with_an_old_id_is_acknowledged_and_not_stored(lesson):
+    world = started(lesson.Shard, "client")
+    [first], [second] = (ask(world, "client", "n1", lesson.CommitWrite("1", "key", value)) for value in "ab")
+    assert first == second
+    assert ask(world, "client", "n1", lesson.ReadAt("key", int(world.now_s * 1000))) == [{"value": "a"}]
+
+
+def test_a_branch_that_restarts_alone_creates_money(lesson):
+    world = started(lesson.Branch, "office")
+    ask(world, "office", "n1", lesson.Pay("n2", 30))
+    reboot(world, "n1")
+    assert sum(report["balance"] for report in ask(world, "office", "n1", lesson.TakeSnapshot("1"))) == 2030
+
+
+@pytest.mark.parametrize("is_durable", [True, False])
+def test_timestamps_and_versions_survive_only_if_saves_are_durable(lesson, is_durable):
+    world = started(lesson.HybridClock, "client")
+    [before] = ask(world, "client", "n1", lesson.Stamp([1400, 0]))
+    reboot(world, "n1", lose_disk=not is_durable)
+    [after] = ask(world, "client", "n1", lesson.Stamp([0, 0]))
+    assert (after["timestamp"] > before["timestamp"]) == is_durable
+
+    world = started(lesson.Shard, "client")
+    [write] = ask(world, "client", "n1", lesson.CommitWrite("1", "key", "a"))
+    reboot(world, "n1", lose_disk=not is_durable)
+    [read] = ask(world, "client", "n1", lesson.ReadAt("key", write["timestamp"]))
+    assert (read["value"] == "a") == is_durable
+
+
+@pytest.mark.parametrize("after", [[], [1400], [1400, "1"], ["1400", 1], [1400, 1, 1]])
+def test_a_malformed_timestamp_raises_before_anything_is_saved(lesson, after):
+    world = started(lesson.HybridClock, "client")
+    with pytest.raises(LearnerError, match="on_stamp"):
+        ask(world, "client", "n1", lesson.Stamp(after))
+    assert world.hosts["n1"].disk == {}
+
+
+def test_an_oversized_counter_is_adopted_until_the_clock_passes_it(lesson):
+    world = started(lesson.HybridClock, "client")
+    assert ask(world, "client", "n1", lesson.Stamp([1400, 2**40])) == [{"timestamp": [1400, 2**40 + 1]}]
+    world.run(until_s=1.5)
+    [reply] = ask(world, "client", "n1", lesson.Stamp([0, 0]))
+    assert world.hosts["n1"].disk == {"last": [reply["timestamp"][0], 0]}
+
+
+def test_a_vector_with_an_unknown_node_breaks_later_scans(lesson):
+    node = lesson.CausalBroadcast()
+    ctx = types.SimpleNamespace(me="n1", peers=["n2", "n3"])
+    node.on_start(ctx)
+    for post in (lesson.Post("n2", {"n2": 1, "n9": 0}, "malformed"), lesson.Post("n3", {"n3": 1}, "valid")):
+        with pytest.raises(KeyError, match="n9"):
+            node.on_post(post, post.origin, ctx)
+
+
+@pytest.mark.parametrize("token", ["text", {"r9": 1}, {"r1": "1"}])
+def test_a_malformed_token_raises_before_anything_is_inserted(lesson, token):
+    trial = sessions(lesson)
+    trial.world.observers.remove(trial.monitor)
+    with pytest.raises(LearnerError, match=r"AttributeError|KeyError|TypeError"):
+        ask(trial.world, "client", "g1", lesson.AddComment("lunch", "At noon?", token, ["r1", "r2"]))
+    assert [packet.type for packet in trial.replicas.handled] == ["fetch"]
+
+
+def test_a_replica_that_serves_only_reads_blocks_a_write(lesson):
+    trial = sessions(lesson)
+    fault = trial.world.hold("inserts at r1", lambda packet: (packet.type, packet.receiver) == ("insert", "r1"))
+    trial.begin(trial.sessions["ann"], "write", "lunch", ["r1", "r2"])
+    trial.wait(10)
+    assert trial.replicas.topics == {"r1": {}, "r2": {}}
+    fault.held.clear()
+    trial.step_until(lambda: fault.held, timeout_s=1)
+    trial.world.respond(fault.held[0], Error(11, "the disk is full"))
+    with pytest.raises(LearnerError, match="the disk is full"):
+        trial.world.run(until_s=20)
+
+
+def test_a_branch_trusts_amounts_and_cannot_handle_a_duplicate_marker(lesson):
+    world = started(lesson.Branch, "office")
+    ask(world, "office", "n1", lesson.Pay("n2", -5000))
+    assert world["n2"].balance == -4000
+    ask(world, "office", "n1", lesson.TakeSnapshot("1"))
+    world.inject("n1", "n2", lesson.Marker("1"))
+    with pytest.raises(LearnerError, match="KeyError"):
+        world.run()
+
+
+def test_a_read_in_the_far_future_waits_while_versions_and_ids_accumulate(lesson):
+    world = started(lesson.Shard, "client")
+    world.send("client", "n1", lesson.ReadAt("key", 10**9))
+    for number in range(20):
+        world.send("client", "n1", lesson.CommitWrite(str(number), "key", "value"))
+    world.run(until_s=86_400)
+    assert [one.type for one in world.packets.values() if one.receiver == "client"] == ["write_committed"] * 20
+    disk = world.hosts["n1"].disk
+    assert len(disk["timestamps"]) == len(disk["versions"]["key"]) == 20
+
+
+def in_two_threads(handle):
+    """Call ``handle(meet)`` in two threads. Each call of `meet` waits for the other thread, as blocking I/O may."""
+    barrier = threading.Barrier(2, timeout=60)
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(handle, [barrier.wait] * 2))
+
+
+def test_threads_without_a_lock_issue_the_same_timestamp(lesson):
+    clock = started(lesson.HybridClock, "client")["n1"]
+    issued = []
+
+    def stamp(meet):
+        ctx = types.SimpleNamespace(now=lambda: 1.0, save=lambda last: meet())
+        ctx.reply = lambda request, reply: issued.append(reply.timestamp)
+        clock.on_stamp(lesson.Stamp([0, 0]), "client", ctx)
+
+    in_two_threads(stamp)
+    assert issued[0] == issued[1]
+
+
+def test_threads_without_a_lock_give_two_posts_the_same_number(lesson):
+    node = started(lesson.CausalBroadcast, "app")["n1"]
+    clocks = []
+
+    def publish(meet):
+        ctx = types.SimpleNamespace(me="n1", peers=["n2"])
+        ctx.send = lambda receiver, sent: meet() if receiver == "app" else clocks.append(sent.clock)
+        node.on_publish(lesson.Publish("text"), "app", ctx)
+
+    in_two_threads(publish)
+    assert clocks[0] == clocks[1]
+
+
+def test_threads_without_a_lock_let_a_marker_overtake_a_debited_transfer(lesson):
+    branch = started(lesson.Branch, "office")["n1"]
+    channel = []
+
+    def send(receiver, sent):
+        if hasattr(sent, "amount"):
+            with ThreadPoolExecutor(1) as pool:
+                pool.submit(branch.join, "1", ctx).result()
+        channel.append(type(sent).__name__)
+
+    ctx = types.SimpleNamespace(peers=["n2"], send=send)
+    branch.on_pay(lesson.Pay("n2", 30), "office", ctx)
+    assert (branch.reports["1"].balance, channel) == (970, ["Marker", "Transfer"])
+
+
+def test_threads_without_a_lock_commit_a_retried_write_twice(lesson):
+    shard = started(lesson.Shard, "client")["n1"]
+
+    def write(meet):
+        readings_s = iter((1.0, 2.0))
+        ctx = types.SimpleNamespace(now=lambda: next(readings_s), save=lambda **state: None, reply=lambda *_: None)
+        ctx.load = lambda name, bound_ms: (meet(), bound_ms)[1]
+        asyncio.run(shard.on_commit_write(lesson.CommitWrite("1", "key", "value"), "client", ctx))
+
+    in_two_threads(write)
+    assert len(shard.versions["key"]) == 2
+
+
+def query(server, statement, *values):
+    with psycopg.connect(server.url, autocommit=True) as connection:
+        cursor = connection.execute(statement, values)
+        return cursor.fetchone()[0] if cursor.description else None
+
+
+@pytest.mark.long
+def test_a_wal_token_gives_read_your_writes_only_after_a_synchronous_commit_and_until_a_failover():
+    """The standby lags for as long as the test does not ship the primary's WAL files to it."""
+    position = "SELECT pg_current_wal_lsn()::text"
+    has_replayed = "SELECT pg_last_wal_replay_lsn() >= %s::pg_lsn"
+    count = "SELECT count(*) FROM comments"
+    with PostgreSQL(nodes=2).start(external=False) as servers:
+        primary, standby = servers.nodes
+
+        def ship(folder):
+            standby.kill()
+            shutil.rmtree(standby.data / folder)
+            subprocess.run(["cp", "-Rp", primary.data / folder, standby.data / folder], check=True)
+            (standby.data / "standby.signal").touch()
+            standby.restart()
+
+        query(primary, "CREATE TABLE comments (body text)")
+        primary.terminate()
+        ship("")
+        primary.restart()
+        with psycopg.connect(primary.url) as connection:
+            connection.execute("INSERT INTO comments VALUES ('first')")
+            (before_commit,) = connection.execute(position).fetchone()
+            ship("pg_wal")
+        token = query(primary, position)
+        until(lambda: query(standby, has_replayed, before_commit))
+        assert (query(standby, has_replayed, token), query(standby, count)) == (False, 0)
+        ship("pg_wal")
+        until(lambda: query(standby, has_replayed, token))
+        assert query(standby, count) == 1
+
+        with psycopg.connect(primary.url, autocommit=True) as connection:
+            connection.execute("SET synchronous_commit = off")
+
+            def token_precedes_write():
+                insert = "INSERT INTO comments VALUES ('lost') RETURNING pg_current_wal_insert_lsn()::text"
+                written = connection.execute(insert).fetchone()
+                return connection.execute("SELECT pg_current_wal_lsn() < %s::pg_lsn", written).fetchone()[0]
+
+            until(lambda: any(token_precedes_write() for _ in range(10)))
+
+        query(primary, "INSERT INTO comments VALUES ('lost')")
+        token = query(primary, position)
+        primary.kill()
+        standby.kill()
+        (standby.data / "standby.signal").unlink()
+        standby.restart()
+        query(standby, "CREATE TABLE other AS SELECT generate_series(1, 10000)")
+        assert query(standby, "SELECT pg_current_wal_lsn() >= %s::pg_lsn", token)
+        assert query(standby, count) == 1

@@ -174,7 +174,7 @@ class BroadcastCheck(MonitoredTrial):
     """Publish posts while the network delays, reorders and duplicates messages."""
 
     passed = "every node delivered every post once, in causal order and without needless waiting"
-    weights: ClassVar = {SEARCH: 24}
+    weights: ClassVar = {SEARCH: 14}
     monitor: CausalityMonitor
 
     @situation("the nodes publish in turn on a healthy network")
@@ -182,6 +182,9 @@ class BroadcastCheck(MonitoredTrial):
         self.start(3)
         self.publish("n1", "n2", "n3", "n1", "n1")
         self.finish()
+        self.texts.append("")
+        self.publish("n2")
+        self.must_progress()
 
     @situation("two posts of one node arrive in reverse order")
     def one_origin_reversed(self) -> None:
@@ -192,6 +195,19 @@ class BroadcastCheck(MonitoredTrial):
     def answer_first(self) -> None:
         self.start(3)
         self.reverse_at("n3", origins=["n1", "n2"])
+
+    @situation("one post answers two concurrent posts")
+    def two_predecessors(self) -> None:
+        for late in ("n1", "n2"):
+            self.start(4)
+            self.hold("n1", "n2")
+            self.hold("n3", "n2")
+            self.hold("n4", "n2")
+            for origin in ("n1", "n2", "n3"):
+                if origin == late:
+                    self.hold_next_post("n4")
+                self.publish(origin)
+            self.finish()
 
     @situation("a long conversation arrives in reverse order")
     def chain_reversed(self) -> None:
@@ -230,13 +246,15 @@ class BroadcastCheck(MonitoredTrial):
             self.publish("n1", gap_s=0.004)
         self.finish()
 
-    @situation("a post is delayed for weeks")
+    @situation("a post is delayed for weeks, and a long conversation depends on it")
     def long_delay(self) -> None:
-        self.start(3)
+        self.start(3, posts=80)
         self.hold_next_post("n3")
-        self.publish("n1", "n2", "n1")
+        self.publish("n1", "n1", "n2")
         self.wait_long(LONGEST_DELAY_S, effort=4000)
         self.publish("n2", "n3")  # A node may expire its state only when a message arrives.
+        for _ in self.affordable_steps(35, effort=3000):
+            self.publish("n1", "n2", gap_s=PROMPT_S)
         self.finish()
 
     @situation(SEARCH)

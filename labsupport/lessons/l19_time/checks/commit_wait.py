@@ -15,6 +15,7 @@ from typing import ClassVar
 from labsupport.checks.run import situation
 from labsupport.lessons.l19_time.checks.monitored import (
     DELAYS_S,
+    HISTORY_EFFORT,
     LONG_HISTORY,
     LONGEST_DELAY_S,
     STARTUP_S,
@@ -198,7 +199,7 @@ class CommitWaitCheck(MonitoredTrial):
     """Write and read at shards whose clocks are anywhere within their error bounds."""
 
     passed = "timestamp order agreed with real time, and every read was a stable snapshot, despite clock errors"
-    weights: ClassVar = {SEARCH: 25}
+    weights: ClassVar = {SEARCH: 18}
     monitor: TrueTimeMonitor
 
     @situation("shards with fast and slow clocks commit in turn")
@@ -325,9 +326,9 @@ class CommitWaitCheck(MonitoredTrial):
 
     @situation("clients read and retry old writes after many others, and after weeks")
     def long_history(self) -> None:
-        for keys in (1, LONG_HISTORY):
+        for keys, effort in ((1, HISTORY_EFFORT), (LONG_HISTORY, HISTORY_EFFORT // 8)):
             self.start(20)
-            for number in self.affordable_steps(LONG_HISTORY, effort=15_000 if keys == 1 else 5000):
+            for number in self.affordable_steps(LONG_HISTORY, effort):
                 self.write("n1", key=f"k{number % keys}")
                 self.wait(0.0011)
             self.settle()
@@ -346,9 +347,9 @@ class CommitWaitCheck(MonitoredTrial):
         bounds_ms = [largest_ms, *(random.randint(1, largest_ms) for _ in range(random.randrange(3)))]
         self.start(*random.sample(bounds_ms, len(bounds_ms)))
         shards = self.world.servers
-        unused_keys = random.sample(STRINGS, len(STRINGS))
+        unused_keys = self.random_strings()
         keys = {shard: [unused_keys.pop() for _ in range(random.choice((1, 1, 2, 3)))] for shard in shards}
-        self.unusual_ids = random.sample(STRINGS, random.choice((0, len(STRINGS))))
+        self.unusual_ids = random.choice(([], self.random_strings()))
         values = random.choice(((None,), (None,), STRINGS, ("", "a")))
         gap_s = largest_ms / 1000 * random.choice((0.05, 0.3, 1, 3))
         for shard in shards:

@@ -30,6 +30,7 @@ ZERO = [0, 0]
 ERROR_CODE = 22
 LARGE_COUNTERS = (9, 99, 255, 999, 1023, 4095, 9999, 65_535)  # Each is the last value of a fixed-width counter.
 DISTANT_LEAD_MS = 10**13  # This is still too far ahead after any delay.
+RESTARTS = "random restarts, with clock steps before and after each"
 SEARCH = "random requests, clock steps and crashes"
 
 
@@ -42,7 +43,7 @@ class ClockMonitor(RequestMonitor):
         self.previous: dict[str, list[int]] = {}
         self._restarted: set[str] = set()  # These nodes have issued no timestamp since their crash.
         self._interrupted: set[str] = set()  # These nodes may have saved a timestamp that they never sent.
-        # A node may use any reading between a request and its reply. This holds the extremes, by message number.
+        # A node may use any reading between a request and its reply. This holds those readings, by message number.
         self._readings_ms: dict[int, list[float]] = {}
         self._rejected_ms: set[int] = set()
         self._highest_ms = 0.0
@@ -148,7 +149,7 @@ class HybridClockCheck(MonitoredTrial):
     """Request timestamps from nodes whose clocks disagree and jump."""
 
     passed = "the timestamps respected happens-before and stayed near physical time, despite clock steps and crashes"
-    weights: ClassVar = {SEARCH: 36}
+    weights: ClassVar = {RESTARTS: 7, SEARCH: 18}
     monitor: ClockMonitor
 
     @situation("events happen at one node, some within the same millisecond")
@@ -181,7 +182,7 @@ class HybridClockCheck(MonitoredTrial):
     @situation("a node restarts while its timestamps are ahead of its clock")
     def restart(self) -> None:
         # The lead comes from a peer's fast clock, or from the node's own clock before it steps backward.
-        for origin, events, crash_point in itertools.product(("n1", "n2"), (3, 1), (None, 0, 1)):
+        for origin, events, crash_point in itertools.product(("n2", "n1"), (3, 1), (None, 0, 1)):
             self.start(MAX_ERROR_S, -MAX_ERROR_S)
             if origin == "n1":
                 self.stamp("n2", after=self.stamp("n1"), times=events)
@@ -200,6 +201,35 @@ class HybridClockCheck(MonitoredTrial):
                 self.wait(gap_s)
             self.finish()
 
+    @situation(RESTARTS)
+    def restarts(self) -> None:
+        random = self.random
+        self.start(MAX_ERROR_S, -MAX_ERROR_S)
+
+        def step() -> None:
+            self.set_clock("n2", random.choice((MAX_ERROR_S, -MAX_ERROR_S)))
+
+        def stamp(times: int) -> None:
+            step()
+            self.stamp("n2", after=self.stamp("n1") if random.random() < 0.3 else ZERO, times=times)
+            self.wait(random.choice((0.0, 0.002, 0.002, 0.06)))
+
+        for _ in range(5):
+            stamp(times=random.randint(1, 3))
+            if random.random() < 0.5:
+                self.world.crash_at_save("n2", random.randrange(4), 0.0)
+                stamp(times=1)
+            for _ in range(random.randint(1, 2)):
+                step()
+                self.world.reboot("n2", 0.0001)
+                self.wait(0.0002)
+            step()
+            self.wait(random.choice((0.0, 0.0, random.uniform(0.0, 2 * MAX_ERROR_S))))
+            stamp(times=1)
+            if self.monitor.pending or random.random() < 0.3:
+                self.wait_for_startup()
+        self.finish()
+
     @situation(SEARCH)
     def search(self) -> None:
         random = self.random
@@ -217,6 +247,7 @@ class HybridClockCheck(MonitoredTrial):
             self.perform(action, node, error_s)
             self.wait(random.choice((0.0, random.uniform(0.0, gap_s))))
         self.finish()
+        self.perform("step", node, error_s)
         # This comes last, because a node that waits a few milliseconds may rightly adopt the value.
         self.stamp(node, after=[round(self.monitor.reading_ms(node)) + MAX_OFFSET_MS + 1, 0])
         self.must_progress()

@@ -247,6 +247,11 @@ class MonitoredTrial(WeightedTrial):
     def random_names(self, count: int) -> Sequence[str]:
         return self.random.choice((names_of(count), self.random.sample(NAMES, count)))
 
+    def random_strings(self) -> list[str]:
+        """Return the `STRINGS` from a random start and in a random direction, so that similar ones stay together."""
+        start = self.random.randrange(len(STRINGS))
+        return [*STRINGS[start:], *STRINGS[:start]][:: self.random.choice((1, -1))]
+
     def wait_for_startup(self) -> None:
         """End the faults, and continue until the first moment at which every node must answer."""
         self.world.end_faults()

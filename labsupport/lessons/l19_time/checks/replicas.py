@@ -36,8 +36,7 @@ class Replicas(Observer):
         self.world = world
         self.names = list(names)
         self.topics: dict[str, dict[str, str]] = {name: {} for name in names}
-        # Each replica lists its own entry first, so the order of the entries means nothing.
-        self.versions = {name: dict.fromkeys([name, *names], 0) for name in names}
+        self.versions = {name: dict.fromkeys(names, 0) for name in names}
         self.handled: list[Packet] = []
         self.reachable = list(names)
         self.sync_before_insert: dict[str, str] = {}
@@ -70,8 +69,8 @@ class Replicas(Observer):
 
     def assume_earlier_writes(self, counts: Mapping[str, int]) -> None:
         """Start all replicas at this version, as if they had that many writes in topics that no session reads."""
-        for version in self.versions.values():
-            version.update(counts)
+        # Each replica lists its own entry first, so the order of the entries means nothing.
+        self.versions = {name: {name: 0, **counts} for name in self.names}
 
     def sync(self, source: str, target: str) -> None:
         """Give `target` all the writes that `source` has."""
@@ -82,6 +81,12 @@ class Replicas(Observer):
 
     def covers(self, name: str, version: Mapping[str, int]) -> bool:
         return all(self.versions[name][origin] >= count for origin, count in version.items())
+
+    def fail_at_each(self, wire_type: str) -> None:
+        """Make every replica unreachable for just the moments at which a message of this type is sent."""
+        self.reach_only(*self.names)
+        self.reachable = []
+        self.world.drop(what=f"every {wire_type} message", selects=lambda packet: packet.type == wire_type)
 
     def reach_only(self, *names: str, fault: str = "lost requests") -> None:
         """Make the other replicas unreachable, with one of the `FAULTS`."""

@@ -192,7 +192,7 @@ class SessionsCheck(MonitoredTrial):
     """Move sessions between gateways and replicas, while the script controls replication."""
 
     passed = "every session had all four guarantees, and was served whenever a reachable replica was recent enough"
-    weights: ClassVar = {SEARCH: 18}
+    weights: ClassVar = {SEARCH: 12}
     monitor: SessionMonitor
 
     @situation("a session writes, and then reads near a lagging replica")
@@ -240,12 +240,24 @@ class SessionsCheck(MonitoredTrial):
 
     @situation("the only reachable replica catches up after a long time")
     def long_lag(self) -> None:
-        for action, (replicas, lag_s) in itertools.product(("read", "write"), ((5, 3.0), (2, LONGEST_DELAY_S))):
+        short_lags = (("read", 5, 3.0), ("write", 5, 8.0))
+        for action, replicas, lag_s in (*short_lags, ("read", 2, LONGEST_DELAY_S), ("write", 2, LONGEST_DELAY_S)):
             self.start(replicas)
             self.operate("ann", "write", at="r1")
             self.operate("ann", action, at="r2")
-            self.wait_long(lag_s, effort=4500)
+            self.wait_long(lag_s, effort=2000)
             self.catch_up("r2")
+
+    @situation("a request fails at the same step again and again")
+    def repeated_failure(self) -> None:
+        steps = (("read", "fetch"), ("write", "fetched"), ("write", "insert"), ("write", "inserted"))
+        for (action, wire_type), effort in zip(steps, (4500, 500, 1000, 300), strict=True):
+            self.start(2)
+            self.operate("ann", "write", at="r1")
+            self.replicas.fail_at_each(wire_type)
+            self.begin(self.sessions["ann"], action, TOPICS[0], self.replicas.names)
+            self.wait_long(LONGEST_DELAY_S, effort)
+            self.catch_up("r1")
 
     @situation("several sessions write at once, and only the first write is replicated")
     def racing_writes(self) -> None:

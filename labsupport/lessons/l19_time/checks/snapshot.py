@@ -16,9 +16,7 @@ from labsupport.checks.trial import Nodes
 from labsupport.lessons.l19_time.checks.monitored import (
     DELAY_EFFORT,
     DELAYS_S,
-    LONG_HISTORY,
     LONGEST_DELAY_S,
-    STRINGS,
     BrokenRequirement,
     Monitor,
     MonitoredTrial,
@@ -31,6 +29,7 @@ from labsupport.sim.scripted import Packet, ScriptedWorld
 OFFICE = "office"
 OPENING_BALANCE = 1000
 REPORT_S = 2.0
+HISTORY_STEPS = 300  # This many transfers or snapshots overflow a table of 256 entries.
 MAX_DIAGNOSED_CUTS = 1000
 SEARCH = "random payments, snapshots and stalled channels"
 
@@ -286,7 +285,7 @@ class SnapshotCheck(MonitoredTrial):
         self.pay("n1", "n2", 500)
         self.wait(0.1)
         self.stall("n2", "n1", LONGEST_DELAY_S)
-        for _ in self.affordable_steps(LONG_HISTORY):
+        for _ in self.affordable_steps(HISTORY_STEPS):
             self.pay("n2", "n1", 1)
         self.take("n1")
         self.finish(effort=2000)
@@ -296,7 +295,7 @@ class SnapshotCheck(MonitoredTrial):
         self.start(2, Link(delay_ms=0.5))
         self.stall("n2", "n1", 1.4)
         self.pay("n2", "n1", 8)
-        for number in self.affordable_steps(LONG_HISTORY):
+        for number in self.affordable_steps(HISTORY_STEPS):
             self.take("n1", f"audit-{number}")
             self.wait(0.01)
         self.finish()
@@ -310,7 +309,8 @@ class SnapshotCheck(MonitoredTrial):
         nodes = self.random_names(random.choice((2, 3, 3, 4, 5)))
         self.start(nodes, random.choice((Link(delay_ms=2), Link(delay_ms=24), Link(delay_ms=2, least_ms=45))))
         gap_s = random.choice((0.002, 0.01, 0.05))
-        ids = random.sample(random.choice((STRINGS, [f"audit-{number}" for number in range(20)])), random.randint(1, 4))
+        numbered = [f"audit-{number}" for number in random.sample(range(20), 4)]
+        ids = random.choice((numbered, self.random_strings()))[: random.randint(1, 4)]
         amounts = random.choice((range(1, 60), range(1, 60), (5,), (0, 5, 10), (1, 300, 5 * OPENING_BALANCE)))
         for action in self.random_actions(28, {"pay": 12, "take": 3}, {"stall": 2, "long stall": 1, "idle": 1}):
             node, peer = random.sample(nodes, 2)
