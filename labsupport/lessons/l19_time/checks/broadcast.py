@@ -15,7 +15,6 @@ from labsupport.checks.run import situation
 from labsupport.checks.trial import Nodes, names_of
 from labsupport.lessons.l19_time.checks.monitored import (
     DELAYS_S,
-    LONG_HISTORY,
     LONGEST_DELAY_S,
     STRINGS,
     BrokenRequirement,
@@ -27,6 +26,7 @@ from labsupport.node.faults import NO_FAULT, Link
 from labsupport.sim.scripted import Interference, Packet, ScriptedWorld
 
 APP = "app"
+BACKLOG = 300  # With 1,000 posts, an answer with nested scans of its queue would need minutes.
 PROMPT_S = 0.05001
 STEP_S = 0.15  # This is enough to send a post, carry it over a healthy link and deliver it.
 LABEL = re.compile(r"post-\d{4}")  # Every text but the empty one contains a label, which survives escaping.
@@ -174,7 +174,7 @@ class BroadcastCheck(MonitoredTrial):
     """Publish posts while the network delays, reorders and duplicates messages."""
 
     passed = "every node delivered every post once, in causal order and without needless waiting"
-    weights: ClassVar = {SEARCH: 14}
+    weights: ClassVar = {SEARCH: 20}
     monitor: CausalityMonitor
 
     @situation("the nodes publish in turn on a healthy network")
@@ -182,8 +182,8 @@ class BroadcastCheck(MonitoredTrial):
         self.start(3)
         self.publish("n1", "n2", "n3", "n1", "n1")
         self.finish()
-        self.texts.append("")
-        self.publish("n2")
+        self.texts += ["", self.texts.pop() + " long" * 250]
+        self.publish("n3", "n2")
         self.must_progress()
 
     @situation("two posts of one node arrive in reverse order")
@@ -239,10 +239,11 @@ class BroadcastCheck(MonitoredTrial):
 
     @situation("many posts overtake one, and old duplicates follow")
     def long_backlog(self) -> None:
-        self.start(2, posts=LONG_HISTORY + 3)
-        self.publish("n1", "n1")
+        self.start(2, posts=BACKLOG + 4)
+        self.hold_next_post("n1")
+        self.publish("n2", "n1", "n1")
         self.hold_next_post("n2")
-        for _ in self.affordable_steps(LONG_HISTORY):
+        for _ in self.affordable_steps(BACKLOG):
             self.publish("n1", gap_s=0.004)
         self.finish()
 
@@ -250,7 +251,7 @@ class BroadcastCheck(MonitoredTrial):
     def long_delay(self) -> None:
         self.start(3, posts=80)
         self.hold_next_post("n3")
-        self.publish("n1", "n1", "n2")
+        self.publish("n1", "n1", "n1", "n2")
         self.wait_long(LONGEST_DELAY_S, effort=4000)
         self.publish("n2", "n3")  # A node may expire its state only when a message arrives.
         for _ in self.affordable_steps(35, effort=3000):

@@ -340,6 +340,14 @@ class CommitWaitCheck(MonitoredTrial):
             self.finish()
             self.retry_acknowledged()
 
+    @situation("many reads wait at once")
+    def many_readers(self) -> None:
+        self.start(2)
+        self.write("n1")
+        for _ in range(130):
+            self.read("n1", ahead_ms=4)
+        self.finish()
+
     @situation(SEARCH)
     def search(self) -> None:
         random = self.random

@@ -137,7 +137,8 @@ class ClockMonitor(RequestMonitor):
                 nodes=[node],
             )
         may_have_unsent = node in self._interrupted or (node in self._restarted and self._has_open_request(node))
-        if timestamp[1] and timestamp[0] > max(previous[0], after[0]) and not may_have_unsent:
+        highest_counter = 1 if node in self._restarted else 0  # The restart itself may count as an event.
+        if timestamp[1] > highest_counter and timestamp[0] > max(previous[0], after[0]) and not may_have_unsent:
             raise BrokenRequirement(
                 f"{node} issued {timestamp} after {max(previous, after)}: millis advanced, but the counter is not 0",
                 misconception="counter_not_reset",

@@ -248,17 +248,6 @@ class SessionsCheck(MonitoredTrial):
             self.wait_long(lag_s, effort=2000)
             self.catch_up("r2")
 
-    @situation("a request fails at the same step again and again")
-    def repeated_failure(self) -> None:
-        steps = (("read", "fetch"), ("write", "fetched"), ("write", "insert"), ("write", "inserted"))
-        for (action, wire_type), effort in zip(steps, (4500, 500, 1000, 300), strict=True):
-            self.start(2)
-            self.operate("ann", "write", at="r1")
-            self.replicas.fail_at_each(wire_type)
-            self.begin(self.sessions["ann"], action, TOPICS[0], self.replicas.names)
-            self.wait_long(LONGEST_DELAY_S, effort)
-            self.catch_up("r1")
-
     @situation("several sessions write at once, and only the first write is replicated")
     def racing_writes(self) -> None:
         self.start(2)
@@ -316,6 +305,27 @@ class SessionsCheck(MonitoredTrial):
         self.must_serve()
         self.operate("ann", "read", at="r3")
         self.finish()
+
+    @situation("a request fails at the same step again and again")
+    def repeated_failure(self) -> None:
+        steps = (("read", "fetch"), ("write", "fetched"), ("write", "insert"), ("write", "inserted"))
+        for (action, wire_type), effort in zip(steps, (4500, 500, 1000, 300), strict=True):
+            self.start(2)
+            self.operate("ann", "write", at="r1")
+            self.replicas.fail_at_each(wire_type)
+            self.begin(self.sessions["ann"], action, TOPICS[0], self.replicas.names)
+            self.wait_long(LONGEST_DELAY_S, effort)
+            self.catch_up("r1")
+
+    @situation("a session can be served while the others wait")
+    def others_wait(self) -> None:
+        for action in ("read", "write"):
+            self.start(2, users=len(USERS))
+            self.switch_probability = 0.0
+            for user in USERS[1:]:
+                self.operate(user, "write", at="r1")
+            for user in reversed(USERS):
+                self.operate(user, action, at="r2")
 
     @situation(SEARCH)
     def search(self) -> None:

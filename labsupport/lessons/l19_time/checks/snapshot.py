@@ -16,6 +16,7 @@ from labsupport.checks.trial import Nodes
 from labsupport.lessons.l19_time.checks.monitored import (
     DELAY_EFFORT,
     DELAYS_S,
+    LONG_HISTORY,
     LONGEST_DELAY_S,
     BrokenRequirement,
     Monitor,
@@ -29,7 +30,6 @@ from labsupport.sim.scripted import Packet, ScriptedWorld
 OFFICE = "office"
 OPENING_BALANCE = 1000
 REPORT_S = 2.0
-HISTORY_STEPS = 300  # This many transfers or snapshots overflow a table of 256 entries.
 MAX_DIAGNOSED_CUTS = 1000
 SEARCH = "random payments, snapshots and stalled channels"
 
@@ -285,7 +285,7 @@ class SnapshotCheck(MonitoredTrial):
         self.pay("n1", "n2", 500)
         self.wait(0.1)
         self.stall("n2", "n1", LONGEST_DELAY_S)
-        for _ in self.affordable_steps(HISTORY_STEPS):
+        for _ in self.affordable_steps(LONG_HISTORY):
             self.pay("n2", "n1", 1)
         self.take("n1")
         self.finish(effort=2000)
@@ -295,7 +295,7 @@ class SnapshotCheck(MonitoredTrial):
         self.start(2, Link(delay_ms=0.5))
         self.stall("n2", "n1", 1.4)
         self.pay("n2", "n1", 8)
-        for number in self.affordable_steps(HISTORY_STEPS):
+        for number in self.affordable_steps(LONG_HISTORY):
             self.take("n1", f"audit-{number}")
             self.wait(0.01)
         self.finish()
