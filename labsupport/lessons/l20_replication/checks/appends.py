@@ -33,7 +33,8 @@ class Call:
     after: Call | None = None
 
     def __str__(self) -> str:
-        operation = f"append({self.key}, {self.letter!r})" if self.letter else f"get({self.key})"
+        key = self.key or "''"
+        operation = f"append({key}, {self.letter!r})" if self.letter else f"get({key})"
         return f"{self.client}'s {operation}"
 
 

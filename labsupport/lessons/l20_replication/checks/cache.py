@@ -5,19 +5,22 @@ No case depends on the length of the learner's leases. Each waits for an append'
 
 from __future__ import annotations
 
+import functools
 import itertools
 from collections.abc import Mapping
 from typing import ClassVar
 
 from labsupport.checks.run import Named, situation
-from labsupport.lessons.l20_replication.checks.clients import NAMES, Request
+from labsupport.lessons.l20_replication.checks.clients import CROWD, NAMES, Request
 from labsupport.lessons.l20_replication.checks.store_trial import (
     CLIENT_HOP_S,
     DEADLINE_S,
     HOP_S,
+    LATE_RETRY_CASE,
     RANDOM_CASE,
     StoreFaults,
     StoreTrial,
+    constant_link,
 )
 from labsupport.node.faults import Skew
 from labsupport.sim.scripted import Packet
@@ -27,6 +30,7 @@ ORIGIN = "origin"
 HOLDER = "cache1"
 OTHER = "cache2"
 MAX_DRIFT = 0.05
+FAST_HOP_S = 0.0001
 PROMPT_S = 0.25
 MIN_HIT_RATE = 0.8
 READ_INTERVAL_S = 0.05
@@ -40,7 +44,7 @@ class CacheCheck(StoreTrial):
     passed = "the caches answered most gets themselves and none with a stale value, despite partitions and restarts"
     caches: list[str]
     context_s = 0.1  # This usually includes the fill.
-    weights: ClassVar[Mapping[str, int]] = {WAITING_CASE: 16, RANDOM_CASE: 12}
+    weights: ClassVar[Mapping[str, int]] = {WAITING_CASE: 16, RANDOM_CASE: 10}
 
     @situation("gets and appends without faults")
     def no_faults(self) -> None:
@@ -116,11 +120,13 @@ class CacheCheck(StoreTrial):
 
     @situation("the origin restarts while a cache holds a lease")
     def origin_restarts(self) -> None:
-        self.start()
-        self.fill_and_isolate()
-        self.restart(ORIGIN)
-        self.complete("append")
-        self.probe(misconception="forgets_leases")
+        for restarts in (1, 2):
+            self.start()
+            self.fill_and_isolate()
+            for _ in range(restarts):
+                self.restart(ORIGIN)
+            self.complete("append")
+            self.probe(misconception="forgets_leases")
 
     @situation("the clocks show different times")
     def clock_offsets(self) -> None:
@@ -136,11 +142,22 @@ class CacheCheck(StoreTrial):
         # An origin that polls can hide a short margin, depending on when the append arrives.
         for restarts, delay_s in itertools.product((False, True), (0.0, 0.03, 0.06)):
             self.start(Skew(ORIGIN, rate=1 + MAX_DRIFT), Skew(HOLDER, rate=1 - MAX_DRIFT))
-            self.fill_and_isolate()
+            # Any delay in the network or in this script would add to the margin.
+            self.world.interfere(
+                description="", selects=lambda packet: True, link=constant_link(FAST_HOP_S), affects_clients=True
+            )
+            get = self.clients.submit("get", to=HOLDER)
+            self.wait(5 * FAST_HOP_S)
+            self.is_answered(get)
+            self.world.partition([ORIGIN, OTHER])
             if restarts:
                 self.restart(ORIGIN)
             self.wait(delay_s)
-            self.complete("append")
+            append = self.clients.submit("append")
+            append.on_result = functools.partial(self.clients.submit, "get", to=HOLDER, retries=False)
+            with self.diagnosing("stale", server=HOLDER, misconception="ignores_drift"):
+                self.is_answered(append)
+            self.require_result(append)
             self.probe(misconception="ignores_drift")
 
     @situation("a cache that receives nothing keeps requesting a key")
@@ -229,7 +246,7 @@ class CacheCheck(StoreTrial):
         self.fill_and_isolate()
         append = self.clients.submit("append")
         self.wait(self.random.uniform(0.01, 0.4))
-        if self.random.random() < 0.3:
+        for _ in range(self.random.choice((0, 0, 0, 0, 1, 2))):
             self.restart(ORIGIN)
         if self.random.random() < 0.5:
             self.attempt("append", wait_s=0.02)
@@ -241,6 +258,32 @@ class CacheCheck(StoreTrial):
         self.require_result(append)
         self.attempt("get", to=OTHER, wait_s=0.0)
         self.probe(misconception="")
+
+    @situation("a cache holds leases on many keys")
+    def many_keys(self) -> None:
+        self.client_names = NAMES + CROWD
+        self.start()
+        self.complete("get", to=HOLDER)
+        for number, client in enumerate(CROWD):
+            self.clients.submit("get", f"k{number}", to=HOLDER, client=client, retries=False)
+        self.wait(0.02)
+        self.complete("get", "y", to=HOLDER)
+        for key in ("x", "y"):  # A full table may drop its oldest or its newest lease.
+            self.complete("append", key)
+            self.complete("get", key, to=HOLDER)
+
+    @situation("a cache cannot reach the origin for minutes")
+    def long_absence(self) -> None:
+        self.start()
+        self.fill_and_isolate()
+        self.complete("append")
+        self.attempt("get", to=HOLDER)
+        self.long_outage(running=HOLDER)
+        self.probe(misconception="")
+
+    @situation(LATE_RETRY_CASE)
+    def late_retry(self) -> None:
+        self.play_late_retry()
 
     @situation(RANDOM_CASE)
     def random_faults(self) -> None:

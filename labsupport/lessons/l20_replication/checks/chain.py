@@ -9,8 +9,15 @@ from typing import ClassVar
 
 from labsupport.checks.run import situation
 from labsupport.checks.trial import names_of
-from labsupport.lessons.l20_replication.checks.clients import NAMES, Clients, Request
-from labsupport.lessons.l20_replication.checks.store_trial import DEADLINE_S, RANDOM_CASE, StoreFaults, StoreTrial
+from labsupport.lessons.l20_replication.checks.clients import CROWD, NAMES, Clients, Request
+from labsupport.lessons.l20_replication.checks.store_trial import (
+    DEADLINE_S,
+    LATE_RETRY_CASE,
+    RANDOM_CASE,
+    RETRY_CASE,
+    StoreFaults,
+    StoreTrial,
+)
 from labsupport.lessons.l20_replication.contract import Chain
 from labsupport.sim.scripted import Observer, Packet, StandIn
 from labsupport.sim.scripted_faults import Action
@@ -68,7 +75,7 @@ class Master(Observer):
 
     def _repeat(self) -> None:
         self._announce()
-        self.world.later(ANNOUNCE_INTERVAL_S, self._repeat)
+        self.clients.repeat(ANNOUNCE_INTERVAL_S, self._repeat)
 
 
 class ChainFaults(StoreFaults):
@@ -115,7 +122,7 @@ class ChainCheck(StoreTrial):
     """Run chains that begin with one to four of the learner's servers."""
 
     passed = "every result was linearizable and every command finished, while servers crashed and joined the chain"
-    weights: ClassVar[Mapping[str, int]] = {JOIN_CASE: 8, RANDOM_CASE: 16}
+    weights: ClassVar[Mapping[str, int]] = {JOIN_CASE: 8, RANDOM_CASE: 12}
 
     @situation("chains of one to four servers, without faults")
     def no_faults(self) -> None:
@@ -147,17 +154,9 @@ class ChainCheck(StoreTrial):
             show=self.since(request.called_s),
         )
 
-    @situation("a client retries, and old commands arrive again")
+    @situation(RETRY_CASE)
     def retries(self) -> None:
-        self.start()
-        self.complete("append")
-        self.complete("get")
-        with self.diagnosing("surplus", misconception="applies_twice"):
-            self.append_without_result()
-            self.finish()
-            self.duplicate(self.messages(NAMES, ["n1"]))
-            self.wait(0.1)
-            self.finish()
+        self.play_retries()
 
     @situation("an update is delayed on its way to the tail")
     def delayed_update(self) -> None:
@@ -339,6 +338,46 @@ class ChainCheck(StoreTrial):
         self.reorder()
         self.master.extend()
         self.crash_during_appends(self.random.choice(self.master.servers), self.random.randint(1, 2 * CRASH_POINTS))
+
+    @situation("a new tail joins an empty store")
+    def empty_join(self) -> None:
+        self.start(1, spares=1)
+        self.master.extend()
+        self.audit()
+
+    @situation("the tail waits for minutes for an update or for the state")
+    def long_absence(self) -> None:
+        for spares, running in ((0, "n1"), (1, "n2")):
+            self.start(2 - spares, spares=spares)
+            self.complete("append")
+            fault = self.block(["n1"], ["n2"])
+            self.master.extend()
+            self.attempt("append")
+            self.long_outage(running)
+            self.attempt("get")
+            self.world.lift(fault)
+            self.finish()
+
+    @situation("many updates are lost on their way to the tail")
+    def backlog(self) -> None:
+        self.client_names = NAMES + CROWD
+        self.start(2)
+        fault = self.block(["n1"], ["n2"])
+        requests = [self.clients.submit("append", client=client, retries=False) for client in CROWD]
+        self.wait(0.02)
+        self.world.lift(fault)
+        for request in requests:  # Each gets its own deadline, because the statement demands no throughput.
+            request.retries = True
+            self.is_answered(request)
+            self.require_result(request)
+        self.finish()
+
+    @situation(LATE_RETRY_CASE)
+    def late_retry(self) -> None:
+        self.play_late_retry()
+        for tail in ("n3", "n2"):  # Each server has its own session table.
+            self.remove(tail)
+            self.finish()
 
     @situation(RANDOM_CASE)
     def random_faults(self) -> None:

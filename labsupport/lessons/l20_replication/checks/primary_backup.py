@@ -12,8 +12,15 @@ from typing import ClassVar
 
 from labsupport.checks.run import situation
 from labsupport.checks.trial import names_of
-from labsupport.lessons.l20_replication.checks.clients import NAMES, Request
-from labsupport.lessons.l20_replication.checks.store_trial import DEADLINE_S, RANDOM_CASE, StoreFaults, StoreTrial
+from labsupport.lessons.l20_replication.checks.clients import Request
+from labsupport.lessons.l20_replication.checks.store_trial import (
+    DEADLINE_S,
+    LATE_RETRY_CASE,
+    RANDOM_CASE,
+    RETRY_CASE,
+    StoreFaults,
+    StoreTrial,
+)
 from labsupport.lessons.l20_replication.contract import View
 from labsupport.sim.scripted import BrokenInvariant, Observer, Packet, ScriptedWorld, StandIn
 from labsupport.sim.scripted_faults import Action, earlier_messages
@@ -122,7 +129,7 @@ class PrimaryBackupCheck(StoreTrial):
     """Run two to four of the learner's servers."""
 
     passed = "every result was linearizable and every command finished, despite failovers, partitions and duplicates"
-    weights: ClassVar[Mapping[str, int]] = {REORDERED_CASE: 3, BUSY_CASE: 3, RANDOM_CASE: 10}
+    weights: ClassVar[Mapping[str, int]] = {REORDERED_CASE: 3, BUSY_CASE: 3, RANDOM_CASE: 8}
 
     @situation("a primary serves alone, and then with a backup")
     def no_faults(self) -> None:
@@ -134,16 +141,9 @@ class PrimaryBackupCheck(StoreTrial):
         self.wait(0.5)
         self.finish()
 
-    @situation("a client retries, and old commands arrive again")
+    @situation(RETRY_CASE)
     def retries(self) -> None:
-        self.start()
-        self.complete("append")
-        self.complete("get")
-        with self.diagnosing("surplus", misconception="applies_twice"):
-            self.append_without_result()
-            self.finish()
-            self.duplicate(self.messages(NAMES, ["n1"]))
-            self.finish()
+        self.play_retries()
 
     @situation("the primary crashes, and a client retries at its successor")
     def failover(self) -> None:
@@ -157,8 +157,8 @@ class PrimaryBackupCheck(StoreTrial):
 
     @situation("the primary cannot reach the backup, and then crashes")
     def unreachable_backup(self) -> None:
-        self.start()
-        self.block(["n1"], ["n2", "n3"])
+        self.start(count=2)
+        self.block(["n1"], ["n2"])
         request = self.clients.submit("append")
         self.is_answered(request)
         request.retries = False
@@ -173,8 +173,10 @@ class PrimaryBackupCheck(StoreTrial):
         self.views.announce("n2", None)
         self.wait(0.12)
         self.complete("append")
+        self.complete("append", "y")
         with self.diagnosing("stale", server="n1", misconception="reads_locally"):
             self.duplicate(self.messages([VIEWS], ["n1"])[-1:])  # A view that has just arrived proves nothing.
+            self.clients.submit("get", "y", to="n1")  # The absence of a key can be stale too.
             self.is_answered(self.clients.submit("get", to="n1"), 1.5)
         self.finish()
 
@@ -218,7 +220,7 @@ class PrimaryBackupCheck(StoreTrial):
 
     @situation("the backup receives late duplicates, and is then promoted")
     def late_duplicates(self) -> None:
-        self.start()
+        self.start(count=2)
         self.complete("append")
         earlier = self.messages(["n1"], ["n2"])
         self.complete("append")
@@ -229,12 +231,13 @@ class PrimaryBackupCheck(StoreTrial):
 
     @situation("the primary restarts before the view changes")
     def quick_restart(self) -> None:
-        self.start()
+        self.start(count=2)
         self.complete("append")
-        self.world.reboot("n1")
-        self.wait(0.4)
-        with self.diagnosing("stale", server="n1", misconception="serves_after_restart"):
-            self.attempt("get", to="n1")
+        for _ in range(2):
+            self.world.reboot("n1")
+            self.wait(0.4)
+            with self.diagnosing("stale", server="n1", misconception="serves_after_restart"):
+                self.attempt("get", to="n1")
         self.change_view("n2", "n1")
         self.fail_over()
 
@@ -277,7 +280,7 @@ class PrimaryBackupCheck(StoreTrial):
 
     @situation("a server is the backup twice, and the primary misses the view in between")
     def backup_returns(self) -> None:
-        self.start()
+        self.start(count=2)
         self.complete("append")
         earlier = self.messages(["n2"], ["n1"])
         self.world.reboot("n2", 0.001)
@@ -324,7 +327,7 @@ class PrimaryBackupCheck(StoreTrial):
 
     @situation("old acknowledgements arrive while the backup is unreachable")
     def old_acknowledgements(self) -> None:
-        self.start()
+        self.start(count=2)
         self.complete("append")
         self.block(["n1"], ["n2"])
         self.attempt("append", wait_s=0.02)
@@ -380,6 +383,26 @@ class PrimaryBackupCheck(StoreTrial):
         self.wait(0.45)
         self.require_acknowledgement()
         self.fail_over()
+
+    @situation("the backup is unreachable for minutes, during a command or a state transfer")
+    def long_absence(self) -> None:
+        for backup in ("n2", None):
+            self.start(count=2, backup=backup)
+            self.complete("append")
+            fault = self.block(["n1"], ["n2"])
+            if backup is None:
+                self.views.announce("n1", "n2")
+                self.wait(0.25)
+            self.attempt("append")
+            self.long_outage(running="n1")
+            if not self.views.is_acknowledged:
+                self.world.lift(fault)
+                self.require_acknowledgement()
+            self.fail_over()
+
+    @situation(LATE_RETRY_CASE)
+    def late_retry(self) -> None:
+        self.play_late_retry()
 
     @situation(RANDOM_CASE)
     def random_faults(self) -> None:

@@ -8,6 +8,7 @@ a misconception for the one anomaly that this fault provokes. Random cases name 
 from __future__ import annotations
 
 import contextlib
+import functools
 import itertools
 import random
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -15,7 +16,7 @@ from typing import ClassVar, NoReturn
 
 from labsupport.checks.run import Named
 from labsupport.lessons.l20_replication.checks.appends import NotLinearizable
-from labsupport.lessons.l20_replication.checks.clients import NAMES, Clients, Request
+from labsupport.lessons.l20_replication.checks.clients import CROWD, NAMES, Clients, Request
 from labsupport.lessons.weighted_trial import WeightedTrial
 from labsupport.node.contract import Node
 from labsupport.node.faults import Link, Planned
@@ -31,7 +32,11 @@ POLL_INTERVAL_S = 0.02
 HOP_S = 0.003
 CLIENT_HOP_S = 0.001
 MAX_REPLAYED = 60
+ISOLATION_S = 25.0
+LONG_PAUSE_S = 600.0
 AIM = "a message between servers"
+RETRY_CASE = "a client retries, and old commands arrive again"
+LATE_RETRY_CASE = "a client retries after many other clients and a long outage"
 RANDOM_CASE = "random requests and faults, and then progress"
 
 
@@ -69,6 +74,7 @@ class StoreTrial(WeightedTrial):
     Attributes:
         context_s: How long before the operations in question the evidence begins.
         is_chaotic: Whether random faults are under way, during which clients may address the wrong server.
+        client_names: The clients of the next simulation.
     """
 
     makes = ScriptedWorld
@@ -76,15 +82,21 @@ class StoreTrial(WeightedTrial):
     link = constant_link(HOP_S)
     context_s: ClassVar[float] = 0.0
     is_chaotic = False
+    client_names = NAMES
     _diagnosis: tuple[str, str, Named] = ("", "", "")
 
     def route(self, request: Request) -> str:
         """Return the server to which a client sends its next attempt."""
         raise NotImplementedError
 
+    def start(self) -> None:
+        """Create a simulation with the usual servers, and wait until they are ready."""
+        raise NotImplementedError
+
     def create(self, nodes: Mapping[str, type[Node]], *plan: Planned) -> None:
         """Create the simulation and its clients."""
-        self.play(nodes, 0.0, *plan, clients=dict.fromkeys(NAMES, StandIn), client_link=constant_link(CLIENT_HOP_S))
+        clients = dict.fromkeys(self.client_names, StandIn)
+        self.play(nodes, 0.0, *plan, clients=clients, client_link=constant_link(CLIENT_HOP_S))
         self.clients = Clients(self.world, self.route)
 
     # Waiting
@@ -110,9 +122,9 @@ class StoreTrial(WeightedTrial):
         self.is_answered(request, wait_s)
         return request
 
-    def complete(self, op: str, key: str = "x", *, to: str = "") -> Request:
+    def complete(self, op: str, key: str = "x", *, to: str = "", client: str = "") -> Request:
         """Send a command, and require its result."""
-        request = self.clients.submit(op, key, to=to)
+        request = self.clients.submit(op, key, to=to, client=client)
         self.is_answered(request)
         self.require_result(request)
         return request
@@ -149,7 +161,7 @@ class StoreTrial(WeightedTrial):
 
     def start_workload(self, duration_s: float) -> None:
         """Schedule random requests. The seed chooses the keys, the letters, the concurrency and the share of gets."""
-        keys = "xyz"[: self.random.choice((1, 1, 2, 3))]
+        keys = ("x", "", "y")[: self.random.choice((1, 1, 2, 3))]
         concurrency = self.random.randint(2, 5)
         get_share = self.random.choice((0.25, 0.5, 0.75))
         if self.random.random() < 0.3:
@@ -163,6 +175,31 @@ class StoreTrial(WeightedTrial):
         while at_s < duration_s:
             self.world.later(at_s, submit)
             at_s += self.random.uniform(0.0, self.random.choice((0.004, 0.2)))
+
+    # Shared cases
+
+    def play_retries(self) -> None:
+        """Retry an append whose result was lost, and then deliver all earlier commands again."""
+        self.start()
+        self.complete("append")
+        self.complete("get")
+        with self.diagnosing("surplus", misconception="applies_twice"):
+            self.append_without_result()
+            self.finish()
+            self.duplicate(self.messages(NAMES, self.world.servers))
+            self.wait(0.1)  # A duplicate append may have to pass several servers before a get can see it.
+            self.finish()
+
+    def play_late_retry(self) -> None:
+        """Retry an append that a session table with a size limit or an expiry time has forgotten."""
+        self.client_names = NAMES + CROWD
+        self.start()
+        self.append_without_result()
+        for client in CROWD:
+            self.complete("append", "y", client=client)
+        self.long_outage()
+        self.complete("append", "y")
+        self.finish()
 
     # Faults
 
@@ -186,6 +223,22 @@ class StoreTrial(WeightedTrial):
         return self.world.interfere(
             description="reorders messages", selects=lambda packet: True, link=Link(delay_ms=8.0)
         )
+
+    def long_outage(self, running: str = "") -> None:
+        """Outlast the servers' timeouts by pausing them, which costs no events.
+
+        The server `running` first runs in isolation, so that it also exceeds a limit on its number of attempts.
+        """
+        servers = [name for name in self.world.servers if self.world.hosts[name].kind is not StandIn]
+        self.clients.quiet_until_s = self.world.now_s + LONG_PAUSE_S
+        fault = self.world.drop(what="all messages between servers", selects=lambda packet: True)
+        for server in servers:
+            self.world.later(ISOLATION_S if server == running else 0.0, functools.partial(self.world.pause, server))
+        self.wait(LONG_PAUSE_S)
+        self.world.lift(fault)
+        for server in servers:
+            self.world.resume(server)
+        self.wait(0.3)
 
     def run_chaos(self, injector: StoreFaults, own_faults: Mapping[str, int], duration_s: float) -> None:
         """Run a random workload under a random selection of faults, and then end the faults."""

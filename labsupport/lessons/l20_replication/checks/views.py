@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import ClassVar, NoReturn
 
 from labsupport.checks.run import situation
@@ -20,6 +20,8 @@ from labsupport.sim.swarm import some_of
 CLIENT = "client"
 PING_INTERVAL_S = 0.1
 SETTLE_S = 1.5  # This covers the timeout and the deadline of the change that follows.
+OUTAGE_S = 65.0
+MANY_SERVERS = 40
 RANDOM_CASE = "random silences, restarts, slow acknowledgements and late pings"
 FAULTS = {"silence": 5, "restart": 2, "withhold": 2, "replay": 3}
 
@@ -41,7 +43,8 @@ class ViewCheck(WeightedTrial):
     makes = ScriptedWorld
     world: ScriptedWorld
     tests_restart = False
-    weights: ClassVar[Mapping[str, int]] = {RANDOM_CASE: 8}
+    quiet_until_s = 0.0
+    weights: ClassVar[Mapping[str, int]] = {RANDOM_CASE: 7}
 
     @situation("servers start one after another, and lose a few pings")
     def first_views(self) -> None:
@@ -72,7 +75,10 @@ class ViewCheck(WeightedTrial):
         self.start()
         self.servers["n1"].acknowledges = False
         self.silence("n2")
-        self.silence("n1")
+        self.servers["n1"].is_silent = True
+        self.wait()
+        self.long_outage()
+        self.servers["n1"].is_silent = False
         self.wait(0.3)
         self.silence("n3")
         self.servers["n1"] = Pinger(incarnation=2, is_silent=False)
@@ -110,7 +116,9 @@ class ViewCheck(WeightedTrial):
         self.replay_pings("n2")
         self.wait(0.3)
         self.servers["n2"].is_silent = True
-        for _ in range(8):
+        for number in range(10):
+            if number == 8:
+                self.long_outage()
             self.world.send("n2", VIEWS, ViewPing(incarnation=1, acked=0))
             self.wait(0.2)
         self.servers["n2"].is_silent = False
@@ -118,6 +126,16 @@ class ViewCheck(WeightedTrial):
         self.servers["n1"].is_silent = True
         self.world.send("n1", VIEWS, ViewPing(incarnation=1, acked=0))
         self.wait()
+
+    @situation("many spares ping once, and only the last one stays")
+    def many_servers(self) -> None:
+        visitors = names_of(MANY_SERVERS)[2:]
+        self.start(count=2, visitors=visitors)
+        for name in visitors:
+            self.world.send(name, VIEWS, ViewPing(incarnation=1, acked=0))
+        self.servers[visitors[-1]] = Pinger(is_silent=False)
+        self.tick(visitors[-1])
+        self.silence("n2", duration_s=2 * SETTLE_S)
 
     @situation(RANDOM_CASE)
     def random_faults(self) -> None:
@@ -140,14 +158,14 @@ class ViewCheck(WeightedTrial):
             self.wait(self.random.uniform(0.0, 0.8))
         self.wait()
 
-    def start(self, count: int = 3, *, in_order: bool = True) -> None:
-        """Start the servers. With `in_order`, n1 becomes the primary and n2 the backup."""
+    def start(self, count: int = 3, *, in_order: bool = True, visitors: Sequence[str] = ()) -> None:
+        """Start the servers. With `in_order`, n1 becomes the primary and n2 the backup. `visitors` stay silent."""
         self.servers = {name: Pinger() for name in names_of(count)}
-        clients = dict.fromkeys([*self.servers, CLIENT], StandIn)
+        clients = dict.fromkeys([*self.servers, *visitors, CLIENT], StandIn)
         self.play([VIEWS], 0.0, clients=clients, client_link=constant_link(CLIENT_HOP_S))
         self.rules = ViewRules(self.world)
         self.world.observers.append(self.rules)
-        for name in clients:
+        for name in (*self.servers, CLIENT):
             self.world.later(self.random.uniform(0.0, PING_INTERVAL_S), functools.partial(self.tick, name))
         self.wait(0.2)
         for server in self.servers.values():
@@ -162,7 +180,14 @@ class ViewCheck(WeightedTrial):
             self.world.send(name, VIEWS, ViewPing(server.incarnation, server.acked))
             if server.acknowledges:
                 server.acked = self.rules.view.number
-        self.world.later(PING_INTERVAL_S, functools.partial(self.tick, name))
+        delay_s = PING_INTERVAL_S + (OUTAGE_S if self.world.now_s < self.quiet_until_s else 0.0)
+        self.world.later(delay_s, functools.partial(self.tick, name))
+
+    def long_outage(self) -> None:
+        """Lose all requests for long enough that a service with a second, longer timeout acts on it."""
+        self.world.remark(f"loses all requests for {OUTAGE_S:g} s")
+        self.quiet_until_s = self.world.now_s + OUTAGE_S
+        self.wait(OUTAGE_S + 0.5)
 
     def wait(self, duration_s: float = SETTLE_S) -> None:
         self.go_on(self.world.now_s + duration_s)
