@@ -22,8 +22,9 @@ class ViewService(Node):
         if message.incarnation >= self.incarnations.get(sender, 0):
             self.incarnations[sender] = message.incarnation
             self.last_ping[sender] = ctx.now()
-            if sender == self.view.primary and self.holds_role(sender, ctx):
-                self.acked = max(self.acked, message.acked)
+            is_primary = sender == self.view.primary and self.holds_role(sender, ctx)
+            if is_primary and message.acked == self.view.number:
+                self.acked = message.acked
             self.update_view(sender, ctx)
         ctx.reply(message, self.view)
 
@@ -109,6 +110,8 @@ class StoreServer(Node):
             self.replicate(ctx)
 
     def on_command(self, message, sender, ctx):
+        if message.op not in ("get", "append"):
+            return  # A command that the backup cannot apply would block the queue.
         if self.view.primary == ctx.me and message not in self.queue:
             self.queue.append(message)
             if len(self.queue) == 1:
@@ -290,6 +293,8 @@ class Origin(Node):
         ctx.reply(message, Fill(self.data.get(message.key, ""), lease_s))
 
     async def on_command(self, message, sender, ctx):
+        if message.op != "append":
+            return
         self.writers[message.key] += 1
         await ctx.sleep(max(0.0, self.grace_ends - ctx.now()))
         holders = self.leases.get(message.key, {})
@@ -319,6 +324,8 @@ class Cache(Node):
         self.invalidations = Counter()
 
     async def on_command(self, message, sender, ctx):
+        if message.op != "get":
+            return
         key = message.key
         value, expires = self.entries.get(key, (None, None))
         if value is None or ctx.now() >= expires:
