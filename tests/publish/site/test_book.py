@@ -122,7 +122,7 @@ def test_search_works_on_a_phone(open_page):
 
 @pytest.mark.long
 def test_the_theme_switch_also_changes_the_diagrams(open_page):
-    page = open_page("", color_scheme="light")
+    page = open_page(START, color_scheme="light")
     expect(page.locator("body")).to_have_attribute("data-jp-theme-light", "true")
     page.locator(".theme-toggle:visible").click()
     expect(page.locator("body")).to_have_attribute("data-jp-theme-light", "false")
