@@ -22,6 +22,8 @@ from labsupport.publish.site.lite import course_wheel, runtime, wording
 
 KERNEL_LOCK = Path(__file__).with_name("kernel.txt")
 PAGE_SCRIPTS = ("lesson_update.js", "guide.js")
+# Without a GPU, drawing a smooth spinner takes processor time from the very kernel that it waits for.
+PAGE_STYLE = "<style>.jp-KernelStatus-spinner { animation-timing-function: steps(3) !important; }</style>"
 KERNEL_PLUGIN = "@jupyterlite/pyodide-kernel-extension:kernel"
 KERNELSPEC = {"name": "python", "display_name": "Python (Pyodide)", "language": "python"}
 AUTOSAVE_INTERVAL_S = 5  # The default is two minutes, which would lose the latest work on a reload.
@@ -90,7 +92,7 @@ def _add_page_scripts(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]]
         shutil.copy(Path(__file__).with_name(name), out)
     page = out / "lab" / "index.html"
     scripts = "".join(f'<script type="module" src="../{name}"></script>' for name in PAGE_SCRIPTS)
-    page.write_text(page.read_text("utf-8").replace("</head>", f"{scripts}</head>", 1), "utf-8")
+    page.write_text(page.read_text("utf-8").replace("</head>", f"{PAGE_STYLE}{scripts}</head>", 1), "utf-8")
 
 
 def _configuration(site_packages: str) -> dict[str, Any]:
