@@ -160,13 +160,15 @@ class CausalityMonitor(Monitor):
                 )
             if text not in self._delivered_s[node]:
                 ready_s = self._ready_s(node, post)
+                # The monitor cannot tell which message carries the empty text, or whether any does.
+                cause = f"{post.origin} published it and {node}" if ready_s is None else "it received it and"
                 raise BrokenRequirement(
-                    f"{node} never delivered {text!r}, although it received it and delivered all its predecessors",
+                    f"{node} never delivered {text!r}, although {cause} delivered all its predecessors",
                     misconception={
                         "own_post_not_delivered": node == post.origin,
                         "left_in_queue": ready_s is not None and ready_s > post.arrived_s[node],
                     },
-                    nodes=[node],
+                    nodes=[node, post.origin] if ready_s is None else [node],
                 )
 
 
@@ -249,13 +251,14 @@ class BroadcastCheck(MonitoredTrial):
 
     @situation("a post is delayed for weeks, and a long conversation depends on it")
     def long_delay(self) -> None:
-        self.start(3, posts=80)
+        # Post 11 of n1 and post 1 of n11 wait together, so a key that joins the name and the number is ambiguous.
+        self.start(("n1", "n11", "n3"), posts=80)
         self.hold_next_post("n3")
-        self.publish("n1", "n1", "n1", "n2")
+        self.publish("n1", "n1", "n1", "n11")
         self.wait_long(LONGEST_DELAY_S, effort=4000)
-        self.publish("n2", "n3")  # A node may expire its state only when a message arrives.
+        self.publish("n11", "n3")  # A node may expire its state only when a message arrives.
         for _ in self.affordable_steps(35, effort=3000):
-            self.publish("n1", "n2", gap_s=PROMPT_S)
+            self.publish("n1", "n11", gap_s=PROMPT_S)
         self.finish()
 
     @situation(SEARCH)

@@ -348,6 +348,23 @@ class CommitWaitCheck(MonitoredTrial):
             self.read("n1", ahead_ms=4)
         self.finish()
 
+    @situation("a forward clock step lets a read or a retry overtake a waiting write, and the shard crashes")
+    def overtaken_wait(self) -> None:
+        for field in ("timestamp", "value"):
+            self.start(50)
+            crash = CrashAfterReply(self.world, field)
+            self.set_clock("n1", SLOW)
+            self.write("n1")
+            self.set_clock("n1", FAST)
+            self.wait(0.02)
+            if field == "value":
+                self.read("n1", ahead_ms=-5)
+            else:
+                self.retry(self.monitor.writes["w1"])
+            self.settle()
+            crash.is_armed = False
+            self.finish()
+
     @situation(SEARCH)
     def search(self) -> None:
         random = self.random

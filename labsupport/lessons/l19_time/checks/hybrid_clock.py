@@ -45,6 +45,7 @@ class ClockMonitor(RequestMonitor):
         self._interrupted: set[str] = set()  # These nodes may have saved a timestamp that they never sent.
         # A node may use any reading between a request and its reply. This holds those readings, by message number.
         self._readings_ms: dict[int, list[float]] = {}
+        self._rejecting: set[str] = set()  # These nodes have rejected a request since their last timestamp.
         self._rejected_ms: set[int] = set()
         self._highest_ms = 0.0
 
@@ -83,6 +84,7 @@ class ClockMonitor(RequestMonitor):
             if (code := reply.fields.get("code")) != ERROR_CODE:
                 raise BrokenRequirement(f"{node} replied with the error code {code!r} instead of 22", nodes=[node])
             self._rejected_ms.add(after[0])
+            self._rejecting.add(node)
             return
         if after[0] > max(readings_ms) + MAX_OFFSET_MS + ROUNDING_MS:
             timestamp = reply.fields.get("timestamp")
@@ -101,6 +103,7 @@ class ClockMonitor(RequestMonitor):
         self.previous[node] = timestamp
         self._restarted.discard(node)
         self._interrupted.discard(node)
+        self._rejecting.discard(node)
         self.issued.append(timestamp)
 
     def _require_physical_time(self, node: str, timestamp: list[int], reading_ms: float) -> None:
@@ -139,9 +142,11 @@ class ClockMonitor(RequestMonitor):
         may_have_unsent = node in self._interrupted or (node in self._restarted and self._has_open_request(node))
         highest_counter = 1 if node in self._restarted else 0  # The restart itself may count as an event.
         if timestamp[1] > highest_counter and timestamp[0] > max(previous[0], after[0]) and not may_have_unsent:
+            rejection = ". The request that it rejected in between does not count" if node in self._rejecting else ""
             raise BrokenRequirement(
-                f"{node} issued {timestamp} after {max(previous, after)}: millis advanced, but the counter is not 0",
-                misconception="counter_not_reset",
+                f"{node} issued {timestamp} after {max(previous, after)}: millis advanced, but the counter is not 0"
+                + rejection,
+                misconception={"counter_not_reset": not rejection},
                 nodes=[node],
             )
 
@@ -230,6 +235,21 @@ class HybridClockCheck(MonitoredTrial):
             if self.monitor.pending or random.random() < 0.3:
                 self.wait_for_startup()
         self.finish()
+
+    @situation("a node rejects a request between two clock steps, also after a restart")
+    def rejection_between_steps(self) -> None:
+        for restarts in (False, True):
+            self.start(MAX_ERROR_S)
+            self.stamp("n1", times=3)
+            self.set_clock("n1", -MAX_ERROR_S)
+            if restarts:
+                self.world.reboot("n1", 0.001)
+            self.wait(0.3)
+            self.set_clock("n1", MAX_ERROR_S)
+            self.stamp("n1", after=[DISTANT_LEAD_MS, 0])
+            self.set_clock("n1", -MAX_ERROR_S)
+            self.stamp("n1")
+            self.finish()
 
     @situation(SEARCH)
     def search(self) -> None:

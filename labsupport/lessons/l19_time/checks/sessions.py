@@ -327,6 +327,19 @@ class SessionsCheck(MonitoredTrial):
             for user in reversed(USERS):
                 self.operate(user, action, at="r2")
 
+    @situation("a replica fails during a write, and the other one has only what the session needs")
+    def older_survivor(self) -> None:
+        for wire_type in ("insert", "inserted"):
+            self.start(2)
+            self.operate("ann", "write", at="r1")
+            self.replicas.sync("r1", "r2")
+            self.operate("bob", "write", at="r1")
+            self.replicas.fail_at_each(wire_type)
+            self.begin(self.sessions["ann"], "write", TOPICS[0], self.replicas.names)
+            self.wait(0.5)
+            self.replicas.reach_only("r2")
+            self.must_serve()
+
     @situation(SEARCH)
     def search(self) -> None:
         random = self.random
