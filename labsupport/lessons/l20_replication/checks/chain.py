@@ -379,6 +379,19 @@ class ChainCheck(StoreTrial):
             self.remove(tail)
             self.finish()
 
+    @situation("a removed server's messages arrive before its replacement has caught up")
+    def former_successor(self) -> None:
+        for spares in (0, 1):  # The new successor n3 is the tail already, or it joins.
+            self.start(3 - spares, spares=spares)
+            fault = self.block(["n1", "n2"], ["n3"])
+            self.attempt("append")
+            self.remove("n2")
+            self.master.extend()
+            self.wait(0.02)
+            self.duplicate(self.messages(["n2"], ["n1"]))
+            self.world.lift(fault)
+            self.finish()
+
     @situation(RANDOM_CASE)
     def random_faults(self) -> None:
         self.start(self.random.randint(1, 4), spares=2, settle_s=0.02)

@@ -327,13 +327,16 @@ class PrimaryBackupCheck(StoreTrial):
 
     @situation("old acknowledgements arrive while the backup is unreachable")
     def old_acknowledgements(self) -> None:
-        self.start(count=2)
-        self.complete("append")
-        self.block(["n1"], ["n2"])
-        self.attempt("append", wait_s=0.02)
-        self.duplicate(self.messages(["n2"], ["n1"]))
-        self.wait(0.02)
-        self.fail_over()
+        for later_backups in ((), (None, "n2")):  # A later view with the same members may reuse the commands' numbers.
+            self.start(count=2)
+            self.complete("append")
+            for backup in later_backups:
+                self.change_view("n1", backup)
+            self.block(["n1"], ["n2"])
+            self.attempt("append", wait_s=0.02)
+            self.duplicate(self.messages(["n2"], ["n1"]))
+            self.wait(0.02)
+            self.fail_over()
 
     @situation("messages between the primary and the backup are lost in one direction")
     def one_way_loss(self) -> None:

@@ -46,6 +46,7 @@ class ViewRules(Observer):
         self.world = world
         self.view = View(0, None, None, {})
         self._is_acknowledged = False
+        self._must_honor_acknowledgement = False  # A service may ignore the pings of a replaced incarnation.
         self._latest: dict[str, int] = {}
         self._incarnations: dict[tuple[str | None, int | None], Incarnation] = {}
         self._unanswered: Packet | None = None
@@ -64,6 +65,10 @@ class ViewRules(Observer):
     def _record_ping(self, server: str, incarnation: int, acked: int) -> None:
         now_s = self.world.now_s
         latest = self._latest.setdefault(server, incarnation)
+        view = self.view
+        if (server, incarnation, acked) == (view.primary, view.incarnations.get(server), view.number):
+            self._is_acknowledged = True
+            self._must_honor_acknowledgement |= incarnation >= latest
         if incarnation < latest:
             return
         if incarnation > latest:
@@ -73,9 +78,6 @@ class ViewRules(Observer):
         if now_s - record.pinged_s > MIN_TIMEOUT_S:
             record.silent_until_s = now_s
         record.pinged_s = now_s
-        view = self.view
-        if (server, incarnation, acked) == (view.primary, view.incarnations.get(server), view.number):
-            self._is_acknowledged = True
 
     def sent(self, packet: Packet) -> None:
         if packet.receiver == VIEWS:
@@ -87,6 +89,7 @@ class ViewRules(Observer):
             self._judge_change(self.view, view)
             self.view = view
             self._is_acknowledged = False
+            self._must_honor_acknowledgement = False
             self._due = ("", 0.0)
         self._require_progress()
         self._replied_s = self.world.now_s
@@ -145,7 +148,7 @@ class ViewRules(Observer):
             if view.backup is None:
                 return "" if all(map(self._may_have_failed, self._spares())) else "a spare was available"
             return "" if self._may_be_alive(backup) else "its backup had failed"
-        if self._is_acknowledged and not self._may_be_alive(primary) and not self._may_have_failed(backup):
+        if self._must_honor_acknowledgement and not self._may_be_alive(primary) and not self._may_have_failed(backup):
             return "its primary had acknowledged it and failed"
         return ""
 

@@ -137,6 +137,17 @@ class ViewCheck(WeightedTrial):
         self.tick(visitors[-1])
         self.silence("n2", duration_s=2 * SETTLE_S)
 
+    @situation("the primary's acknowledgement arrives after it has restarted")
+    def late_acknowledgement(self) -> None:
+        self.start()
+        self.servers["n1"].acknowledges = False
+        self.silence("n2")
+        self.wait(0.5)  # The service may fill the vacancy in a second change.
+        self.restart("n1")
+        self.wait(0.3)
+        self.world.send("n1", VIEWS, ViewPing(incarnation=1, acked=self.rules.view.number))
+        self.wait()
+
     @situation(RANDOM_CASE)
     def random_faults(self) -> None:
         self.start(count=self.random.randint(2, 5), in_order=False)
