@@ -87,7 +87,7 @@ def test_a_benchmark_loads_without_the_optional_packages(name):
     """A fresh copy of the course has no optional packages, so a benchmark must not import them when it is loaded."""
     extras = environment.extras()
     optional = {
-        re.split(r"[\[=]", requirement)[0] for extra in extras.keys() - {"dev"} for requirement in extras[extra]
+        re.split(r"[^\w.-]", requirement)[0] for extra in extras.keys() - {"dev"} for requirement in extras[extra]
     }
     modules = [module for module, owners in packages_distributions().items() if optional.issuperset(owners)]
     assert {"boto3", "cassandra", "confluent_kafka", "pyspark"} <= set(modules)
