@@ -178,6 +178,7 @@ class BroadcastCheck(MonitoredTrial):
     passed = "every node delivered every post once, in causal order and without needless waiting"
     weights: ClassVar = {SEARCH: 20}
     monitor: CausalityMonitor
+    texts: list[str]
 
     @situation("the nodes publish in turn on a healthy network")
     def healthy(self) -> None:

@@ -201,6 +201,7 @@ class CommitWaitCheck(MonitoredTrial):
     passed = "timestamp order agreed with real time, and every read was a stable snapshot, despite clock errors"
     weights: ClassVar = {SEARCH: 18}
     monitor: TrueTimeMonitor
+    unusual_ids: list[str]
 
     @situation("shards with fast and slow clocks commit in turn")
     def fast_and_slow(self) -> None:
@@ -433,7 +434,7 @@ class CommitWaitCheck(MonitoredTrial):
             self.world.hosts[shard].disk["clock_bound_ms"] = bound_ms
         self.monitor = TrueTimeMonitor(self.world, max(bounds_ms))
         self.write_count = 0
-        self.unusual_ids: list[str] = []
+        self.unusual_ids = []
         self.used_timestamps: list[int] = []
         self.burst_end_ms = 0.0
         self.wait(STARTUP_S + 0.1003)

@@ -194,6 +194,7 @@ class SessionsCheck(MonitoredTrial):
     passed = "every session had all four guarantees, and was served whenever a reachable replica was recent enough"
     weights: ClassVar = {SEARCH: 12}
     monitor: SessionMonitor
+    unusual_comments: list[str]
 
     @situation("a session writes, and then reads near a lagging replica")
     def reads_own_write(self) -> None:
@@ -422,7 +423,7 @@ class SessionsCheck(MonitoredTrial):
         self.monitor = SessionMonitor(self.world, self.replicas)
         self.sessions = {name: Session(name) for name in USERS[:users]}
         self.comments = 0
-        self.unusual_comments: list[str] = []
+        self.unusual_comments = []
         self.switch_probability = 1.0
         self.wait(0.01)
 
