@@ -10,7 +10,7 @@ from labsupport import locations
 from labsupport.browser import lesson_update
 from labsupport.publish import release
 from labsupport.publish.site import lite
-from tests.publish.site.lite_notebook import LiteNotebook
+from tests.publish.site.lite_notebook import POLL_INTERVAL_MS, LiteNotebook
 
 NAME = "00_start_here.ipynb"
 ANSWER = 'greeting = "héllo 🙂 \\n"  # My answer'
@@ -50,7 +50,10 @@ def test_a_stored_lesson_is_backed_up_and_updated_when_it_is_opened(site, open_p
     page.evaluate(f"model => {CONTENTS}.save('{NAME}', model)", model)
 
     page.locator(".jp-DirListing-item", has_text=NAME).dblclick()
-    expect(page.get_by_text("has been updated; kept 1 answer")).to_be_visible(timeout=START_TIMEOUT_MS)
+    # A failing `expect` inspects the whole lesson at each attempt, which would slow the kernel's start.
+    has_result = "document.querySelector('.jp-Notification-Toast-success, .jp-Notification-Toast-error')"
+    page.wait_for_function(has_result, polling=POLL_INTERVAL_MS, timeout=START_TIMEOUT_MS)
+    expect(page.get_by_text("has been updated; kept 1 answer")).to_be_visible()
 
     def stored(path):
         return page.evaluate(f"path => {CONTENTS}.get(path, {{content: true}})", path)["content"]
