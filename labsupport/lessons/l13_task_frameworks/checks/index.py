@@ -12,13 +12,16 @@ import json
 import os
 import pathlib
 from collections import Counter
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from labsupport.checks.child import ChildEnded, Tell
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.errors import ServiceError
 from labsupport.services.spark import LOGGING, SESSION, Spark, java_settings, launch_driver, variables
+
+if TYPE_CHECKING:
+    from pyspark import SparkContext
 
 TOP_K = (3, 4)  # The index keeps this many pages per word, for the first and the second dataset.
 PARTS = (4, 8)  # The two datasets have this many partitions.
@@ -68,16 +71,35 @@ class IndexResult:
     driver_bytes: int = 0
 
 
+def start_context(java: str, directory: pathlib.Path) -> SparkContext:
+    """Start a local Spark, also as the user without a name and a home that the grader uses if it cannot isolate.
+
+    Raises:
+        ServiceError: Spark does not start, which is not the fault of the answer.
+    """
+    from py4j.protocol import Py4JError
+    from pyspark import SparkConf, SparkContext
+
+    (directory / "log4j2.properties").write_text(LOGGING.replace("LEVEL", "off"))
+    os.environ.update(variables(java, directory), SPARK_CONF_DIR=str(directory))
+    settings = {**SETTINGS, **java_settings(directory), "spark.eventLog.dir": directory.as_uri()}
+    settings["spark.driver.extraJavaOptions"] += f' -Duser.home="{directory}"'
+    launch_driver(settings, directory / "log")
+    jvm: Any = SparkContext._jvm
+    try:
+        users = jvm.org.apache.hadoop.security.UserGroupInformation
+        users.setLoginUser(users.createRemoteUser("answer"))
+        return SparkContext(conf=SparkConf().setAll(list(settings.items())))
+    except Py4JError as error:
+        raise ServiceError("Spark did not start.", cause=str(error).partition("\n\tat ")[0]) from error
+
+
 def run_index(given: Any, tell: Tell, java: str, cases: list[list[list[str]]]) -> list[dict[str, Any]]:
     """Run the learner's function on each dataset in the child process, and return the fields of each `IndexResult`."""
-    from pyspark import RDD, SparkConf, SparkContext
+    from pyspark import RDD
 
     here = pathlib.Path.cwd()
-    (here / "log4j2.properties").write_text(LOGGING.replace("LEVEL", "off"))
-    os.environ.update(variables(java, here), SPARK_CONF_DIR=str(here))
-    settings = {**SETTINGS, **java_settings(here), "spark.eventLog.dir": here.as_uri()}
-    launch_driver(settings, here / "log")
-    context = SparkContext(conf=SparkConf().setAll(list(settings.items())))
+    context = start_context(java, here)
     results = []
     for number, lines in enumerate(cases):
         context.setJobGroup(str(number), "")
