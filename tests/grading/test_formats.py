@@ -2,7 +2,7 @@
 
 The folders tests/releases/results_format_N were written by the `grade` commands of 6e69fdb (format 1, with
 ``--changes table.csv``), 998f4f2 (format 2) and aa70063 (format 3). The submissions are those releases' notebooks
-without their text cells.
+without their text cells. Release 090d672 wrote format 4 in two runs, and that folder contains its submissions.
 """
 
 from __future__ import annotations
@@ -89,6 +89,21 @@ def test_an_old_verdict_is_replaced_on_request_and_the_changed_mark_is_reported(
     assert "earn more than when you added 1.5 points" in regraded(tmp_path).printed
     assert run(tmp_path, {}, changes=HEADER, modules=MODULES).points["ben"] == 5
     assert ("add --regrade" in done.printed) == (flags != ["--regrade"])
+
+
+def test_a_term_of_format_4_keeps_its_marks_decisions_and_history_and_takes_new_work(tmp_path):
+    shutil.copytree(RELEASES / "results_format_4", tmp_path, dirs_exist_ok=True)
+    files = contents((tmp_path / "results").rename(tmp_path / "out"))
+    before = grades(tmp_path)
+    for _ in range(2):
+        done = run(tmp_path, {}, place=None, modules=MODULES)
+        assert done.status == 0 and "No mark has changed." in done.printed
+        for key in ("seed", "learners", "totals"):
+            assert grades(tmp_path)[key] == before[key]
+    for name in ("changes.csv", "history.csv", "canvas_week-01.csv"):
+        assert (done.out / name).read_bytes() == files[name]
+    done = run(tmp_path, {f"colecy_103_9004_{FIRST}": RIGHT}, modules=MODULES)
+    assert done.canvas("canvas_week-01.csv") == {"101": "5.00", "102": "3.90", "103": "5.00", "104": "EX"}
 
 
 def test_verdicts_survive_an_update_of_the_course_until_they_are_regraded(tmp_path, monkeypatch):

@@ -1,6 +1,7 @@
-"""The solved notebooks of releases 998f4f2 and aa70063 still run against the current package and keep their marks.
+"""The solved notebooks of the releases since 998f4f2 still run against the current package and keep their marks.
 
 The files in the folders of those names are copies from the releases. Never edit them: they stand for learners' work.
+A folder omits what an earlier one holds: unchanged files, case titles and misconception IDs.
 """
 
 from __future__ import annotations
@@ -19,11 +20,12 @@ from tests.releases.fingerprints import released_runs
 from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
 
 FOLDER = pathlib.Path(__file__).parent
-TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264}
-NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted((FOLDER / release).glob("*.ipynb"))]
+TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264, "090d672": 306}
+NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted((FOLDER / release).glob("[0-9]*.ipynb"))]
+PRIMER = FOLDER / "090d672" / "primer.ipynb"
 
 every_release = pytest.mark.parametrize("release", TOTAL_POINTS)
-every_notebook = pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: f"{path.parent.name}/{path.stem}")
+every_notebook = pytest.mark.parametrize("path", [*NOTEBOOKS, PRIMER], ids=lambda path: f"{path.parent.name}/{path.stem}")
 
 
 def recorded(release, name):
@@ -42,11 +44,12 @@ def test_every_exercise_of_the_release_is_worth_the_same_points(release):
     points = recorded(release, "points")
     assert {exercise: catalogue.find(exercise).points for exercise in points} == points
     assert sum(points.values()) == TOTAL_POINTS[release]
-    assert {exercise[:2] for exercise in points} == {path.name[:2] for path in (FOLDER / release).glob("*.ipynb")}
+    assert {exercise[:2] for exercise in points} == {path.name[:2] for path in (FOLDER / release).glob("[0-9]*.ipynb")}
 
 
-def test_every_released_misconception_id_still_exists():
-    for exercise, names in recorded("aa70063", "misconceptions").items():
+@pytest.mark.parametrize("release", ["aa70063", "090d672"])
+def test_every_released_misconception_id_still_exists(release):
+    for exercise, names in recorded(release, "misconceptions").items():
         assert set(names) <= set(catalogue.find(exercise).misconceptions), exercise
 
 
@@ -68,7 +71,7 @@ def test_the_similarity_search_knows_the_code_that_the_release_gave_out():
     assert json.loads(similarity.RELEASED_RUNS.read_text("utf-8")) == released_runs()
 
 
-@each_notebook(NOTEBOOKS, by_default=("998f4f2/02", "998f4f2/10", "aa70063/00"))
+@each_notebook([*NOTEBOOKS, PRIMER], by_default=("998f4f2/02", "998f4f2/10", "aa70063/00"))
 @pytest.mark.usefixtures("scratch")
 def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []
