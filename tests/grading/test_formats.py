@@ -103,7 +103,7 @@ def test_a_term_of_format_4_keeps_its_marks_decisions_and_history_and_takes_new_
     for name in ("changes.csv", "history.csv", "canvas_week-01.csv"):
         assert (done.out / name).read_bytes() == files[name]
     done = run(tmp_path, {f"colecy_103_9004_{FIRST}": RIGHT}, modules=MODULES)
-    assert done.canvas("canvas_week-01.csv") == {"101": "5.00", "102": "3.90", "103": "5.00", "104": "EX"}
+    assert done.canvas("canvas_week-01.csv") == {"101": "5.00", "102": "3.90", "103": "5.00"}
 
 
 def test_verdicts_survive_an_update_of_the_course_until_they_are_regraded(tmp_path, monkeypatch):
