@@ -339,5 +339,11 @@ def _release_shared_memory(data: Path) -> None:
     key, segment_id = map(int, words)
     libc = ctypes.CDLL(None)
     # A released segment has no key, so this test also protects another program's segment that has reused the ID.
-    if libc.shmget(ctypes.c_int(key), ctypes.c_size_t(0), 0) == segment_id:
-        libc.shmctl(segment_id, IPC_RMID, None)
+    if libc.shmget(ctypes.c_int(key), ctypes.c_size_t(0), 0) != segment_id:
+        return
+    if libc.shmctl(segment_id, IPC_RMID, None) != 0:
+        # In a container, root lacks CAP_SYS_ADMIN, so only the segment's owner may remove it.
+        with contextlib.suppress(OSError):
+            subprocess.run(
+                ["ipcrm", "-m", str(segment_id)], capture_output=True, **server_user.ServerUser().popen_options
+            )
