@@ -18,6 +18,7 @@ from labsupport.checks.child.process import POLL_INTERVAL_S
 from labsupport.checks.screening import Screening
 
 Runs = list[tuple[str, int]]  # Each run is the title of a test case and a seed.
+CHILD_MEMORY_MB = 200  # The memory to allow for each child process that simulates runs.
 
 
 class Search:

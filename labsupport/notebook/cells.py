@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import math
 import os
-import random
 import reprlib
 import shutil
 import sys
@@ -19,7 +18,7 @@ from labsupport.checks.child.fork_server import ForkServer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.in_process import InProcessAnswer
 from labsupport.checks.run import PLAYING, all_cases, production_cases, run_check
-from labsupport.checks.search import Search
+from labsupport.checks.search import CHILD_MEMORY_MB, Search
 from labsupport.checks.warm_servers import WarmServers
 from labsupport.compat.case_titles import OLD_CASE_TITLES
 from labsupport.compat.old_names import old_name
@@ -36,6 +35,7 @@ from labsupport.notebook.run_output import with_output_of_failing_run
 from labsupport.notebook.shown_once import ShownOnce
 from labsupport.notebook.slips import stale_cells
 from labsupport.notebook.slips.code import Code
+from labsupport.processes import capacity
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.view.cards import ProductionCard, Table, VerdictCard
@@ -178,8 +178,7 @@ def plan_search(exercise: Exercise, path: str | None, minutes: float, seed: int 
     if IN_BROWSER and minutes == math.inf:
         raise LearnerError("The browser edition cannot interrupt a search.", do="pass a number of minutes")
     _require_simulator(exercise, "searched")
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    seed = random.SystemRandom().randrange(10**6) if seed is None else seed
+    cores = capacity.workers(memory_mb=CHILD_MEMORY_MB)
     return Attempt(exercise, path, seed, full, search=Search(60 * minutes, cores))
 
 

@@ -8,11 +8,10 @@ a limit too. See https://docs.kernel.org/admin-guide/cgroup-v2.html#memory.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from pathlib import Path
 from typing import NamedTuple
 
-MEMBERSHIPS = Path("/proc/self/cgroup")
-CGROUP_ROOT = Path("/sys/fs/cgroup")
+from labsupport.processes import cgroups
+
 MB = 2**20
 
 
@@ -27,18 +26,15 @@ class FreeMemory(NamedTuple):
 
 
 class _Interface(NamedTuple):
-    """The names of the memory controller's directory, files and statistics in one version of cgroups."""
+    """The names of the memory controller's files and statistics in one version of cgroups."""
 
-    mount: str
     limit: str
     usage: str
     page_cache: tuple[str, ...]  # These entries of memory.stat count as usage, but the kernel reclaims them.
 
 
-V1 = _Interface(
-    "memory", "memory.limit_in_bytes", "memory.usage_in_bytes", ("total_active_file", "total_inactive_file")
-)
-V2 = _Interface("", "memory.max", "memory.current", ("active_file", "inactive_file"))
+V1 = _Interface("memory.limit_in_bytes", "memory.usage_in_bytes", ("total_active_file", "total_inactive_file"))
+V2 = _Interface("memory.max", "memory.current", ("active_file", "inactive_file"))
 
 
 def measure() -> FreeMemory:
@@ -49,16 +45,9 @@ def measure() -> FreeMemory:
     return min([machine, *_under_limits()], key=lambda free: free.available_mb)
 
 
-def total_mb() -> int:
-    """Return how much memory this process may use in all: the machine's memory, or the lowest cgroup limit."""
-    import psutil
-
-    limits = [free.limit_mb for free in _under_limits() if free.limit_mb is not None]
-    return min([int(psutil.virtual_memory().total // MB), *limits])
-
-
 def _under_limits() -> Iterator[FreeMemory]:
-    for directory, interface in _cgroups():
+    for directory, version in cgroups.enclosing("memory"):
+        interface = V1 if version == 1 else V2
         try:
             limit = int((directory / interface.limit).read_text())
             usage = int((directory / interface.usage).read_text())
@@ -67,22 +56,3 @@ def _under_limits() -> Iterator[FreeMemory]:
             continue
         reclaimable = sum(int(statistics.get(name, 0)) for name in interface.page_cache)
         yield FreeMemory(max(0, limit - usage + reclaimable) // MB, limit // MB)
-
-
-def _cgroups() -> Iterator[tuple[Path, _Interface]]:
-    """Yield the directory of this process's memory cgroup, and then the directory of each ancestor cgroup.
-
-    Inside a container, only the root cgroup may be visible.
-    """
-    try:
-        memberships = MEMBERSHIPS.read_text().splitlines()
-    except OSError:
-        return
-    for membership in memberships:
-        _, controllers, path = membership.split(":", 2)
-        if controllers and "memory" not in controllers.split(","):
-            continue
-        interface = V1 if controllers else V2
-        group = Path(path.lstrip("/"))
-        for ancestor in (group, *group.parents):
-            yield CGROUP_ROOT / interface.mount / ancestor, interface

@@ -17,7 +17,6 @@ from __future__ import annotations
 import argparse
 import importlib.util
 import json
-import os
 import platform
 import signal
 import sys
@@ -26,6 +25,7 @@ from pathlib import Path
 from types import ModuleType
 
 from labsupport.errors import LabBug, LearnerError
+from labsupport.processes import capacity
 
 FOLDER = Path(__file__).resolve().parent
 KEYS = ("bench", "case", "value", "unit", "baseline", "baseline_value", "ratio", "goal", "holds")
@@ -86,7 +86,7 @@ def machine() -> dict:
         "system": platform.system(),
         "release": platform.release(),
         "processor": platform.machine(),
-        "cores": len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count(),
+        "cores": capacity.cores(),
         "python": platform.python_version(),
     }
 

@@ -19,7 +19,8 @@ def test_more_processes_start_only_while_the_cores_are_idle(busy_percent, jobs, 
     begun = []
     begin = pool.GradingProcess.__init__
     monkeypatch.setattr(pool.GradingProcess, "__init__", lambda self: begun.append(self) or begin(self))
-    monkeypatch.setattr(pool, "cores", lambda: 1)
+    monkeypatch.setattr(pool.capacity, "cores", lambda: 1)
+    monkeypatch.setattr(pool, "PROCESS_MEMORY_MB", 1)
     monkeypatch.setattr(pool, "POLL_INTERVAL_S", 0.01)
     monkeypatch.setattr(psutil, "cpu_percent", lambda: busy_percent)
     hand_in(tmp_path / "in", dict.fromkeys(("ann", "bob", "cy", "dan", "eve"), WAITING))
@@ -48,7 +49,7 @@ def test_a_process_whose_sandbox_was_killed_is_replaced(tmp_path):
     assert [outcomes(learner) for learner in found.learners] == [{"99.4": "pass"}] * 3
 
 
-def test_total_memory_limits_the_number_of_processes(monkeypatch):
-    monkeypatch.setattr(psutil, "virtual_memory", lambda: type("Memory", (), {"total": 4200 * 2**20}))
-    monkeypatch.setattr(pool, "cores", lambda: 16)
+def test_free_memory_limits_the_number_of_processes(monkeypatch):
+    monkeypatch.setattr(psutil, "virtual_memory", lambda: type("Memory", (), {"available": 2800 * 2**20}))
+    monkeypatch.setattr(pool.capacity, "cores", lambda: 16)
     assert pool.at_once() == 3

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
-from labsupport.processes import free_memory
+from labsupport.processes import cgroups, free_memory
 from labsupport.processes.free_memory import MB, FreeMemory
 
 
@@ -34,8 +34,8 @@ CASES = {
 @pytest.mark.parametrize(("memberships", "groups", "expected"), CASES.values(), ids=CASES)
 def test_the_tightest_limit_determines_the_free_memory(memberships, groups, expected, tmp_path, monkeypatch):
     monkeypatch.setattr(psutil, "virtual_memory", lambda: SimpleNamespace(available=8000 * MB))
-    monkeypatch.setattr(free_memory, "MEMBERSHIPS", tmp_path / "cgroup")
-    monkeypatch.setattr(free_memory, "CGROUP_ROOT", tmp_path)
+    monkeypatch.setattr(cgroups, "MEMBERSHIPS", tmp_path / "cgroup")
+    monkeypatch.setattr(cgroups, "CGROUP_ROOT", tmp_path)
     if memberships is not None:
         (tmp_path / "cgroup").write_text(memberships + "\n")
     for group, files in groups.items():
@@ -43,14 +43,3 @@ def test_the_tightest_limit_determines_the_free_memory(memberships, groups, expe
         for name, content in files.items():
             (tmp_path / group / name).write_text(f"{content}\n")
     assert free_memory.measure() == expected
-
-
-def test_the_total_is_the_lowest_limit_however_much_of_it_is_in_use(tmp_path, monkeypatch):
-    monkeypatch.setattr(psutil, "virtual_memory", lambda: SimpleNamespace(total=8000 * MB))
-    monkeypatch.setattr(free_memory, "MEMBERSHIPS", tmp_path / "cgroup")
-    monkeypatch.setattr(free_memory, "CGROUP_ROOT", tmp_path)
-    assert free_memory.total_mb() == 8000
-    (tmp_path / "cgroup").write_text("0::/\n")
-    for name, content in v2(2000 * MB, 1500).items():
-        (tmp_path / name).write_text(f"{content}\n")
-    assert free_memory.total_mb() == 2000

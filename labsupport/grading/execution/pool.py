@@ -17,7 +17,7 @@ import psutil
 from labsupport.errors import LabError
 from labsupport.grading import records
 from labsupport.grading.execution.orders import Key, Order, Reply, Settings
-from labsupport.processes import free_memory, orphans
+from labsupport.processes import capacity, orphans
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services.commands import prefetch
 
@@ -41,8 +41,8 @@ class Pool(contextlib.AbstractContextManager["Pool"]):
 
     def __init__(self, settings: Settings, jobs: int) -> None:
         self._settings = settings
-        self._at_once = jobs or cores()
         self._max_processes = jobs or at_once()
+        self._at_once = jobs or min(capacity.workers(memory_mb=PROCESS_MEMORY_MB), self._max_processes)
         self._threads = ThreadPoolExecutor(self._max_processes)
         self._idle: list[GradingProcess] = []
         self._processes: list[GradingProcess] = []
@@ -144,15 +144,6 @@ class GradingProcess(OwnedProcess):
         self.stdout.close()
 
 
-def cores() -> int:
-    """Return the number of processors that this process may use."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-
-
 def at_once() -> int:
-    """Return how many grading processes this machine can run at once.
-
-    The processes mostly wait, so several share a core. Together they may use half of the machine's memory, or half
-    of a container's limit.
-    """
-    return max(1, min(MAX_PROCESSES_PER_CORE * cores(), free_memory.total_mb() // 2 // PROCESS_MEMORY_MB))
+    """Return how many grading processes this machine can run at once."""
+    return capacity.workers(memory_mb=PROCESS_MEMORY_MB, per_core=MAX_PROCESSES_PER_CORE)
