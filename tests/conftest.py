@@ -14,7 +14,7 @@ from jupyter_client.provisioning.local_provisioner import LocalPortCache
 from labsupport.node.messages import KNOWN, Message
 from labsupport.services.network import ports
 
-pytest_plugins = ["tests.selection.plugin"]
+pytest_plugins = [f"tests.selection.{name}" for name in ("plugin", "processor_time", "resume", "skips")]
 
 hypothesis.settings.register_profile(
     "repeatable",

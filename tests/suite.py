@@ -17,7 +17,6 @@ from labsupport.environment.packages import EXTRA_OF_MODULE
 from labsupport.environment.programs import SystemPackage
 from labsupport.services.commands import prefetch
 from tests.selection.changes import changed_files
-from tests.selection.quick import quick_files
 from tests.selection.sources import RUNS_ALL_BENCHMARKS, libraries_of
 
 # The headless shell comes first because it needs the least processor time.
@@ -25,7 +24,7 @@ BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-c
 CHROMIUM = SystemPackage("Chromium", commands=BROWSERS, apt="chromium-headless-shell")
 IPROUTE = SystemPackage("iproute2", commands=("ip",), apt="iproute2")  # One benchmark builds a network with it.
 # selection/plugin.py groups and orders the tests, and chooses the number of processes.
-OPTIONS = ["-n", "auto", "--dist", "loadgroup", "--no-loadscope-reorder", "--durations", "10"]
+OPTIONS = ["-n", "auto"]
 # The value of one of these options selects no test file, even if a file has that name.
 TAKE_A_VALUE = ("-k", "-m", "-n", "-o", "-p", "--changed", "--deselect")
 TAKE_A_PATH = ("-c", "--ignore", "--basetemp", "--junitxml", "--junit-xml", "--rootdir")
@@ -39,13 +38,7 @@ def main(words: Sequence[str]) -> int:
     if tier.changed is not None:
         changed_files(tier.changed)  # This reports a mistyped commit before anything is installed.
     arguments, paths = _from_here(words)
-    if tier.quick or not (tier.all or tier.changed or paths):
-        arguments = ["-m", "not long", *arguments]
-    if tier.quick and not paths:
-        paths = quick_files()
-        # These tests never wait, so more processes than cores would only cost time.
-        arguments = ["-n", str(os.cpu_count() or 1), *map(str, paths), *arguments]
-    _install_for(paths)
+    install_for(paths)  # Without paths, this installs the tools, and the plugin installs what the tier needs.
     # The suite starts thousands of Pythons, and each would compile the package anew if nothing were kept.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
     # Ctrl-C also reaches pytest, which needs time to stop its servers and to report the failures so far.
@@ -56,14 +49,24 @@ def main(words: Sequence[str]) -> int:
         signal.signal(signal.SIGINT, handler)
 
 
-def _install_for(paths: Sequence[Path]) -> None:
-    """Install the libraries and the browser that some test files import, or everything if no file is named.
+def install_everything() -> None:
+    """Install all servers, clients and tools, and a browser."""
+    prefetch.bring_all("dev", "site", also=[CHROMIUM, *([IPROUTE] if sys.platform == "linux" else [])])
+
+
+def install_for_default_tier() -> None:
+    """Install all servers and clients except Spark, which is the largest download by far."""
+    prefetch.bring_all("dev", without=["spark"])
+
+
+def install_for(paths: Sequence[Path]) -> None:
+    """Install the libraries and the browser that some test files import.
 
     A server installs itself when a test first starts it, as it does in a lesson.
     """
     files = [file for path in paths for file in (path.rglob("test_*.py") if path.is_dir() else [path])]
-    if not paths or RUNS_ALL_BENCHMARKS in files:
-        prefetch.bring_all("dev", "site", also=[CHROMIUM, *([IPROUTE] if sys.platform == "linux" else [])])
+    if RUNS_ALL_BENCHMARKS in files:
+        install_everything()
         return
     libraries = {library for file in files for library in libraries_of(file)}
     extras = {EXTRA_OF_MODULE[library] for library in libraries & EXTRA_OF_MODULE.keys()}

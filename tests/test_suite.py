@@ -42,16 +42,8 @@ def test_the_suite_runs_on_all_cores_and_returns_pytests_exit_status(runs):
     calls, statuses = runs
     statuses += [0, 1]
     assert [suite.main([]), suite.main([])] == [0, 1]
-    assert calls == [[*suite.OPTIONS, "-m", "not long"]] * 2
+    assert calls == [suite.OPTIONS] * 2
     assert calls[0][:2] == ["-n", "auto"]
-
-
-def test_long_tests_run_when_selected_by_marker_or_path(runs):
-    calls, _statuses = runs
-    suite.main(["-m", "long"])
-    suite.main([str(ROOT / "tests" / "services")])
-    assert calls[0][-2:] == ["-m", "long"]  # pytest uses the last of several -m options.
-    assert "-m" not in calls[1]
 
 
 def test_path_arguments_are_resolved_against_the_current_directory(runs, monkeypatch):
@@ -66,7 +58,7 @@ def test_path_arguments_are_resolved_against_the_current_directory(runs, monkeyp
 
 
 @pytest.mark.parametrize("words", [["--all", "--part", "2/3"], ["--changed", "HEAD"]], ids=" ".join)
-def test_the_larger_tiers_include_the_long_tests(runs, words):
+def test_the_choice_of_tier_reaches_pytest(runs, words):
     suite.main(words)
     assert runs[0] == [[*suite.OPTIONS, *words]]
 
@@ -74,8 +66,8 @@ def test_the_larger_tiers_include_the_long_tests(runs, words):
 @pytest.mark.parametrize(
     ("words", "expected"),
     [
-        ([], {"everything"}),
-        (["--ignore", "tests/publish/site"], {"everything"}),
+        ([], {"dev"}),
+        (["tests/bench/test_smallest.py"], {"everything"}),
         (["tests/node/test_history.py"], {"dev"}),
         (["tests/services/test_zookeeper.py"], {"dev", "zookeeper"}),
         (["tests/view/in_jupyterlab/test_logs.py"], {"dev", "Chromium"}),
@@ -88,8 +80,8 @@ def test_a_test_file_installs_only_what_it_imports(runs, installed, monkeypatch,
 
 
 def test_the_quick_tier_has_the_linters_and_installs_no_server_or_browser(runs, installed):
-    suite.main(["--quick"])
-    assert "tests/test_tidy.py" in runs[0][0]
+    suite.install_for(quick.quick_files())
+    assert ROOT / "tests/test_tidy.py" in quick.quick_files()
     assert installed.isdisjoint({"everything", "Chromium", "site", "spark"})
     assert [pattern for pattern in quick.PATTERNS if not any((ROOT / "tests").glob(pattern))] == []
 

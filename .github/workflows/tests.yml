@@ -1,4 +1,4 @@
-# Runs the default tier of the test suite on each push, and the whole suite every week. See docs/contributing.md.
+# Runs both tiers of the test suite on each push, and the whole suite every week. See docs/contributing.md.
 name: Tests
 
 on:
@@ -25,7 +25,7 @@ jobs:
       fail-fast: false
       matrix:
         options: >-
-          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '[""]' ||
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["", "--second"]' ||
           '["--all --part 1/6", "--all --part 2/6", "--all --part 3/6",
           "--all --part 4/6", "--all --part 5/6", "--all --part 6/6"]') }}
     steps:
@@ -38,7 +38,26 @@ jobs:
       - name: Allow the user namespaces of the grader's sandbox
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
 
-      - run: python3 -m labsupport test ${{ matrix.options }}
+      # Some tests mount a disk or switch users, which only root can do.
+      - run: sudo -H "$(command -v python3)" -m labsupport test --no-skips ${{ matrix.options }}
+
+  # This job is a newcomer's first run: an ordinary user without namespaces, on the oldest and the newest Python.
+  pythons:
+    if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.10", "3.14"]
+    steps:
+      - uses: actions/checkout@v5
+
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+
+      - run: python3 -m labsupport test
 
   # This job tests what a learner does on a Mac. The grader's sandbox needs Linux.
   macos:
@@ -51,6 +70,9 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.12"
+
+      - name: Add the loopback address that lesson 08 needs
+        run: sudo ifconfig lo0 alias 127.0.0.2
 
       - run: python3 -m labsupport fetch
 

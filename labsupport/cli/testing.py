@@ -7,17 +7,19 @@ import re
 from collections.abc import Callable
 
 EPILOG = (
-    "Without options, it runs every lesson on the real systems, right and wrong answers to every exercise, and the "
-    "tests of marks, isolation, updates and compatibility. Other arguments go to pytest, such as a file or -k NAME."
+    "Without options, it tests that the course works on this machine: the exercises' checks, some whole lessons, "
+    "grading and updating. Other arguments go to pytest, such as a file or -k NAME."
 )
 
 
 def add_options(add_tier: Callable[..., object], add: Callable[..., object]) -> None:
     """Declare the options with two functions like `add_argument`. The first gets those that exclude each other."""
     add_tier("--quick", action="store_true", help="only ruff, mypy, the layers and the fast tests; needs no server")
-    add_tier("--all", action="store_true", help="also every stored answer and the long tests; takes hours")
+    add_tier("--second", action="store_true", help="the rest of CI: other lessons, browser, isolation, old releases")
+    add_tier("--all", action="store_true", help="both tiers, every stored answer and the long tests; resumable")
     add_tier("--changed", metavar="REF", help="the tests and stored answers that the changes since REF can affect")
     add("--part", type=_part, metavar="K/N", help="split the selected tests into N parts, and run part K")
+    add("--no-skips", action="store_true", help="fail a test that this machine cannot run, instead of skipping it")
 
 
 def _part(text: str) -> tuple[int, int]:

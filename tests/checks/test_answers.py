@@ -1,6 +1,6 @@
 """Test the checks with model-written answers: a right one passes, and each mistake gets its diagnosis.
 
-The default tier judges the answers that default_answers.txt lists, at notebook strength. `test --all` and
+The two tiers judge the answers that default_answers.txt lists, at notebook strength. `test --all` and
 `test --changed` judge every stored answer at grading strength, and one per misconception at notebook strength too.
 tests/judging.py explains the file names.
 """
@@ -8,7 +8,6 @@ tests/judging.py explains the file names.
 from __future__ import annotations
 
 import functools
-import json
 import pathlib
 import threading
 
@@ -25,19 +24,28 @@ from labsupport.grading.assembly.notebooks import read
 from labsupport.grading.execution import worker
 from labsupport.lessons import catalogue
 from labsupport.lessons.l12_work_queues.checks import labels
-from labsupport.node.verdict import Verdict
+from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import once_known
 from tests.judging import TESTS, Judge, answer_files, default_answers, exercises_of, is_right, misconception
+from tests.machine import skip_if_a_program_is_missing
+from tests.releases.answers import distinct_answers
 
-RELEASE = TESTS / "releases" / "998f4f2"
-RELEASED_EXERCISES = json.loads((RELEASE / "points.json").read_text("utf-8"))
+NEEDS_SPARK = "13.3"
 
 
 def pytest_generate_tests(metafunc):
     if "full" not in metafunc.fixturenames:
         return
-    runs = {(path, False) for path in default_answers()}
+    listed = {(path, False) for path in default_answers()}
+    first = {path.parent: path for path in reversed(default_answers())}
+    runs = set(listed)
+
+    def tier(path, full):
+        if (path, full) not in listed:
+            return [pytest.mark.long]
+        return [] if first[path.parent] == path and path.parent.name != NEEDS_SPARK else [pytest.mark.second]
+
     if metafunc.config.option.all or metafunc.config.option.changed:
         everything = answer_files()
         named = {(path.parent, misconception(path)): path for path in everything if misconception(path)}
@@ -49,7 +57,7 @@ def pytest_generate_tests(metafunc):
             exercise,
             full,
             id=f"{exercise.id}-{path.stem}-{'grading' if full else 'notebook'}",
-            marks=pytest.mark.xdist_group(exercise.id),
+            marks=[pytest.mark.xdist_group(exercise.id), *tier(path, full)],
         )
         for path, full in sorted(runs)
         for exercise in exercises_of(path)
@@ -65,7 +73,14 @@ def judge():
 
 def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: Exercise | None = None) -> Verdict:
     exercise = exercise or catalogue.find(path.parent.name)
-    return once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=2, full=full))
+
+    def judged():
+        verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=2, full=full)
+        if verdict.outcome is Outcome.UNKNOWN:
+            skip_if_a_program_is_missing(exercise.id[:2])
+        return verdict
+
+    return once_known(judged)
 
 
 def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge):
@@ -94,12 +109,13 @@ class TestAnAnswerThatIsUnfitForProduction:
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=pytest.mark.xdist_group(name)) for name in RELEASED_EXERCISES]
+    ("name", "release"),
+    [pytest.param(name, release, marks=pytest.mark.xdist_group(name)) for name, release in distinct_answers()],
 )
-def test_the_solution_of_an_earlier_release_passes(name, judge):
+def test_the_solution_of_an_earlier_release_passes(name, release, judge):
     exercise = catalogue.find(name)
     lesson = catalogue.lesson(name[:2])
-    cells, _ = read((RELEASE / f"{lesson.notebook}.ipynb").read_bytes())
+    cells, _ = read((TESTS / "releases" / release / f"{lesson.notebook}.ipynb").read_bytes())
     (assembled,) = [one for one in Pristine.of(lesson).assemble(cells) if one.exercise == name]
     define = functools.partial(worker._define, cells=assembled.parts, path=lesson.modules(), cell_s=120)
     verdict = once_known(lambda: judge.verdict(exercise, Answer(exercise.takes, "pickle", b"", prepare=define), seed=2))

@@ -194,10 +194,9 @@ def test_high_numbered_file_descriptors_are_passed_to_a_sandboxed_process():
             os.close(fd)
 
 
+@pytest.mark.not_as_root
 def test_code_running_as_the_graders_user_can_start_threads_despite_the_process_limit(monkeypatch):
     """The kernel counts all of a user's threads toward the limit, and a desktop session alone has a thousand."""
-    if os.geteuid() == 0:
-        pytest.skip("root is not limited")
     monkeypatch.setattr(sandbox, "ResourceLimits", functools.partial(ResourceLimits, processes=1))
     with sandbox.Zygote(isolated=False) as zygote, sandbox.Sandbox(zygote) as box:
         cell = "import threading; one = threading.Thread(target=print, args=('ran',)); one.start(); one.join()"

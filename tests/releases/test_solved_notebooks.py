@@ -77,8 +77,8 @@ def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []
 
 
-# By default, tests/checks/test_answers.py judges the other solutions of 998f4f2, at notebook strength.
-@each_notebook(NOTEBOOKS, by_default=("aa70063/", "998f4f2/00"))
+# In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones.
+@each_notebook(NOTEBOOKS, by_default=("090d672/04", "090d672/07", "090d672/12", "aa70063/00", "998f4f2/00"))
 def test_a_released_notebook_gets_full_marks(path, tmp_path):
     assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
 

@@ -1,7 +1,15 @@
-"""Decide which tests and stored answers a set of changed files can affect.
+"""Decide which tests and stored answers a set of changed files can plausibly affect.
 
-Many tests reach the package through a subprocess, so imports cannot tell. The rules follow the package's layers
-instead, and a file that no rule knows affects everything.
+| A change to | Selects |
+|---|---|
+| A test, a test's helper or a stored answer | The tests and answers that import it, and itself |
+| A lesson's notebook or package | The tests of that lesson. A package also selects its answers, and its users'. |
+| Another module of the package | Its package's folder of tests, and the tests that import it |
+| A module that checks use | Also the answers that default_answers.txt lists |
+| A page of the manual | The tests of the manual |
+| Any other file | The tests that name it, and those beside it if it is test data |
+
+This is a guide for daily work. Many tests reach the package through a subprocess, so only the tiers are a gate.
 """
 
 from __future__ import annotations
@@ -14,19 +22,25 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport.errors import LearnerError
-from tests.selection.sources import ROOT, code_of, files_of
+from tests.selection.sources import ROOT, code_of, files_of, imports_of
 
-ANSWER_TESTS = ROOT / "tests" / "checks" / "test_answers.py"
-OF_A_LESSON = re.compile(r"(?:labsupport/lessons/l|solutions/|lessons/|tests/lessons/claims/|tests/\w+_answers/)(\d\d)")
-# Judging a stored answer runs no code of these parts. A test verifies that against the imports.
-ABOVE_THE_CHECKS = re.compile(r"labsupport/(cli|browser|problems|workspace|publish/site|grading/(reports|remote))/")
-UNUSED_BY_CHECKS = (".github/", "lessons/examples/", "tests/bench/", "tests/releases/")
-READS_THE_MANUAL = re.compile(r"\bdocs\b|\.md\b")
-READS_EVERY_LESSON = re.compile(r"\.lessons\(\)|\*\.ipynb|walk_packages")
-# These tests build or inspect the whole course, so they depend on lessons and pages that their code never names.
-OF_THE_WHOLE_COURSE = re.compile(r"tests/((bench|cli|packaging|publish|releases|workspace)/|test_)")
-# ANSWER_TESTS also judges the solved notebooks of this release.
-JUDGED_RELEASE = re.compile(r"tests/releases/998f4f2/(?:(\d\d)_|points\.json)")
+TESTS = ROOT / "tests"
+OF_A_LESSON = re.compile(r"(?:labsupport/lessons/l|solutions/(?:production/)?|lessons/|tests/lessons/claims/)(\d\d)")
+USED_BY_CHECKS = re.compile(
+    r"labsupport/(checkers|checks|cluster|lessons|node|processes|services|sim|workloads|grading/sandbox)/|lessons/idl/"
+    r"|tests/(judging\.py|checks/(test_answers\.py|default_answers\.txt))"
+)
+# The dependencies and the configuration of pytest can affect any test, so they select the default tier.
+USED_BY_ALL = re.compile(r"pyproject\.toml|labsupport/environment/\w+\.txt|tests/conftest\.py")
+MANUAL_TESTS = {TESTS / "test_manual.py", TESTS / "test_tidy.py"}
+# These folders have their tests under another name than tests/PACKAGE.
+TESTED_IN = {
+    "labsupport/browser/": "publish/site",
+    "labsupport/compat/": "releases",
+    "lessons/examples/": "lessons/test_examples.py",
+    "docs/api": "test_public_api.py",
+    "docs/terms/": "publish/test_planning.py",
+}
 
 
 @dataclasses.dataclass
@@ -34,53 +48,70 @@ class Changes:
     """The reach of some changed files.
 
     Attributes:
-        everything: Whether code that all checks share has changed.
-        tools: Whether something has changed that can affect any test, but no stored answer.
-        manual: Whether a page of the manual has changed.
-        lessons: The numbers of the changed lessons, and of the lessons that use their code.
-        test_code: The changed test files and the changed modules that tests import.
+        files: The changed files.
+        places: The test files and the folders of tests that are selected whole.
+        modules: The dotted names of the package's changed modules.
+        names: The names of the changed files that are neither code nor part of a lesson.
+        lessons: The numbers of the lessons whose tests are selected.
+        checks: The numbers of the lessons whose stored answers are all selected.
+        listed_answers: Whether code that all checks share has changed.
+        default_tier: Whether something has changed that every test uses.
     """
 
-    everything: bool = False
-    tools: bool = False
-    manual: bool = False
+    files: set[Path] = dataclasses.field(default_factory=set)
+    places: set[Path] = dataclasses.field(default_factory=set)
+    modules: set[str] = dataclasses.field(default_factory=set)
+    names: set[str] = dataclasses.field(default_factory=set)
     lessons: set[str] = dataclasses.field(default_factory=set)
-    test_code: set[Path] = dataclasses.field(default_factory=set)
+    checks: set[str] = dataclasses.field(default_factory=set)
+    listed_answers: bool = False
+    default_tier: bool = False
 
     @classmethod
     def of(cls, names: Iterable[str]) -> Changes:
         """Classify files by their paths relative to the repository."""
         changes = cls()
-        imported = {file for test in (ROOT / "tests").rglob("test_*.py") for file in files_of(test)}
         for name in names:
-            if lesson := OF_A_LESSON.match(name):
-                changes.lessons.add(lesson[1])
-            elif released := JUDGED_RELEASE.match(name):
-                changes.tools = True
-                changes.lessons |= {released[1]} if released[1] else {number for number, _ in _lesson_sources()}
-            elif name.endswith(".md") and not name.startswith(("labsupport/", "tests/")):
-                changes.manual = True
-            elif ROOT / name in imported:
-                changes.test_code.add(ROOT / name)
-                changes.tools |= name.startswith("tests/bench/")  # Any test can run the `bench` command.
-                changes.lessons |= _lessons_whose_answers_import(ROOT / name)
-            elif ABOVE_THE_CHECKS.match(name) or name.startswith(UNUSED_BY_CHECKS):
-                changes.tools = True
-            else:
-                changes.everything = True
-        while users := {user for used in changes.lessons for user in _users_of(used)} - changes.lessons:
-            changes.lessons |= users
+            changes._add(name)
+        while users := {user for used in changes.checks for user in _users_of(used)} - changes.checks:
+            changes.checks |= users
+        changes.lessons |= changes.checks
         return changes
 
+    def _add(self, name: str) -> None:
+        path = Path(name)
+        self.files.add(ROOT / path)
+        self.places |= {TESTS / place for folder, place in TESTED_IN.items() if name.startswith(folder)}
+        if path.suffix in (".py", ".ipynb"):
+            self.places.add(TESTS / "test_tidy.py")  # It runs the linters.
+        if lesson := OF_A_LESSON.match(name):
+            (self.checks if path.parts[0] == "labsupport" else self.lessons).add(lesson[1])
+            return
+        self.listed_answers |= bool(USED_BY_CHECKS.match(name))
+        self.default_tier |= bool(USED_BY_ALL.match(name))
+        if path.parts[0] == "labsupport":
+            self.places.add(TESTS / path.parts[1])
+            self.modules.add(".".join(path.with_suffix("").parts).removesuffix(".__init__"))
+        elif path.parts[0] != "tests":
+            self.names.add(path.name)
+            self.places |= MANUAL_TESTS if path.suffix == ".md" else set()
+        elif path.suffix != ".py" or not any((ROOT / path).parent.glob("test_*.py")):
+            self.places.add(TESTS / path.parts[1])
+
     def affect(self, file: Path, lesson: str | None) -> bool:
-        """Return whether a test in `file` can be affected. `lesson` is the one that its parameters name, if any."""
-        if self.everything or self.test_code & files_of(file):
+        """Return whether a test in `file` is selected. `lesson` is the one that its parameters name, if any."""
+        if self.files & files_of(file) or self.places & {file, *file.parents} or self.modules & imports_of(file):
             return True
-        if file != ANSWER_TESTS and (self.tools or (self.manual and _reads(file, READS_THE_MANUAL))):
+        if any(name in code_of(file) for name in self.names):
             return True
-        if lesson:
-            return lesson in self.lessons
-        return any(_reads(file, READS_EVERY_LESSON) or _uses_lesson(file, number) for number in self.lessons)
+        return lesson in self.lessons if lesson else any(_uses_lesson(file, number) for number in self.lessons)
+
+    def affect_answer(self, answer: Path, is_listed: bool) -> bool:
+        """Return whether a stored answer is selected. `is_listed` tells whether the gate judges it in this way."""
+        if answer in self.files or answer.parent.name[:2] in self.checks or (is_listed and self.listed_answers):
+            return True
+        is_derived = b"tests" in answer.read_bytes()
+        return is_derived and (answer.parent.name[:2] in self.lessons or bool(self.files & files_of(answer)))
 
 
 def changed_files(ref: str, root: Path = ROOT) -> list[str]:
@@ -105,39 +136,14 @@ def changed_files(ref: str, root: Path = ROOT) -> list[str]:
 
 
 @functools.cache
-def _reads(file: Path, sign: re.Pattern[str]) -> bool:
-    """Return whether a test file covers the whole course, or its code has the sign of reading one part of it."""
-    return bool(OF_THE_WHOLE_COURSE.match(file.relative_to(ROOT).as_posix()) or sign.search(code_of(file)))
-
-
-@functools.cache
 def _uses_lesson(file: Path, number: str) -> bool:
     """Return whether a test file names a lesson's package, notebook, exercise or number."""
     return bool(re.search(rf"\bl?{number}_[a-z*]|[\"'/,]{number}(\.\d)?[\"'/,]", code_of(file)))
 
 
-def _lessons_whose_answers_import(module: Path) -> set[str]:
-    return {answer.parent.name[:2] for answer in _answers_that_import_tests() if module in files_of(answer)}
-
-
 @functools.cache
-def _answers_that_import_tests() -> list[Path]:
-    return [path for path in ROOT.glob("tests/*_answers/*/*.py") if b"tests" in path.read_bytes()]
-
-
 def _users_of(number: str) -> set[str]:
-    return _lessons_that_mention(f"l{number}_") | _lessons_that_mention(f"_answers.{number}")
-
-
-def _lessons_that_mention(words: str) -> set[str]:
-    return {number for number, text in _lesson_sources() if words in text}
-
-
-@functools.cache
-def _lesson_sources() -> list[tuple[str, str]]:
-    """Return the lesson number and the text of every lesson's modules, notebook, stored answers and their helpers."""
-    patterns = ("labsupport/lessons/l*/**/*.py", "solutions/*.ipynb", "tests/*_answers/*/*.py")
-    paths = [path for pattern in patterns for path in ROOT.glob(pattern)]
-    matches = {path: OF_A_LESSON.match(path.relative_to(ROOT).as_posix()) for path in paths}
-    sources = [(match[1], path.read_text("utf-8")) for path, match in matches.items() if match]
-    return sources + [(answer.parent.name[:2], code_of(answer)) for answer in _answers_that_import_tests()]
+    """Return the numbers of the lessons whose modules or notebook mention a lesson's package."""
+    paths = [*ROOT.glob("labsupport/lessons/l[0-9]*/**/*.py"), *ROOT.glob("solutions/[0-9]*.ipynb")]
+    users = [path.relative_to(ROOT).as_posix() for path in paths if f"l{number}_" in path.read_text("utf-8")]
+    return {OF_A_LESSON.match(user)[1] for user in users}

@@ -1,68 +1,136 @@
-"""Apply `--changed` and `--part` in pytest, and spread the selected tests over its processes."""
+"""Select the tests of a tier, of `--changed` and of `--part` in pytest, and spread them over its processes."""
 
 from __future__ import annotations
 
-import os
-import re
 import zlib
+from collections.abc import Generator
+from pathlib import Path
 
 import pytest
 
 from labsupport.cli import testing
-from tests.selection.changes import Changes, changed_files
+from labsupport.errors import LabError
+from labsupport.processes import capacity
+from tests import suite
+from tests.selection.changes import TESTS, Changes, changed_files
 from tests.selection.quick import quick_files
+from tests.selection.tiers import Tier, has_default_tests, lesson_of, tier_of
 
 PROCESSES_PER_CORE = 2.5  # Many tests mostly wait. With two per core, the cores are idle for a tenth of the time.
-# These take longest and cannot be split, so they start first. The short tests then fill the gaps at the end.
-SLOWEST_FIRST = (
+PROCESS_MEMORY_MB = 1500  # This allows for a Java server or a browser beside the process itself.
+MAX_PROCESSES = 16  # Each process collects all tests, and the longest test limits what more of them could gain.
+# The first tests take no time, so that progress shows at once. The others take longest and cannot be split. The
+# remaining short tests then fill the gaps at the end.
+ORDER = (
+    "tests/checkers/",
+    "tests/node/",
     "tests/publish/site/",
     "tests/view/in_jupyterlab/",
     "tests/lessons/test_lessons.py",
+    "tests/test_tidy.py",
     "tests/releases/",
     "tests/grading/",
     "tests/packaging/",
     "tests/checks/test_answers.py",
 )
-# This finds the lesson in a test ID such as "test_x[12.1-auto_ack]" or "test_x[998f4f2/05_kafka]".
-LESSON_PARAMETER = re.compile(r"\[(?:\w+/)?l?([0-4]\d)(?:\.\d[]-]|_[a-z])")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     testing.add_options(parser.addoption, parser.addoption)
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_cmdline_main(config: pytest.Config) -> Generator[None, int, int]:
+    """Run a whole tier in parallel under plain `pytest` too, and keep each group of tests in one process."""
+    option = config.option
+    if hasattr(config, "workerinput"):
+        option.loadgroup = True
+    elif hasattr(option, "numprocesses"):
+        if option.numprocesses is None and not option.file_or_dir:
+            option.numprocesses = "auto"
+        if option.numprocesses and option.dist == "no":
+            option.dist = "loadgroup"
+            option.loadscopereorder = False
+    return (yield)
+
+
 @pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers() -> int:
-    return int(PROCESSES_PER_CORE * (os.cpu_count() or 1))
+def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
+    per_core = 1 if config.option.quick else PROCESSES_PER_CORE  # The quick tests never wait.
+    return min(MAX_PROCESSES, capacity.workers(memory_mb=PROCESS_MEMORY_MB, per_core=per_core))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_sessionstart(session: pytest.Session) -> None:
+    config = session.config
+    if hasattr(config, "workerinput") or config.option.file_or_dir:
+        return
+    try:
+        if config.option.quick:
+            suite.install_for(quick_files())
+        elif _tiers(config) == {Tier.DEFAULT}:
+            suite.install_for_default_tier()
+        else:
+            suite.install_everything()
+    except LabError as error:
+        pytest.exit(str(error), returncode=2)
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Do not import the files of other tiers, whose libraries may not be installed."""
+    if collection_path.parent == TESTS and collection_path.name.endswith("_answers"):
+        return True
+    if config.option.file_or_dir or not collection_path.is_relative_to(TESTS):
+        return None
+    if config.option.quick:
+        return not any(file.is_relative_to(collection_path) for file in quick_files()) or None
+    return (_tiers(config) == {Tier.DEFAULT} and not has_default_tests(collection_path)) or None
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Group the tests that share a fixture such as a cluster, drop the unselected tests, and order the others."""
-    for item in items:
+    tiers = _tiers(config)
+    selected = [item for item in items if tier_of(item) in tiers]
+    for item in selected:
         if not item.get_closest_marker("xdist_group") and (shared := _shared_by(item)):
             item.add_marker(pytest.mark.xdist_group(shared))
-    selected = list(items)
     if config.option.changed is not None:
         changes = Changes.of(changed_files(config.option.changed))
-        quick = set(quick_files())
-        selected = [
-            item
-            for item in selected
-            if (item.path in quick and not item.get_closest_marker("long"))
-            or changes.affect(item.path, lesson_of(item.name))
-        ]
+        selected = [item for item in selected if _is_affected(item, changes)]
     if config.option.part:
         part, parts = config.option.part
         selected = [item for item in selected if zlib.crc32(_group_of(item).encode()) % parts == part - 1]
     config.hook.pytest_deselected(items=list(set(items) - set(selected)))
-    items[:] = sorted(selected, key=lambda item: [not item.nodeid.startswith(slow) for slow in SLOWEST_FIRST])
+    items[:] = sorted(selected, key=lambda item: [not item.nodeid.startswith(start) for start in ORDER])
 
 
-def lesson_of(test_name: str) -> str | None:
-    """Return the number of the lesson that a test's first parameter names, or None."""
-    match = LESSON_PARAMETER.search(test_name)
-    return match[1] if match else None
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    if session.config.option.changed is not None and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK
+
+
+def _tiers(config: pytest.Config) -> set[Tier]:
+    option = config.option
+    if option.second:
+        return {Tier.SECOND}
+    if option.quick:
+        return {Tier.DEFAULT}
+    if option.all or option.changed is not None or option.file_or_dir or option.markexpr:
+        return set(Tier)
+    return {Tier.DEFAULT, Tier.SECOND} if option.keyword else {Tier.DEFAULT}
+
+
+def _is_affected(item: pytest.Item, changes: Changes) -> bool:
+    tier = tier_of(item)
+    if changes.default_tier and tier is Tier.DEFAULT:
+        return True
+    path = item.callspec.params.get("path") if hasattr(item, "callspec") else None
+    if isinstance(path, Path) and path.match("tests/*_answers/*/*.py"):
+        return changes.affect_answer(path, is_listed=tier is not Tier.LONG)
+    if tier is Tier.LONG:  # A long test is worth its time only if the test itself or its lesson has changed.
+        return item.path in changes.files or lesson_of(item.name) in changes.lessons
+    return changes.affect(item.path, lesson_of(item.name))
 
 
 def _group_of(item: pytest.Item) -> str:

@@ -1,10 +1,10 @@
 """List the files of the quick tier. They start no server or browser, and most take a second or two."""
 
+import functools
 from pathlib import Path
 
 from tests.selection.sources import ROOT
 
-# The first file has the slowest test, which is mypy.
 PATTERNS = (
     "test_tidy.py",
     "checkers/test_*.py",
@@ -53,6 +53,7 @@ PATTERNS = (
 )
 
 
+@functools.cache
 def quick_files() -> list[Path]:
     """Return the test files that ``test --quick`` runs."""
     return [path for pattern in PATTERNS for path in sorted((ROOT / "tests").glob(pattern))]

@@ -1,89 +1,57 @@
-"""`test --changed` selects every test and stored answer that a change can affect, and leaves out unrelated ones."""
+"""`test --changed` selects the tests and stored answers that a change can plausibly affect, and leaves out unrelated ones."""
 
 import subprocess
 
-import grimp
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.lessons import catalogue
-from tests.selection.changes import ABOVE_THE_CHECKS, ANSWER_TESTS, Changes, changed_files
-from tests.selection.plugin import lesson_of
-from tests.selection.sources import ROOT
+from tests.selection.changes import TESTS, Changes, changed_files
+from tests.selection.tiers import lesson_of
 
-LESSONS = {lesson.number for lesson in catalogue.lessons()}
-
-
-def lessons_judged_after(name):
-    changes = Changes.of([name])
-    return {number for number in LESSONS if changes.affect(ANSWER_TESTS, number)}
+ANSWER = "wrong_answers/07.4/merges_by_sum.py"
 
 
 @pytest.mark.parametrize(
-    ("name", "lessons"),
+    ("name", "if_listed", "otherwise"),
     [
-        ("labsupport/lessons/l03_thrift/lesson.py", {"03"}),
-        ("tests/wrong_answers/03.1/new.py", {"03"}),
-        ("solutions/03_thrift.ipynb", {"03"}),
-        ("tests/releases/998f4f2/03_thrift.ipynb", {"03"}),
-        ("tests/releases/998f4f2/points.json", LESSONS),
-        ("labsupport/sim/world.py", LESSONS),
-        ("labsupport/lessons/catalogue.py", LESSONS),
-        ("labsupport/grading/sandbox/zygote.py", LESSONS),
-        ("lessons/idl/shop.proto", LESSONS),
-        ("tests/judging.py", LESSONS),
-        ("tests/conftest.py", LESSONS),
-        ("a_file_of_a_new_kind", LESSONS),
-        ("labsupport/workspace/clone.py", set()),
-        ("tests/sim/test_world.py", set()),
-        ("docs/teaching.md", set()),
+        (f"tests/{ANSWER}", True, True),
+        ("tests/wrong_answers/07.4/another.py", False, False),
+        ("labsupport/lessons/l07_key_value/lesson.py", True, True),
+        ("labsupport/lessons/l03_thrift/lesson.py", False, False),
+        ("labsupport/sim/world.py", True, False),
+        ("labsupport/grading/term/ledger.py", False, False),
+        ("notes.txt", False, False),
     ],
 )
-def test_a_change_selects_the_answers_that_depend_on_it(name, lessons):
-    assert lessons_judged_after(name) == lessons
+def test_a_change_selects_the_answers_that_depend_on_it(name, if_listed, otherwise):
+    changes = Changes.of([name])
+    assert [changes.affect_answer(TESTS / ANSWER, listed) for listed in (True, False)] == [if_listed, otherwise]
 
 
 def test_a_module_that_stored_answers_import_selects_them():
-    assert "17" in lessons_judged_after("tests/lessons/raft_reference.py")
-
-
-def test_every_module_that_a_lesson_or_the_judge_imports_selects_its_answers():
-    graph = grimp.build_graph("labsupport", cache_dir=None)
-    judge = ["labsupport.grading.sandbox.zygote", "labsupport.grading.execution.server_pool"]
-    used = graph.find_upstream_modules("labsupport.lessons", as_package=True)
-    used = used.union(*map(graph.find_upstream_modules, judge))
-    assert [module for module in used if ABOVE_THE_CHECKS.match(module.replace(".", "/"))] == []
-    packages = {name.split(".")[2][1:3]: name for name in graph.find_children("labsupport.lessons")}
-    for number in LESSONS:
-        users = {
-            user
-            for user in LESSONS - {number}
-            if graph.direct_import_exists(importer=packages[user], imported=packages[number], as_packages=True)
-        }
-        assert users <= lessons_judged_after(f"{packages[number].replace('.', '/')}/lesson.py")
+    answer = next(path for path in TESTS.glob("wrong_answers/17*/*.py") if "raft_reference" in path.read_text())
+    assert Changes.of(["tests/lessons/raft_reference.py"]).affect_answer(answer, is_listed=False)
 
 
 @pytest.mark.parametrize(
     ("name", "test", "is_affected"),
     [
-        ("labsupport/workspace/clone.py", "packaging/test_installed.py", True),
+        ("labsupport/grading/term/ledger.py", "grading/test_term.py", True),
+        ("labsupport/grading/term/ledger.py", "services/test_redis.py", False),
+        ("labsupport/publish/release.py", "grading/test_formats.py", True),
         ("labsupport/lessons/l10_raft/lesson.py", "lessons/test_raft.py", True),
         ("labsupport/lessons/l10_raft/lesson.py", "services/test_redis.py", False),
-        ("labsupport/lessons/l03_thrift/lesson.py", "releases/test_interface.py", True),
-        ("labsupport/lessons/l11_paxos_zab/nodes.py", "test_public_api.py", True),
-        ("solutions/03_thrift.ipynb", "publish/test_release.py", True),
-        ("solutions/03_thrift.ipynb", "services/test_pins.py", True),
-        ("tests/bench/run.py", "cli/test_cli.py", True),
         ("tests/cluster/nodes.py", "cluster/test_run.py", True),
-        ("tests/judging.py", "bench/test_smallest.py", True),
-        ("tests/judging.py", "processes/test_platforms.py", True),
         ("docs/contributing.md", "services/test_guide.py", True),
+        ("docs/maelstrom.md", "test_manual.py", True),
+        ("docs/maelstrom.md", "releases/test_solved_notebooks.py", False),
+        ("Dockerfile", "packaging/test_container.py", True),
+        ("Dockerfile", "services/test_redis.py", False),
         ("tests/view/in_jupyterlab/conftest.py", "view/in_jupyterlab/test_panel.py", True),
-        ("tests/view/in_jupyterlab/conftest.py", "services/test_redis.py", False),
     ],
 )
 def test_a_change_selects_the_tests_that_depend_on_it(name, test, is_affected):
-    assert Changes.of([name]).affect(ROOT / "tests" / test, None) == is_affected
+    assert Changes.of([name]).affect(TESTS / test, None) == is_affected
 
 
 def test_the_lesson_of_a_test_comes_from_its_parameters():

@@ -30,10 +30,10 @@ def packages() -> list[SystemPackage]:
     return [pin for pin in _pins() if pin.apt and not has_better_source(pin)]
 
 
-def bring(lesson: str) -> None:
+def bring(lesson: str) -> list[ProgramMissing]:
     """Install everything that a lesson needs, so that its checks can run without a network.
 
-    A missing program is only reported, because the lesson's other exercises can still be checked.
+    A missing program is only reported and returned, because the lesson's other exercises can still be checked.
 
     Raises:
         SetupError: Python packages, Java or JAR files cannot be installed.
@@ -45,11 +45,14 @@ def bring(lesson: str) -> None:
     steps = [kind.fetch for kind in services.kinds() if lesson in kind.pin.lessons]
     if lesson in thrift.PIN.lessons:
         steps += [thrift.PIN.bring, thrift.PIN.install_program]
+    missing = []
     for step in steps:
         try:
             step()
         except ProgramMissing as error:
             print(error, file=sys.stderr)
+            missing.append(error)
+    return missing
 
 
 def bring_all(*more: str, also: Sequence[SystemPackage] = ()) -> list[str]:

@@ -10,7 +10,6 @@ import dataclasses
 import http.server
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 import threading
@@ -18,7 +17,7 @@ import threading
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
-from tests.suite import BROWSERS
+from tests.machine import chromium_program
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 LESSONS = "00,10"
@@ -79,6 +78,8 @@ def _handler_for(site):
 @pytest.fixture(scope="session")
 def site(tmp_path_factory):
     """Return the `Site` of lessons 00 and 10."""
+    if sys.version_info < (3, 11):
+        pytest.skip("building the website needs Python 3.11")
     folder = tmp_path_factory.mktemp("site")
     cache = pathlib.Path(os.environ.get("LAB_TEST_SITE_CACHE") or tmp_path_factory.mktemp("site-cache"))
     command = [sys.executable, "-m", "labsupport", "site", "--out", folder, "--lessons", LESSONS, "--cache", cache]
@@ -96,8 +97,7 @@ def site(tmp_path_factory):
 @pytest.fixture(scope="module")
 def chromium():
     """Return a browser. It ends with the module, because `asyncio.run` fails while Playwright is open."""
-    program = next(filter(None, map(shutil.which, BROWSERS)), None)
-    assert program, "no Chromium on PATH: install the package chromium"
+    program = chromium_program()
     expect.set_options(timeout=WAIT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=CHROMIUM_OPTIONS)

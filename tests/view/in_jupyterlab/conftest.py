@@ -22,7 +22,7 @@ from nbformat.v4 import new_code_cell, new_notebook
 from playwright.sync_api import expect, sync_playwright
 
 from labsupport.processes.owned import OwnedProcess
-from tests.suite import BROWSERS
+from tests.machine import chromium_program
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 CHROMIUM_OPTIONS = [
@@ -101,8 +101,7 @@ def lab(tmp_path_factory):
 
 @pytest.fixture(scope="package")
 def chromium():
-    program = next(filter(None, map(shutil.which, BROWSERS)), None)
-    assert program, "no Chromium on PATH: install the package chromium"
+    program = chromium_program()
     expect.set_options(timeout=WAIT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=CHROMIUM_OPTIONS)

@@ -1,0 +1,24 @@
+"""Find what a test needs from this machine, and skip the test if the machine cannot offer it."""
+
+from __future__ import annotations
+
+import functools
+import shutil
+
+import pytest
+
+from labsupport.services.commands import prefetch
+from tests.suite import BROWSERS
+
+_missing_programs = functools.cache(prefetch.bring)
+
+
+def chromium_program() -> str:
+    """Return the path of an installed Chromium."""
+    return next(filter(None, map(shutil.which, BROWSERS)), None) or pytest.skip("Chromium is not installed")
+
+
+def skip_if_a_program_is_missing(lesson: str) -> None:
+    """Install a lesson's servers. A kernel or a check would report a missing one as an ordinary failure."""
+    if missing := _missing_programs(lesson):
+        pytest.skip(missing[0].what)
