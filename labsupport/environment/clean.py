@@ -25,7 +25,7 @@ REMOVING = ".labsupport-removing"  # The suffix of an entry whose removal has be
 VENV_ENTRY = r"bin|etc|include|lib|lib64|man|share|pyvenv\.cfg|\.lock|\.gitignore|\.DS_Store|labsupport-[a-z-]+"
 # The names of the course's entries in each folder of its cache.
 CACHE_ENTRIES = {
-    "jars": r"(cassandra|kafka|zookeeper)-\d+(\.\d+)+",
+    "jars": r"(cassandra|kafka|zookeeper)-\d+(\.\d+)+(\.lock|\.partial)?",
     "java": r".+-[0-9a-f]{12}\.jsa",
     "site": r"pyodide-[\d.]+\.tgz|packages-[0-9a-f]{16}",
     "site/recordings": r".+-[0-9a-f]{16}\.json",
@@ -64,7 +64,7 @@ def downloads() -> list[Path]:
     programs = program_cache.directory()
     names = [re.escape(marker.parent.name) for marker in programs.glob(f"*/{program_cache.COMPLETE}")]
     names.append(r"[\w-]+-conda-[0-9a-f]{8}")  # An interrupted installation has no marker.
-    found += _entries(programs, rf"({'|'.join(names)})(\.lock|\.failed)?")
+    found += _entries(programs, rf"({'|'.join(names)})(\.lock|\.failed|\.partial)?")
     if not locations.INSTALLED:
         found += _entries(packages.VENV.parent, "" if _reason_to_keep_venv() else re.escape(packages.VENV.name))
     return list(dict.fromkeys(found))

@@ -31,7 +31,7 @@ _REASONS = (
     (
         r"CERTIFICATE_VERIFY_FAILED|invalid peer certificate|SSLError|No CA certificates",
         "the package index's TLS certificate is not trusted, often because of your organization's proxy",
-        "set PIP_CERT and REQUESTS_CA_BUNDLE to the proxy's CA certificate file, then run the command again",
+        "set PIP_CERT to the proxy's CA certificate file, then run the command again",
     ),
     (
         r"ProxyError|Tunnel connection failed|tunnel error",
@@ -99,3 +99,15 @@ def failure(said: str, root: Path, what: str = "The course's packages", *, insta
     sys.stderr.write("\n".join(lines[-15:]) + "\n")
     cause = next((line for line in lines if line.lower().startswith("error")), lines[-1])
     return SetupError(what, cause=cause, do="read the lines above, then run the command again")
+
+
+def download_failure(error: OSError, cache: Path, what: str, mirror_variable: str) -> SetupError:
+    """Return the error that explains why files could not be downloaded into `cache`."""
+    said = str(error)
+    if error.errno and re.search(_NOT_WRITABLE, said):
+        do = f"have the owner of {cache} run `{locations.PROGRAM} fetch`, or set LAB_CACHE_DIR to a folder of your own"
+    elif error.errno or private_network.is_active() or re.search("CERTIFICATE_VERIFY|Tunnel connection", said):
+        return failure(said, cache, what)
+    else:
+        do = f"check the network connection and try again; if it still fails, set {mirror_variable} to a working mirror"
+    return SetupError(f"{what} could not be installed.", cause=said, do=do)

@@ -64,7 +64,7 @@ def bring_all(*more: str, also: Sequence[SystemPackage] = ()) -> list[str]:
     """
     # Skip the wheels that contain Java or a last-resort server program. They are installed only on machines that have
     # no better source.
-    skipped = {"dev", "site", "jre", *(pin.fallback_extra for pin in _pins())}
+    skipped = {"dev", "site", "java", "jre", *(pin.fallback_extra for pin in _pins())}
     environment.add(*(name for name in environment.extras() if name not in skipped), *more)
     programs.bring([*packages(), *also], insist=True)
     missing = []

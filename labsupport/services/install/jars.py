@@ -1,27 +1,33 @@
 """Download the JAR files of the Java systems from Maven Central into the user's cache, on first use.
 
-jgo (https://github.com/apposed/jgo) resolves a system's dependencies as Maven would, and downloads them. It would treat
-a partly downloaded file as complete, so the files are moved into the cache only after all have arrived.
+`jars.txt` lists each system's files with their checksums. Every start verifies them, and downloads those that are
+missing or damaged. Earlier releases share the cache and trust any system's directory that exists, so a first download
+collects its files in another directory, which it renames at the end.
 """
 
 from __future__ import annotations
 
 import os
-import threading
-from concurrent.futures import ThreadPoolExecutor
+import shutil
 from pathlib import Path
 
-from labsupport import environment
-from labsupport.environment import program_cache
-from labsupport.environment.failures import failure
+from labsupport.environment import downloads, program_cache
+from labsupport.environment.failures import download_failure
 from labsupport.environment.installing import StatusLine
-from labsupport.processes import orphans
+from labsupport.errors import SetupError
+from labsupport.files import locked
 from labsupport.services.install.pins import Pin
 
+MAVEN_CENTRAL = "https://repo.maven.apache.org/maven2"
 # This environment variable can hold the URL of a Maven mirror, for machines that cannot reach Maven Central.
 REPOSITORY = "LAB_MAVEN_URL"
-TIMEOUT_S = 20
-_one_at_a_time = threading.Lock()
+LOCK = Path(__file__).with_name("jars.txt")
+REGENERATE = ".venv/bin/python -m tests.lock_jars"
+
+
+def repository() -> str:
+    """Return the address of Maven Central, or of the user's mirror."""
+    return (os.environ.get(REPOSITORY) or MAVEN_CENTRAL).rstrip("/")
 
 
 def cache() -> Path:
@@ -34,48 +40,51 @@ def place_of(pin: Pin) -> Path:
     return cache() / "jars" / f"{pin.system}-{pin.version}"
 
 
+def is_installed(pin: Pin) -> bool:
+    """Return whether all of a system's JAR files are in the cache and intact."""
+    return not downloads.missing(downloads.read_lock(LOCK, pin.system), place_of(pin))
+
+
 def class_path(pin: Pin, *coordinates: str) -> list[Path]:
     """Return the JAR files of a system, downloading them first if necessary.
 
     Args:
         pin: the system and its version.
-        coordinates: its Maven artifacts as "group:artifact:version". Their dependencies are added.
+        coordinates: its Maven artifacts as "group:artifact:version", which the list must contain.
 
     Raises:
         SetupError: the files cannot be downloaded.
     """
+    files = downloads.read_lock(LOCK, pin.system)
+    for coordinate in coordinates:
+        _, artifact, version = coordinate.split(":")
+        if not any(file.path.endswith(f"/{artifact}-{version}.jar") for file in files):
+            raise SetupError(
+                f"{LOCK.name} does not list {coordinate}.",
+                cause=f"the artifacts of {pin.title} have changed since the list was generated",
+                do=f"run: {REGENERATE}",
+            )
     place = place_of(pin)
-    with _one_at_a_time:
-        if not place.is_dir():
-            environment.add("java")
-            _fetch(pin.title, place, coordinates)
-    return sorted(place.rglob("*.jar"))
+    if not is_installed(pin):
+        try:
+            _download(pin.title, files, place)
+        except OSError as error:
+            raise download_failure(error, cache(), f"The JAR files of {pin.title}", REPOSITORY) from error
+    return [place / file.path for file in files]
 
 
-def _fetch(title: str, place: Path, coordinates: tuple[str, ...]) -> None:
-    from jgo.maven import MavenContext
-
-    mirror = os.environ.get(REPOSITORY)
+def _download(title: str, files: list[downloads.LockedFile], place: Path) -> None:
     place.parent.mkdir(parents=True, exist_ok=True)
-    half = orphans.private_directory("jars", place.parent)
-    maven = MavenContext(
-        repo_cache=half / "all",
-        local_repos=[],
-        remote_repos={"mirror": mirror.rstrip("/")} if mirror else None,
-        timeout=TIMEOUT_S,
-    )
-    try:
-        with StatusLine(f"{title}, from Maven Central") as line:
-            line.phase("resolving dependencies")
-            inputs, others = maven.resolver.resolve([maven.create_dependency(each) for each in coordinates])
-            found = [each.artifact for each in (*inputs, *others) if each.scope in ("compile", "runtime", None)]
-            line.phase("downloading")
-            with ThreadPoolExecutor(8) as threads:
-                for number, _ in enumerate(threads.map(lambda artifact: artifact.resolve(), found), start=1):
-                    line.detail(f"{number} of {len(found)} files")
-        (half / "all").rename(place)
-    except (OSError, RuntimeError) as error:
-        if not place.is_dir():  # If the directory exists, another notebook has finished the same download.
-            raise failure(str(error), place.parent, f"The JAR files of {title}") from error
-    finally:
-        orphans.discard(half)
+    partial = place.with_name(f"{place.name}.partial")
+    waiting = "waiting for another process that is downloading it"
+    with (
+        StatusLine(f"{title}, from Maven Central") as line,
+        locked(place.with_name(f"{place.name}.lock"), on_busy=lambda: line.phase(waiting)),
+    ):
+        if not place.is_dir():
+            downloads.save(repository(), files, partial, line)
+        if place.is_dir():  # An earlier release takes no lock, and may have created it in the meantime.
+            downloads.save(repository(), files, place, line)
+            shutil.rmtree(partial, ignore_errors=True)
+        else:
+            partial.rename(place)

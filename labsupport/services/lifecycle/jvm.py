@@ -59,7 +59,10 @@ class JavaService(Service):
     def _get_ready(self) -> None:
         """Find the Java runtime and the JAR files, and create the class data sharing archive if it does not exist."""
         self._runtime = self.find_java()
-        self._class_path = os.pathsep.join(map(str, self._jars()))
+        files = self._jars()
+        self._class_path = os.pathsep.join(map(str, files))
+        # The JVM ignores an archive once a JAR file has been replaced, so a repaired cache needs a new one.
+        self._jar_times = [int(file.stat().st_mtime) for file in files]
         if not self._making:
             self._archive = self._prepared()
 
@@ -101,7 +104,7 @@ class JavaService(Service):
             # archive, classes.jsa. The runtime from the Python wheel lacks that file.
             return None
         name = f"{self.pin.system}{'' if self.one_archive or self.size == 1 else '-cluster'}"
-        key = f"{self._runtime.version} {program} {self._class_path} {self.java_options}"
+        key = f"{self._runtime.version} {program} {self._class_path} {self._jar_times} {self.java_options}"
         archive = _archive_directory() / f"{name}-{hashlib.sha256(key.encode()).hexdigest()[:12]}.jsa"
         # Ignore errors here, because the system also works without a class archive. It just starts more slowly.
         with _one_at_a_time, contextlib.suppress(LabError, OSError):
@@ -164,7 +167,8 @@ def _archive_directory() -> Path:
 class MavenService(JavaService):
     """A Java service whose JAR files are downloaded from Maven Central."""
 
-    maven: tuple[str, ...]  # These are the system's Maven artifacts. Their dependencies are resolved automatically.
+    maven: tuple[str, ...]  # These are the system's Maven artifacts. install/jars.txt adds their dependencies.
+    maven_tools: tuple[str, ...] = ()  # These artifacts are on the class path without their dependencies.
 
     @classmethod
     def find_program(cls) -> FoundProgram:
@@ -173,15 +177,15 @@ class MavenService(JavaService):
 
     @classmethod
     def to_come(cls) -> str:
-        return super().to_come() or ("" if jars.place_of(cls.pin).is_dir() else "its JARs")
+        return super().to_come() or ("" if jars.is_installed(cls.pin) else "its JARs")
 
     @classmethod
     def fetch(cls) -> None:
         super().fetch()
-        jars.class_path(cls.pin, *cls.maven)
+        jars.class_path(cls.pin, *cls.maven, *cls.maven_tools)
 
     def _jars(self) -> list[Path]:
-        return jars.class_path(self.pin, *self.maven)
+        return jars.class_path(self.pin, *self.maven, *self.maven_tools)
 
 
 def write_properties(file: Path, settings: Mapping[str, object]) -> None:

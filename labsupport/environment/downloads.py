@@ -1,0 +1,183 @@
+"""Download files with retries and checksums, through pip's proxy and with its certificates.
+
+Everything that the course downloads without a package manager comes through here. A file gets its name only after its
+SHA-256 has been verified, so a later attempt can keep the finished files. The module needs only the standard library,
+because it also downloads the installer.
+"""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import hashlib
+import http.client
+import itertools
+import os
+import random
+import re
+import ssl
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
+from typing import NamedTuple
+
+from labsupport.environment import pip_settings
+from labsupport.environment.installing import StatusLine
+from labsupport.files import write_atomically
+
+TIMEOUT_S = 30.0
+ATTEMPTS = 4
+FIRST_BACKOFF_S = 0.5
+MAX_BACKOFF_S = 30.0
+CONNECTIONS = 4  # Repositories limit the requests per address, and a classroom often shares one.
+
+
+class DownloadError(OSError):
+    """A file could not be downloaded. The message names the file and the last attempt's error."""
+
+
+class LockedFile(NamedTuple):
+    """One file of a repository. `path` is relative to the repository's address, and to the local folder."""
+
+    path: str
+    sha256: str
+
+
+def read_lock(lock: Path, program: str) -> list[LockedFile]:
+    """Return a program's files from a list in which each line has a program, a path and a SHA-256."""
+    rows = [line.split() for line in lock.read_text("utf-8").splitlines() if line and not line.startswith("#")]
+    return [LockedFile(path, sha256) for name, path, sha256 in rows if name == program]
+
+
+def missing(files: Sequence[LockedFile], folder: Path) -> list[LockedFile]:
+    """Return the files that are absent from `folder`, or are damaged."""
+
+    def is_intact(file: LockedFile) -> bool:
+        try:
+            return hashlib.sha256((folder / file.path).read_bytes()).hexdigest() == file.sha256
+        except OSError:
+            return False
+
+    return [file for file in files if not is_intact(file)]
+
+
+def save(repository: str, files: Sequence[LockedFile], folder: Path, line: StatusLine) -> None:
+    """Download the missing and damaged files into `folder`. The caller must exclude other writers.
+
+    Raises:
+        OSError: A file could not be downloaded or written. The finished files stay.
+    """
+    wanted = missing(files, folder)
+    if not wanted:
+        return
+    downloader = Downloader()
+
+    def save_one(file: LockedFile) -> None:
+        path = folder / file.path
+        path.parent.mkdir(parents=True, exist_ok=True)
+        content = downloader.read(f"{repository.rstrip('/')}/{file.path}", file.sha256)
+        write_atomically(path, content, durable=False)  # The checksum reveals damage from a power failure.
+
+    line.phase("downloading")
+    threads = ThreadPoolExecutor(CONNECTIONS)
+    try:
+        for count, future in enumerate(as_completed([threads.submit(save_one, file) for file in wanted]), start=1):
+            future.result()
+            line.detail(f"{count} of {len(wanted)} files")
+    finally:
+        downloader.is_canceled = True
+        threads.shutdown(cancel_futures=True)
+
+
+class Downloader:
+    """An HTTP client with pip's current settings. Threads can share it.
+
+    Raises:
+        DownloadError: The settings are unusable.
+    """
+
+    def __init__(self) -> None:
+        self.is_canceled = False
+        settings = pip_settings.read()
+        try:
+            self._timeout_s = float(settings.get("timeout") or settings.get("default-timeout") or TIMEOUT_S)
+            tls = urllib.request.HTTPSHandler(context=_tls_context(settings))
+        except (OSError, ValueError) as error:
+            raise DownloadError(f"pip's setting cert, client-cert or timeout is invalid ({error})") from error
+        proxies = dict.fromkeys(("http", "https"), settings["proxy"]) if "proxy" in settings else None
+        self._opener = urllib.request.build_opener(tls, urllib.request.ProxyHandler(proxies))
+
+    def read(self, url: str, sha256: str = "") -> bytes:
+        """Return the content of a URL, which may contain credentials. Verify `sha256` if it is given.
+
+        Raises:
+            DownloadError: Every attempt failed, or one failed in a way that a retry cannot cure.
+        """
+        for attempt in itertools.count(1):
+            try:
+                content = self._read_once(url)
+                if sha256 and hashlib.sha256(content).hexdigest() != sha256:
+                    raise OSError("the response does not have the expected checksum")
+                break
+            except (OSError, ValueError, http.client.HTTPException) as error:
+                if isinstance(error, urllib.error.HTTPError):
+                    error.close()
+                if attempt == ATTEMPTS or self.is_canceled or not _is_temporary(error):
+                    name = re.split("[/@]", url.partition("?")[0].rstrip("/"))[-1]
+                    raise DownloadError(f"{name} could not be downloaded ({error})") from error
+                time.sleep(_backoff_s(attempt, error))
+        return content
+
+    def _read_once(self, url: str) -> bytes:
+        parts = urllib.parse.urlsplit(url)
+        credentials, _, host = parts.netloc.rpartition("@")
+        request = urllib.request.Request(parts._replace(netloc=host).geturl() if credentials else url)
+        request.add_header("User-Agent", "labsupport")
+        if credentials:
+            token = base64.b64encode(urllib.parse.unquote_to_bytes(credentials)).decode()
+            request.add_unredirected_header("Authorization", f"Basic {token}")
+        with self._opener.open(request, timeout=self._timeout_s) as response:
+            chunks = []
+            while chunk := response.read(1 << 16):
+                if self.is_canceled:  # Ctrl-C must not wait for the rest of a large file.
+                    raise OSError("the download was canceled")
+                chunks.append(chunk)
+            if getattr(response, "length", 0):
+                raise OSError("the connection closed before the end of the file")
+            return b"".join(chunks)
+
+
+def _tls_context(settings: Mapping[str, str]) -> ssl.SSLContext:
+    """Trust the system's certificate authorities, and those of the bundle that pip would use."""
+    context = ssl.create_default_context()
+    bundle = settings.get("cert") or os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
+    if not bundle:
+        with contextlib.suppress(ImportError):
+            import certifi  # A Python from python.org does not read the certificates of macOS.
+
+            bundle = certifi.where()
+    if bundle and os.path.isdir(bundle):
+        context.load_verify_locations(capath=bundle)
+    elif bundle:
+        context.load_verify_locations(cafile=os.path.expanduser(bundle))
+    if "client-cert" in settings:
+        context.load_cert_chain(os.path.expanduser(settings["client-cert"]))
+    return context
+
+
+def _is_temporary(error: Exception) -> bool:
+    if isinstance(error, urllib.error.HTTPError):
+        return error.code in (408, 429) or error.code >= 500
+    reason = error.reason if isinstance(error, urllib.error.URLError) else error
+    return not isinstance(reason, ssl.SSLCertVerificationError | ValueError | FileNotFoundError)
+
+
+def _backoff_s(attempt: int, error: Exception) -> float:
+    """Return an exponential backoff with jitter, or the server's Retry-After if that is longer."""
+    requested = error.headers.get("Retry-After", "") if isinstance(error, urllib.error.HTTPError) else ""
+    backoff_s = FIRST_BACKOFF_S * 2 ** (attempt - 1) * random.SystemRandom().uniform(1, 1.5)
+    return min(MAX_BACKOFF_S, max(backoff_s, float(requested) if requested.isdecimal() else 0))
