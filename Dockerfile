@@ -9,11 +9,12 @@ RUN apt-get update \
         etcd-server gearman-job-server thrift-compiler ${rabbitmq:-} ${postgresql:-} \
     && rm -rf /var/lib/apt/lists/*
 
-# On Linux, this must be the ID of the user who owns the mounted lessons.
+# On Linux, this must be the ID of the user who owns the mounted lessons. The image may already have it, as it has 0.
 ARG LAB_UID=1000
-RUN useradd --create-home --shell /bin/bash --uid "$LAB_UID" learner \
+RUN useradd --create-home --shell /bin/bash --non-unique --uid "$LAB_UID" learner \
     && install --directory --owner learner /home/learner/course /home/learner/course/lessons
 USER learner
+ENV HOME=/home/learner
 WORKDIR /home/learner/course
 
 # The notebooks are mounted and not copied, so editing them never invalidates the downloads.

@@ -21,7 +21,7 @@ services:
     working_dir: /home/learner/course/lessons  # Files that a command creates, such as raft.py, must outlive the container.
     environment:
       PYTHONPATH: /home/learner/course
-      LAB_HOST_FOLDER: /home/learner/host  # `update` works on this folder.
+      LAB_HOST_FOLDER: /home/learner/host  # `update` works on this folder, and `hint` finds the solutions there.
       # Git must accept a clone that has another owner, and files with Windows line endings.
       GIT_CONFIG_COUNT: "2"
       GIT_CONFIG_KEY_0: safe.directory
@@ -94,7 +94,7 @@ services:
 
   dynamodb:
     image: motoserver/moto:5.2.5
-    ports: ["127.0.0.1:5000:5000"]
+    ports: ["127.0.0.1:15000:5000"]  # AirPlay listens on port 5000 of a Mac.
     healthcheck:
       test: ["CMD", "python", "-c", "import urllib.request as r; r.urlopen('http://127.0.0.1:5000/moto-api/')"]
       interval: 1s
@@ -135,7 +135,7 @@ services:
       - export LAB_KAFKA_URL=kafka://127.0.0.1:9092
       - export LAB_GEARMAN_URL=gearman://127.0.0.1:4730
       - export LAB_CASSANDRA_URL=cassandra://127.0.0.1:9042
-      - export LAB_DYNAMODB_URL=http://127.0.0.1:5000
+      - export LAB_DYNAMODB_URL=http://127.0.0.1:15000
       - export LAB_ZOOKEEPER_URL=zookeeper://127.0.0.1:2181
       - export LAB_POSTGRESQL_URL=postgresql://lab:lab@127.0.0.1:5432/lab
 
@@ -164,6 +164,7 @@ services:
     image: python:3.13-slim-bookworm
     privileged: true  # The worker creates namespaces. Submitted code runs inside them without privileges.
     init: true
+    stop_grace_period: 1h  # After SIGTERM, the worker finishes its current notebooks and then exits.
     working_dir: /course
     volumes: [".:/course", "grading-environment:/course/.venv"]
     environment: {GRADING_PASSWORD: "${GRADING_PASSWORD:-}"}

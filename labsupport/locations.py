@@ -20,6 +20,8 @@ PROGRAM = "labsupport" if INSTALLED else "python3 -m labsupport"  # Each command
 DEFAULT_FOLDER = "distributed-systems"
 RECORD_FILE = ".lab-course.json"  # Marks a working folder, and lists the versions of the files that it was given.
 PROGRESS_FILE = ".lab-progress.jsonl"
+# In the course's container, this variable names the place where docker-compose.yml mounts the host's folder.
+HOST_FOLDER_VARIABLE = "LAB_HOST_FOLDER"
 
 
 def is_checkout(folder: Path) -> bool:

@@ -12,13 +12,12 @@ from pathlib import Path
 from labsupport import formats, locations
 from labsupport.environment import lab as jupyterlab
 from labsupport.errors import LabError, LearnerError
+from labsupport.locations import HOST_FOLDER_VARIABLE
 from labsupport.publish import release
 from labsupport.workspace import carry_over, clone, contents
 from labsupport.workspace.folder import Folder, opened
 from labsupport.workspace.repository import Repository, is_clone
 
-# In the course's container, this variable names the place where docker-compose.yml mounts the host's folder.
-HOST_FOLDER_VARIABLE = "LAB_HOST_FOLDER"
 DOCKER_UPDATE_FROM = (
     "docker compose run --rm --build -v OLD_FOLDER:/old:ro lab python3 -m labsupport update --from /old"
 )

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+import shutil
+import subprocess
+import sys
 
 import yaml
 
@@ -47,3 +51,26 @@ def test_the_dev_container_uses_the_images_user_and_python():
     assert [settings["remoteUser"]] == arguments_of("USER")
     python = settings["customizations"]["vscode"]["settings"]["python.defaultInterpreterPath"]
     assert python == f"{arguments_of('WORKDIR')[0]}/.venv/bin/python"
+
+
+def test_hint_in_the_images_layout_finds_the_solutions_of_the_hosts_clone(tmp_path):
+    shutil.copytree(ROOT / "labsupport", tmp_path / "labsupport")
+    shutil.copy(ROOT / "pyproject.toml", tmp_path)
+    (tmp_path / "lessons").mkdir()
+
+    def hint(host_folder):
+        command = [sys.executable, "-c", "import labsupport; print(labsupport.hint('00.1', solution=True))"]
+        variables = os.environ | {"LAB_HOST_FOLDER": str(host_folder)}
+        return subprocess.check_output(command, cwd=tmp_path, env=variables, text=True)
+
+    assert "no worked solutions" in hint(tmp_path)
+    assert "def " in hint(ROOT)
+
+
+def test_the_images_user_can_have_the_id_of_root():
+    assert re.search(r"useradd .*--non-unique", DOCKERFILE)
+
+
+def test_a_grading_worker_gets_time_to_finish_its_notebooks():
+    worker = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]["grading-worker"]
+    assert worker["stop_grace_period"].endswith("h")

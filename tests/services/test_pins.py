@@ -191,7 +191,8 @@ def test_compose_prints_an_address_for_every_system(exports):
 def test_the_printed_address_matches_the_containers_port_and_password(system, compose, exports):
     definition, address = compose[system], exports[PINS[system].variable]
     host, outside, inside = definition["ports"][0].split(":")
-    assert len(definition["ports"]) == 1 and outside == inside
+    assert len(definition["ports"]) == 1 and int(inside) == KINDS[system].default_port
+    assert outside not in ("5000", "7000"), "AirPlay listens there on a Mac"
     assert f"{host}:{outside}" in address and host == "127.0.0.1"
     user, password = re.match(r"\w+://(?:(\w*):(\w+)@)?", address).groups()
     settings = " ".join([*definition.get("command", []), *definition.get("environment", {}).values()])
