@@ -346,12 +346,25 @@ def _lacks_resource(error: Exception) -> Decided:
 def _call_check(exercise: Exercise, answer: Answer, run: Run) -> str | None:
     if answer.in_process and exercise.needs_servers:
         run.unknown("not checked: this exercise needs real servers, so run its check on your computer")
+    if exercise.needs_servers:
+        _require_tested_clients(exercise)
     check = load_check(exercise)
     try:
         answer.prepare(answer, run)
         return check(answer, run)
     except Gone as gone:
         raise gone.reason from None
+
+
+def _require_tested_clients(exercise: Exercise) -> None:
+    """Raise `SetupError` if the user's own environment has an old client, with which a right answer could fail."""
+    from labsupport import services
+    from labsupport.environment import packages
+
+    if not packages.is_in_venv():
+        lesson = exercise.id.partition(".")[0]
+        pins = [kind.pin for kind in services.kinds() if lesson in kind.pin.lessons]
+        packages.require_tested_versions(*(pin.extra for pin in pins if pin.extra))
 
 
 def load_check(exercise: Exercise) -> Callable[..., Any]:

@@ -67,6 +67,10 @@ _REASONS = (
 _NOT_WRITABLE = r"Read-only file system|os error 30|Permission denied|os error 13|File exists|Not a directory"
 
 
+class VersionConflict(SetupError):
+    """The installer found no versions that satisfy all requirements. The cause is its explanation."""
+
+
 def failure(said: str, root: Path, what: str = "The course's packages", *, installed: bool = False) -> SetupError:
     """Return the error that explains an installer's output.
 
@@ -95,6 +99,9 @@ def failure(said: str, root: Path, what: str = "The course's packages", *, insta
     for pattern, cause, do in _REASONS:
         if re.search(pattern, said):
             return SetupError(what, cause=cause, do=do.replace("{root}", shlex.quote(str(root))))
+    conflict = re.search(r"No solution found.*?(Because .*)", " ".join(said.split()))
+    if conflict and not re.search("no versions? of|not found in|network", conflict[1]):
+        return VersionConflict(what, cause=conflict[1], do="install the course in a new environment")
     lines = [line.strip() for line in said.splitlines() if line.strip()] or ["it gave no reason"]
     sys.stderr.write("\n".join(lines[-15:]) + "\n")
     cause = next((line for line in lines if line.lower().startswith("error")), lines[-1])

@@ -3,7 +3,8 @@
 A course that the user installed, from a wheel or with ``pip install -r requirements.txt``, got its packages from the
 installer, and any version within the declared ranges will do. Any other checkout uses the Python at hand if that has
 every locked package. Otherwise it creates an empty ``.venv`` and continues there: pip installs uv, and uv installs the
-lock. Every step can be repeated, so the next command completes an interrupted installation.
+lock. Every step can be repeated, so the next command completes an interrupted installation. Outside ``.venv``, only
+``doctor --repair`` replaces an installed package.
 
 Two kinds of marker files record the state of an environment:
 
@@ -18,6 +19,8 @@ import contextlib
 import importlib.util
 import json
 import os
+import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -30,7 +33,7 @@ from pathlib import Path
 
 from labsupport import locations
 from labsupport.environment import installing, pip_settings, requirements
-from labsupport.environment.failures import failure
+from labsupport.environment.failures import VersionConflict, failure
 from labsupport.environment.requirements import BASE_LOCK, FULL_LOCK, extras, installed_version
 from labsupport.errors import SetupError
 from labsupport.files import locked
@@ -113,7 +116,10 @@ def add(*names: str) -> None:
             _unfinished(name).touch()
         title = f"Packages for {', '.join(missing)}" if len(missing) < 4 else f"Packages of {len(missing)} extras"
         wanted = [requirement for name in missing for requirement in extras()[name]]
-        _install_requirements(title, wanted)
+        if is_in_venv() or user_packages.are_needed():
+            _install_requirements(title, wanted)
+        else:
+            _install_without_replacing(title, list(filter(requirements.applies, wanted)))
         if "spark" in missing and not locations.INSTALLED:  # uvx locks the cache for as long as the course runs.
             _run([*_uv(), "cache", "clean", "pyspark"])  # Its source and build files take 2 GB.
         for name in missing:
@@ -131,9 +137,23 @@ def has(*names: str) -> bool:
         return False
     wanted = [requirement for name in names for requirement in table[name] if requirements.applies(requirement)]
     if not is_in_venv():
-        return all(map(requirements.is_met, wanted))
+        # The user cannot upgrade a read-only environment, and gets the tested versions in their cache instead.
+        return all(map(requirements.is_usable if os.access(PACKAGES, os.W_OK) else requirements.is_met, wanted))
     versions = requirements.locked_versions()
     return all(installed_version(name) == versions.get(name, "") for name in map(requirements.name_of, wanted))
+
+
+def require_tested_versions(*names: str) -> None:
+    """Raise `SetupError` if `add` would keep an untested version of a package of these extras."""
+    for name in names:
+        wanted = list(filter(requirements.applies, extras()[name]))
+        older = [each for each in wanted if installed_version(each) and not requirements.is_met(each)]
+        if older and os.access(PACKAGES, os.W_OK):
+            raise SetupError(
+                f"This lesson's checks need {older[0].partition(';')[0]}.",
+                cause=f"your environment has version {installed_version(older[0])}, which the course does not replace",
+                do=f"restart the kernel after running: {_install_command(older)}",
+            )
 
 
 def repair(arguments: argparse.Namespace) -> int:
@@ -262,19 +282,45 @@ def _install_lock() -> None:
             shutil.copyfile(BASE_LOCK, PACKAGES / INSTALLED_LOCK)
 
 
-def _install_requirements(title: str, wanted: Sequence[str]) -> None:
-    """Install requirements in their locked versions. A user's own environment keeps the suitable ones that it has."""
+def _install_command(wanted: Sequence[str]) -> str:
+    installer = ["pip"] if installed_version("pip") else ["uv", "pip"]
+    return shlex.join([sys.executable, "-m", *installer, "install", *wanted])
+
+
+def _install_without_replacing(title: str, wanted: Sequence[str]) -> None:
+    """Add packages to the user's own environment, or raise a `SetupError` if one of theirs would have to change."""
+
+    def refusal(cause: str) -> SetupError:
+        return SetupError(
+            f"{title} were not installed, because they would replace packages in your environment.",
+            cause=cause,
+            do=f"use a separate environment for the course, or replace them by running: {_install_command(wanted)}",
+        )
+
+    relaxed = []
+    for requirement in wanted:
+        version = installed_version(requirement)
+        if version and not requirements.is_usable(requirement):
+            needed = requirement.partition(";")[0]
+            raise refusal(f"{requirements.name_of(requirement)} {version} is installed, but the course needs {needed}")
+        relaxed.append(re.split("[<>~=;]", requirement)[0] if version else requirement)
+    try:
+        _install_requirements(title, relaxed, constraints=requirements.installed_pins())
+    except VersionConflict as error:
+        raise refusal(error.cause) from error
+
+
+def _install_requirements(title: str, wanted: Sequence[str], constraints: Sequence[str] = ()) -> None:
+    """Install requirements in their locked versions. A user's own packages follow `constraints` and not the lock."""
     entries = requirements.read_lock(FULL_LOCK)
-    ranges = []
     if not is_in_venv() and not user_packages.are_needed():
         entries = [entry for entry in entries if not installed_version(entry.name)]
-        ranges = requirements.dependencies()
     scratch = orphans.private_directory("constraints")
     try:
-        constraints = scratch / "constraints.txt"
-        constraints.write_text("\n".join([*ranges, *(entry.text for entry in entries)]), "utf-8")
+        listing = scratch / "constraints.txt"
+        listing.write_text("\n".join([*constraints, *(entry.text for entry in entries)]), "utf-8")
         # uv splits the value of -c at spaces, and a file URL has none.
-        _install(title, "-c", constraints.as_uri(), *wanted)
+        _install(title, "-c", listing.as_uri(), *wanted)
     finally:
         orphans.discard(scratch)
 

@@ -6,6 +6,7 @@ The installer uses this module before any package is installed, so `packaging` i
 from __future__ import annotations
 
 import ast
+import contextlib
 import re
 from importlib import metadata
 from pathlib import Path
@@ -80,6 +81,26 @@ def is_met(requirement: str) -> bool:
         return False
     version = installed_version(requirement)
     return version is not None and Requirement(requirement).specifier.contains(version, prereleases=True)
+
+
+def is_usable(requirement: str) -> bool:
+    """Return whether a requirement of an extra is met, or the installed package at least has the same major version.
+
+    An extra's lower bound is only the version that the tests run with, and a project's own client is often older.
+    """
+    bound = re.search(r"[>~]=(\d+\.)", requirement.partition(";")[0])
+    return is_met(requirement) or bool(bound and (installed_version(requirement) or "").startswith(bound[1]))
+
+
+def installed_pins() -> list[str]:
+    """Return a requirement for the exact version of each package in the running Python."""
+    from packaging.version import InvalidVersion, Version
+
+    versions: dict[str, Version] = {}
+    for distribution in metadata.distributions():
+        with contextlib.suppress(InvalidVersion, KeyError, TypeError):  # The metadata can be empty or malformed.
+            versions.setdefault(name_of(distribution.name), Version(distribution.version))
+    return [f"{name}=={version}" for name, version in versions.items()]
 
 
 def applies(requirement: str, extra: str = "") -> bool:

@@ -56,7 +56,7 @@ def main(arguments):
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
-def wheel(folder: Path, name: str, version: int) -> None:
+def wheel(folder: Path, name: str, version: float, needs: str = "") -> None:
     """Write a wheel with a two-line module and a console script that runs it."""
     info = f"{name}-{version}.dist-info"
     files = {
@@ -65,6 +65,8 @@ def wheel(folder: Path, name: str, version: int) -> None:
         f"{info}/WHEEL": "Wheel-Version: 1.0\nGenerator: by hand\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
         f"{info}/entry_points.txt": f"[console_scripts]\n{name} = {name}:main\n",
     }
+    if needs:
+        files[f"{info}/METADATA"] += f"Requires-Dist: {needs}\n"
     _pack(folder / f"{name}-{version}-py3-none-any.whl", {name: text.encode() for name, text in files.items()}, info)
 
 
@@ -216,6 +218,9 @@ def wheels(tmp_path_factory):
     wheel(folder, "tiny", 2)
     wheel(folder, "more", 1)
     wheel(folder, "more", 2)
+    wheel(folder, "tiny", 1.1)
+    wheel(folder, "tiny", 1.5)
+    wheel(folder, "demanding", 1, needs="tiny>=1.5")
     return folder
 
 

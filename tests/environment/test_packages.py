@@ -13,19 +13,24 @@ import http.server
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
 import sys
+import types
 import venv
 from importlib import metadata
 from pathlib import Path
 
+import packaging
 import pytest
 from packaging.requirements import Requirement
 
+from labsupport.checks import run as checks
 from labsupport.environment import packages, pip_settings, requirements
 from labsupport.environment.failures import failure
+from labsupport.lessons import catalogue
 from tests.servers import serving, untrusted_certificate
 from tests.waiting import until
 
@@ -132,6 +137,41 @@ def test_repair_restores_the_locked_versions_of_packages_and_extras(begun):
     assert begun.run("doctor", "--repair").returncode == 0
     assert answer(begun.run("progress")) == [str(begun.venv), 1]
     assert (begun.packages / "more-1.dist-info").exists()
+
+
+@pytest.mark.parametrize(
+    ("extra", "is_refused"),
+    [(["tiny>=1.5,<2"], False), (["tiny>=1.5,<2", "more>=1"], False), (["tiny>=2.0"], True), (["demanding>=1"], True)],
+)
+def test_an_extra_never_replaces_a_package_of_the_users_own_environment(begun, extra, is_refused):
+    (begun.packages / "packaging").symlink_to(Path(packaging.__file__).parent)
+    python = begun.venv.rename(begun.root / "my project") / "bin" / "python"
+    (begun.root / "pyproject.toml").write_text(f"[project.optional-dependencies]\nmore = {extra}\n")
+
+    def run(*command):
+        variables = begun.variables | {"UV_DEFAULT_INDEX": begun.index.url}
+        return subprocess.run(command, env=variables, cwd=begun.root, capture_output=True, text=True, check=False)
+
+    run(python, "-m", "uv", "pip", "install", "tiny==1.1")
+    add = (python, "-c", "from labsupport.environment import add, has; add('more'); assert has('more')")
+    result = run(*add)
+    assert run(python, "-c", "import tiny; tiny.main()").stdout == "1.1\n"
+    if is_refused:
+        assert re.search(r"would replace packages.*\nLikely cause: .*tiny\W+1\.1", result.stderr), result.stderr
+        run(*shlex.split(result.stderr.rpartition("by running: ")[2]))
+        result = run(*add)
+    assert result.returncode == 0, result.stderr
+
+
+def test_a_check_with_an_older_client_is_unknown_and_names_the_upgrade(monkeypatch, tmp_path):
+    (tmp_path / "confluent_kafka-2.6.1.dist-info").mkdir()
+    (tmp_path / "confluent_kafka-2.6.1.dist-info/METADATA").write_text("Name: confluent-kafka\nVersion: 2.6.1\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(packages, "is_in_venv", lambda: False)
+    monkeypatch.setattr(packages, "PACKAGES", tmp_path)
+    decided = checks._decide(catalogue.lesson("05").exercises[1], types.SimpleNamespace(in_process=False), None)
+    assert decided.outcome is checks.Outcome.UNKNOWN
+    assert "install 'confluent-kafka>=" in str(decided)
 
 
 def test_an_environment_in_which_the_user_installed_the_checkout_is_used_as_it_is(course, tmp_path):
@@ -403,7 +443,7 @@ def test_the_lower_bound_of_an_extra_is_its_locked_version_with_which_the_tests_
 
 
 def test_requirements_txt_leaves_the_versions_to_pyproject():
-    assert re.findall(r"^[^#\n].*", (ROOT / "requirements.txt").read_text("utf-8"), re.M) == ["--editable ."]
+    assert re.findall(r"^[^#\n].*", (ROOT / "requirements.txt").read_text("utf-8"), re.M) == ["--editable .[dev]"]
 
 
 @pytest.mark.parametrize("path", [requirements.BASE_LOCK, requirements.FULL_LOCK])

@@ -341,6 +341,7 @@ def test_fresh_environment_from_requirements_txt(fresh, repository, tmp_path):
     subprocess.run(["git", "clone", "-q", repository, clone], check=True)
     pip_install(fresh, "-r", "requirements.txt", cwd=clone)
     assert_lessons_pass(fresh, clone, "00")
+    fresh.run("pytest", "tests/test_locations.py", cwd=clone)
     assert not (clone / ".venv").exists()
 
 
