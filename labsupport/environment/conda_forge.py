@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import functools
 import hashlib
-import http.client
+import json
 import os
 import platform
 import re
@@ -18,9 +18,9 @@ import sys
 import tarfile
 from collections.abc import Sequence
 from pathlib import Path
-from typing import NamedTuple
 
-from labsupport.environment import installing, pip_settings, uv_download
+from labsupport.environment import downloads, installing, program_cache
+from labsupport.environment.downloads import LockedFile
 from labsupport.environment.installing import StatusLine
 from labsupport.environment.program_cache import InstallError, Source
 
@@ -30,23 +30,15 @@ LOCK = Path(__file__).with_name("conda_forge.txt")
 INSTALLERS = ("micromamba", "mamba", "conda")
 
 
-class Package(NamedTuple):
-    """One file of the channel. `path` is relative to the channel's address."""
-
-    path: str
-    sha256: str
-
-
 def subdirectory() -> str:
     """Return conda's name for this platform, such as "linux-64"."""
     system = "osx" if sys.platform == "darwin" else sys.platform
     return f"{system}-{platform.machine().replace('x86_64', '64')}"
 
 
-def locked_packages(program: str) -> list[Package]:
+def locked_packages(program: str) -> list[LockedFile]:
     """Return a program's packages for this platform, or an empty list if the lock has none."""
-    rows = [line.split() for line in LOCK.read_text("utf-8").splitlines() if line and not line.startswith("#")]
-    packages = [Package(path, sha256) for name, path, sha256 in rows if name == program]
+    packages = downloads.read_lock(LOCK, program)
     native = [package for package in packages if package.path.startswith(f"{subdirectory()}/")]
     # A package in "noarch" holds data for every platform, and is of no use without the program itself.
     portable = [package for package in packages if package.path.startswith("noarch/")]
@@ -59,7 +51,7 @@ def source(program: str) -> Source | None:
     if not packages:
         return None
     digest = hashlib.sha256("".join(package.sha256 for package in packages).encode()).hexdigest()
-    return Source("conda-forge", f"{program}-conda-{digest[:8]}", functools.partial(_build, packages))
+    return Source("conda-forge", f"{program}-conda-{digest[:8]}", functools.partial(_build, packages), _is_intact)
 
 
 def relocate(prefix: Path, target: Path, programs: Sequence[str]) -> None:
@@ -94,8 +86,9 @@ def relocate(prefix: Path, target: Path, programs: Sequence[str]) -> None:
         program.chmod(0o755)
 
 
-def _build(packages: Sequence[Package], prefix: Path, scratch: Path, line: StatusLine) -> None:
-    files = [_download(package, scratch, line) for package in packages]
+def _build(packages: Sequence[LockedFile], prefix: Path, scratch: Path, line: StatusLine) -> None:
+    channel = program_cache.downloads_of(prefix)
+    files = _download(packages, channel, line)
     explicit = scratch / "explicit.txt"
     explicit.write_text("\n".join(["@EXPLICIT", *(file.as_uri() for file in files), ""]), "utf-8")
     installer = next(filter(None, map(shutil.which, INSTALLERS)), None)
@@ -124,9 +117,9 @@ def _create(installer: str, prefix: Path, explicit: Path, line: StatusLine) -> N
 
 
 def _download_micromamba(scratch: Path, line: StatusLine) -> str:
-    [package] = locked_packages("micromamba")
+    [package] = _download(locked_packages("micromamba"), scratch / "channel", line)
     program = scratch / "micromamba"
-    with tarfile.open(_download(package, scratch, line)) as archive:
+    with tarfile.open(package) as archive:
         member = archive.extractfile("bin/micromamba")
         assert member is not None  # The checksum has identified the archive.
         program.write_bytes(member.read())
@@ -134,17 +127,21 @@ def _download_micromamba(scratch: Path, line: StatusLine) -> str:
     return str(program)
 
 
-def _download(package: Package, scratch: Path, line: StatusLine) -> Path:
-    """Save a package below `scratch`, verify its checksum and return its path."""
-    file = scratch / "channel" / package.path
-    line.phase(f"downloading {file.name}")
-    channel = os.environ.get(MIRROR_VARIABLE) or CHANNEL
+def _download(packages: Sequence[LockedFile], folder: Path, line: StatusLine) -> list[Path]:
+    downloads.save(os.environ.get(MIRROR_VARIABLE) or CHANNEL, packages, folder, line)
+    return [folder / package.path for package in packages]
+
+
+def _is_intact(prefix: Path) -> bool:
+    """Compare an installation's files with the checksums that its installer recorded."""
     try:
-        content = uv_download.read_url(f"{channel.rstrip('/')}/{package.path}", pip_settings.read())
-    except (OSError, ValueError, http.client.HTTPException) as error:
-        raise InstallError(f"{file.name} could not be downloaded ({error})") from error
-    if hashlib.sha256(content).hexdigest() != package.sha256:
-        raise InstallError(f"the downloaded {file.name} does not have the expected checksum")
-    file.parent.mkdir(parents=True, exist_ok=True)
-    file.write_bytes(content)
-    return file
+        records = [json.loads(record.read_bytes()) for record in prefix.glob("conda-meta/*.json")]
+    except (OSError, ValueError):
+        return False
+    files = [
+        LockedFile(entry["_path"], entry["sha256_in_prefix"])
+        for record in records
+        for entry in record.get("paths_data", {}).get("paths", [])
+        if entry.get("path_type") == "hardlink" and entry.get("sha256_in_prefix")
+    ]
+    return bool(records) and not downloads.missing(files, prefix)

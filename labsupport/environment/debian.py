@@ -37,7 +37,16 @@ def source(package: str, command: str) -> Source | None:
         release = platform.freedesktop_os_release()
     # Machines with different systems may share a home directory.
     name = "-".join([package, release.get("ID", "linux"), release.get("VERSION_ID", "rolling"), platform.machine()])
-    return Source(f"the package {package}", name, functools.partial(_build, package, command))
+    build = functools.partial(_build, package, command)
+    return Source(f"the package {package}", name, build, functools.partial(_runs, command))
+
+
+def _runs(command: str, prefix: Path) -> bool:
+    try:
+        status, printed = installing.run([prefix / "bin" / command, "--version"], env=dict(os.environ))
+    except OSError:
+        return False
+    return status == 0 and bool(printed.strip())
 
 
 def _build(package: str, command: str, prefix: Path, scratch: Path, line: StatusLine) -> None:

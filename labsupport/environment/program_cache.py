@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from labsupport.environment.installing import StatusLine
+from labsupport.errors import SetupError
 from labsupport.files import locked
 from labsupport.processes import orphans
 
@@ -38,11 +39,13 @@ class Source(NamedTuple):
         name: The name of the installation's directory. It changes whenever the contents would.
         build: A function that creates the installation. It takes the installation's path, a scratch directory on the
             same file system, and the progress line.
+        is_intact: A function that takes an installation's path, and returns whether it is undamaged. It can be slow.
     """
 
     title: str
     name: str
     build: Callable[[Path, Path, StatusLine], None]
+    is_intact: Callable[[Path], bool] = Path.is_dir
 
     @property
     def prefix(self) -> Path:
@@ -83,6 +86,28 @@ def directory() -> Path:
     return Path(chosen).expanduser().absolute() if chosen else user_cache() / "programs"
 
 
+def downloads_of(prefix: Path) -> Path:
+    """Return the directory in which an installation keeps its finished downloads until it has succeeded."""
+    return prefix.with_name(f"{prefix.name}.partial")
+
+
+def forget_if_damaged(source: Source) -> None:
+    """Mark a damaged installation as incomplete, so that `install` replaces it.
+
+    Raises:
+        SetupError: It is damaged, and this user cannot change it.
+    """
+    if source.installed_version() and not source.is_intact(source.prefix):
+        try:
+            (source.prefix / COMPLETE).unlink(missing_ok=True)
+        except OSError as error:
+            raise SetupError(
+                f"{source.prefix} is damaged, and could not be replaced.",
+                cause=str(error),
+                do="ask its owner to run this command",
+            ) from error
+
+
 def install(source: Source, title: str, verify: Callable[[Path], str]) -> None:
     """Install a program unless it is already installed.
 
@@ -102,6 +127,7 @@ def install(source: Source, title: str, verify: Callable[[Path], str]) -> None:
         with StatusLine(f"{title}, from {source.title}") as line, _lock(source, line):
             if not source.installed_version():  # The previous holder of the lock may have installed it.
                 _build(source, line, verify)
+                shutil.rmtree(downloads_of(source.prefix), ignore_errors=True)
                 failure_record.unlink(missing_ok=True)
     except (OSError, InstallError) as error:
         with contextlib.suppress(OSError):

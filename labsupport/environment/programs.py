@@ -26,6 +26,8 @@ _ALSO_LOOK_IN = (
     "/opt/homebrew/bin",
     # Debian and Homebrew install each major version of PostgreSQL in a directory of its own.
     *sorted(glob.glob("/usr/lib/postgresql/*/bin"), reverse=True),
+    "/opt/homebrew/opt/postgresql@18/bin",  # The course may install this version after the patterns were expanded.
+    "/usr/local/opt/postgresql@18/bin",
     *sorted(glob.glob("/opt/homebrew/opt/postgresql@*/bin"), reverse=True),
 )
 _SYSTEMD = "/run/systemd/system"  # there when systemd runs the machine

@@ -55,10 +55,10 @@ EXIT_TIMEOUT_S = 10.0
 
 
 class _PostgresPin(Pin):
-    """A pin whose system package the course suggests but never installs, because Debian's starts a system cluster."""
+    """A pin whose Debian package the course suggests but never installs, because it starts a system cluster."""
 
     def install_line(self) -> str:
-        return programs.install_line([dataclasses.replace(self, apt="postgresql", brew="postgresql@18")])
+        return programs.install_line([dataclasses.replace(self, apt="postgresql")])
 
 
 class PostgreSQL(Service):
@@ -85,6 +85,7 @@ class PostgreSQL(Service):
         version="18.6",
         minimum="14",
         commands=("postgres",),
+        brew="postgresql@18",
         cached_from=(Origin.CONDA_FORGE,),
         extra="postgresql",
         image="postgres:18.6",

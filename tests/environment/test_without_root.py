@@ -18,8 +18,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from labsupport.environment import ROOT, conda_forge, program_cache, programs
+from labsupport.environment import ROOT, conda_forge, downloads, program_cache, programs
 from labsupport.environment.installing import StatusLine
+from labsupport.services.commands import prefetch
 from labsupport.services.install import pins
 from labsupport.services.install.pins import Defect, Origin, Pin, ProgramMissing
 from tests.servers import serving
@@ -92,6 +93,7 @@ class Mirror:
 def mirror(channel, tmp_path, monkeypatch):
     """Serve the channel, lock its demo package, and put micromamba on PATH."""
     state = Mirror()
+    monkeypatch.setattr(downloads, "FIRST_BACKOFF_S", 0)
 
     class Handler(http.server.SimpleHTTPRequestHandler):
         def do_GET(self):
@@ -113,7 +115,7 @@ def mirror(channel, tmp_path, monkeypatch):
 
 
 def directories_in_cache():
-    return [path.name for path in program_cache.directory().iterdir() if path.is_dir()]
+    return [path.name for path in program_cache.directory().iterdir() if any(map(os.path.isfile, path.rglob("*")))]
 
 
 @needs_conda_forge
@@ -174,7 +176,7 @@ def test_an_outdated_program_is_used_with_one_notice_until_a_download_succeeds(m
     DEMO.install_program()
     printed = capsys.readouterr().err
     assert printed.count("Using Demo 1.5.0 (PATH)") == 1 and "503" in printed and "labsupport fetch" in printed
-    assert (DEMO.find().version, mirror.requests) == ("1.5.0", ["demo"])
+    assert (DEMO.find().version, mirror.requests) == ("1.5.0", ["demo"] * downloads.ATTEMPTS)
     mirror.is_broken = False
     DEMO.install_program(retry=True)
     assert DEMO.find().version == "2.0.0"
@@ -197,7 +199,21 @@ def test_a_download_with_a_known_defect_is_refused(mirror):
     pin = dataclasses.replace(DEMO, defects=(Defect("2.0.0", "2.0.3", problem="loses data"),))
     with pytest.raises(ProgramMissing, match=r"is version 2\.0\.0, which loses data"):
         pin.install_program()
-    assert directories_in_cache() == []
+    assert not pin.sources()[0].prefix.exists()
+    DEMO.install_program()
+    assert mirror.requests == ["demo"], "a failed installation keeps its downloads"
+
+
+@needs_conda_forge
+def test_fetch_replaces_a_damaged_program_and_keeps_an_intact_one(mirror, monkeypatch):
+    monkeypatch.setattr(prefetch, "_pins", lambda: [DEMO])
+    monkeypatch.setattr(prefetch.services, "kinds", list)
+    monkeypatch.setattr(prefetch.environment, "add", lambda *extras: None)
+    assert prefetch.main(None) == prefetch.main(None) == 0
+    assert mirror.requests == ["demo"]
+    os.truncate(DEMO.find().path, 12)
+    assert prefetch.main(None) == 0
+    assert pins.version_told(DEMO.find().path) == "2.0.0"
 
 
 def test_a_cache_that_cannot_be_created_is_reported(tmp_path, monkeypatch):

@@ -135,6 +135,7 @@ def test_fetch_installs_everything_except_the_developer_tools(monkeypatch):
     )
     monkeypatch.setattr(jars, "class_path", lambda pin, *coordinates: brought.append(f"JARs of {pin.title}"))
     monkeypatch.setattr(pins.Pin, "install_program", lambda pin, retry=False: brought.append(pin.title))
+    monkeypatch.setattr(prefetch.program_cache, "forget_if_damaged", lambda source: None)
     assert prefetch.main(argparse.Namespace()) == 0
     assert {"kafka", "spark", "Gearman", "RabbitMQ", "JARs of ZooKeeper"} <= set(brought)
     assert not {"dev", "Chromium"} & set(brought)
@@ -149,3 +150,11 @@ def test_prefetching_a_lesson_installs_its_dependencies(monkeypatch):
     prefetch.bring("03")
     prefetch.bring("09")
     assert brought == ["thrift", "zookeeper", "Java", "JARs of ZooKeeper"]
+
+
+def test_postgresql_is_installed_with_homebrew_but_never_with_apt(monkeypatch):
+    monkeypatch.setattr(prefetch.sys, "platform", "linux")
+    assert "postgresql" not in prefetch.programs.install_line(prefetch.packages())
+    monkeypatch.setattr(prefetch.sys, "platform", "darwin")
+    [formula] = [pin.brew for pin in prefetch.packages() if pin.title == "PostgreSQL"]
+    assert f"/opt/homebrew/opt/{formula}/bin" in prefetch.programs._ALSO_LOOK_IN

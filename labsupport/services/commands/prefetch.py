@@ -8,7 +8,7 @@ import sys
 from collections.abc import Sequence
 
 from labsupport import environment, services
-from labsupport.environment import program_cache, programs
+from labsupport.environment import conda_forge, program_cache, programs
 from labsupport.environment.programs import SystemPackage
 from labsupport.services import thrift
 from labsupport.services.install.pins import Pin, ProgramMissing
@@ -27,7 +27,8 @@ def packages() -> list[SystemPackage]:
         # distribution's package is often too old.
         return comes_with_course or bool(pin.recommended and pin.sources())
 
-    return [pin for pin in _pins() if pin.apt and not has_better_source(pin)]
+    packaged = [pin for pin in _pins() if (pin.brew if sys.platform == "darwin" else pin.apt)]
+    return [pin for pin in packaged if not has_better_source(pin)]
 
 
 def bring(lesson: str) -> None:
@@ -84,6 +85,9 @@ def bring_all(*more: str, also: Sequence[SystemPackage] = ()) -> list[str]:
 
 def main(arguments: argparse.Namespace) -> int:
     """Run the ``labsupport fetch`` command. Return 1 if a program could not be installed, and otherwise 0."""
+    sources = [conda_forge.source("java"), *(source for pin in _pins() for source in pin.sources())]
+    for source in filter(None, sources):
+        program_cache.forget_if_damaged(source)
     missing = bring_all()
     exceptions = f", except for {', '.join(missing)}" if missing else ""
     print(f"Everything that later lessons need is installed{exceptions}.")

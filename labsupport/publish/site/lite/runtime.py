@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import email
 import hashlib
-import http.client
 import importlib.metadata
 import io
 import json
@@ -21,7 +20,7 @@ import zipfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from labsupport.environment import packages, pip_settings, uv_download
+from labsupport.environment import downloads, packages
 from labsupport.errors import SetupError
 from labsupport.publish.edition import ZIP_EPOCH
 
@@ -111,11 +110,9 @@ def _npm_package(cache: Path) -> bytes:
         "--no-browser-edition"
     )
     try:
-        data = uv_download.read_url(f"{registry.rstrip('/')}/pyodide/-/{path.name}", pip_settings.read())
-    except (OSError, ValueError, http.client.HTTPException) as error:
+        data = downloads.Downloader().read(f"{registry.rstrip('/')}/pyodide/-/{path.name}", SHA256)
+    except downloads.DownloadError as error:
         raise SetupError("Pyodide could not be downloaded.", cause=str(error), do=advice) from None
-    if hashlib.sha256(data).hexdigest() != SHA256:
-        raise SetupError("The download of Pyodide has the wrong checksum.", do=advice)
     path.write_bytes(data)
     return data
 
