@@ -39,7 +39,13 @@ def main(argv: Sequence[str]) -> int:
             programs.bring(importlib.import_module("labsupport.services.commands.prefetch").packages())
         module, _, function = arguments.does.partition(":")
         work = getattr(importlib.import_module(module), function or "main")
-        return work(argv[1:] if arguments.passes_on else arguments)
+        status = work(argv[1:] if arguments.passes_on else arguments)
+        print(end="", flush=True)  # A closed pipe must be noticed here, and not while Python exits.
+        return status
+    except BrokenPipeError:
+        if not terminal.discard_unread_output():
+            raise
+        return 141  # A shell reports this status for a program that SIGPIPE has ended.
     except LabError as error:
         print(error, file=sys.stderr)
         return 2
@@ -98,7 +104,7 @@ def _parser() -> argparse.ArgumentParser:
 
 def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     words = "install what is missing, then open JupyterLab on the first lesson"
-    lab = command("lab", "labsupport.workspace.commands:lab", words, needs_programs=True)
+    lab = command("lab", "labsupport.cli.lab", words, needs_programs=True)
     lab.add_argument("--no-browser", action="store_true", help="print the address instead of opening a browser")
     lab.add_argument(
         "--port", type=int, metavar="N", help="the port for JupyterLab (default: the first free port from 8888)"

@@ -1,9 +1,11 @@
-"""Let the commands print to a terminal whose encoding lacks some of their characters."""
+"""Let the commands print to a terminal whose encoding lacks some of their characters, or to a closed pipe."""
 
 from __future__ import annotations
 
 import codecs
 import io
+import os
+import select
 import sys
 
 ERROR_HANDLER = "labsupport-plain"
@@ -34,6 +36,17 @@ def tolerate_any_encoding() -> None:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors=ERROR_HANDLER)
+
+
+def discard_unread_output() -> bool:
+    """Return whether the reader of standard output has exited, as `head` does. If so, discard all further output."""
+    poll = select.poll()
+    poll.register(1, select.POLLOUT)
+    if not any(events & (select.POLLERR | select.POLLHUP) for _, events in poll.poll(0)):
+        return False
+    with open(os.devnull, "wb") as nowhere:
+        os.dup2(nowhere.fileno(), 1)
+    return True
 
 
 def _replace(error: UnicodeError) -> tuple[str, int]:

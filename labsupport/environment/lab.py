@@ -7,7 +7,9 @@ import os
 import signal
 import sys
 import sysconfig
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 from labsupport import locations
 from labsupport.environment import diagnosis, isolate
@@ -17,10 +19,21 @@ from labsupport.processes import private_network
 
 FIRST_LESSON = "00_start_here.ipynb"
 HOST = "127.0.0.1"
+CONFIGURATION = Path(__file__).parent / "jupyter"
 
 
-def main(arguments: argparse.Namespace, folder: Path | None = None) -> int:
-    """Serve the lessons of a working folder, by default those of this checkout, until Ctrl-C."""
+def main(
+    arguments: argparse.Namespace,
+    folder: Path | None = None,
+    page: str = FIRST_LESSON,
+    greeting: str = "",
+    course_map: Callable[[], str] | None = None,
+) -> int:
+    """Serve the lessons of a working folder, by default those of this checkout, until Ctrl-C.
+
+    The browser opens `page`, a URL relative to the lessons, and `greeting` is printed below its address.
+    `course_map` returns the HTML that the button of that name shows.
+    """
     lessons = (folder or ROOT) / "lessons"
     if not (lessons / FIRST_LESSON).exists():
         raise SetupError(
@@ -39,12 +52,14 @@ def main(arguments: argparse.Namespace, folder: Path | None = None) -> int:
 
     opens_browser = not arguments.no_browser and _has_screen()
     ip = getattr(arguments, "ip", None) or HOST
-    app = LabApp.initialize_server(argv=_settings(lessons, arguments.port, opens_browser, is_isolated, ip))
+    app = LabApp.initialize_server(argv=_settings(lessons, arguments.port, opens_browser, is_isolated, ip, page))
+    if course_map:
+        _serve_map(app, course_map)
     app.log.addFilter(lambda record: "To access the server" not in record.getMessage())  # our own line says it
     # A closed terminal stops the course as Ctrl-C does; kernels end with it.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: app.stop(from_signal=True))
-    app.io_loop.add_callback(_say_ready, app)
+    app.io_loop.add_callback(_say_ready, app, greeting)
     app.start()
     print("JupyterLab has stopped.")
     return 0
@@ -56,7 +71,7 @@ def prepare(environment) -> None:
     JupyterLab asks on its first page whether it may fetch news. Defaults of ours answer that it need not; what a
     learner has set still comes first (https://jupyterlab.readthedocs.io/en/stable/user/directories.html).
     """
-    paths = {"JUPYTER_CONFIG_PATH": Path(__file__).parent / "jupyter"}
+    paths = {"JUPYTER_CONFIG_PATH": CONFIGURATION}
     paths["PATH"] = Path(sysconfig.get_path("scripts"))  # `!pip`, `!python` and `!pytest` are this environment's.
     environment.setdefault("PATH", os.defpath)
     if not locations.INSTALLED:
@@ -65,9 +80,12 @@ def prepare(environment) -> None:
         before = environment.get(variable)
         environment[variable] = os.pathsep.join([str(ours), *([before] if before else [])])
     environment["JUPYTER_PREFER_ENV_PATH"] = "1"
+    environment["PYTHONHASHSEED"] = "0"  # As in a check, so that `replay` iterates over a set in the same order.
 
 
-def _settings(lessons: Path, port: int | None, browser: bool, is_isolated: bool = False, ip: str = HOST) -> list[str]:
+def _settings(
+    lessons: Path, port: int | None, browser: bool, is_isolated: bool = False, ip: str = HOST, page: str = FIRST_LESSON
+) -> list[str]:
     settings = {
         "ServerApp.root_dir": lessons,
         "ServerApp.ip": ip,
@@ -83,7 +101,8 @@ def _settings(lessons: Path, port: int | None, browser: bool, is_isolated: bool 
         "MappingKernelManager.transport_encryption": "auto",
         "ServerApp.log_level": "WARN",
         "LabApp.log_level": "WARN",
-        "LabApp.default_url": f"/lab/tree/{FIRST_LESSON}",
+        "LabApp.default_url": f"/lab/tree/{page}",
+        "LabApp.extra_labextensions_path": CONFIGURATION / "labextensions",
         # No calls home.
         "LabApp.news_url": None,
         "LabApp.check_for_updates_class": "jupyterlab.handlers.announcements.NeverCheckForUpdate",
@@ -98,14 +117,24 @@ def _settings(lessons: Path, port: int | None, browser: bool, is_isolated: bool 
     return [f"--{name}={value}" for name, value in settings.items()]
 
 
-def _say_ready(app) -> None:
+def _serve_map(app: Any, course_map: Callable[[], str]) -> None:
+    from jupyter_server.base.handlers import JupyterHandler
+    from tornado.web import authenticated
+
+    class MapHandler(JupyterHandler):
+        @authenticated
+        def get(self) -> None:
+            self.finish(course_map())
+
+    app.web_app.add_handlers(".*$", [(f"{app.base_url}course-map", MapHandler)])
+
+
+def _say_ready(app, greeting: str) -> None:
     # Jupyter would show a container's own host name, which the browser outside cannot resolve.
     url = f"http://{HOST}:{app.port}{app.base_url}" if app.ip == "0.0.0.0" else app.connection_url
-    print(
-        f"JupyterLab is ready: {url.rstrip('/')}{app.default_url}?token={app.identity_provider.token}\n"
-        "Stop it with Ctrl-C.",
-        flush=True,
-    )
+    path, mark, fragment = app.default_url.partition("#")
+    ready = f"JupyterLab is ready: {url.rstrip('/')}{path}?token={app.identity_provider.token}{mark}{fragment}"
+    print("\n".join(filter(None, [ready, greeting, "Stop it with Ctrl-C."])), flush=True)
 
 
 def _has_screen() -> bool:

@@ -31,14 +31,15 @@ from labsupport.notebook.answer_file import AnswerFile
 from labsupport.notebook.attempt import SEED, Attempt, is_milestone
 from labsupport.notebook.causes import with_cause_in_environment
 from labsupport.notebook.hints import NBGRADER, Hints
-from labsupport.notebook.progress import course_map, standing
+from labsupport.notebook.progress import after_pass, notebooks_here, standing, unavailable
 from labsupport.notebook.run_output import with_output_of_failing_run
 from labsupport.notebook.shown_once import ShownOnce
 from labsupport.notebook.slips import stale_cells
 from labsupport.notebook.slips.code import Code
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
-from labsupport.view.cards import ProductionCard, Table, VerdictCard
+from labsupport.view.cards import ProductionCard, VerdictCard
+from labsupport.view.course_map import CourseMap
 
 QUICK_S = 1.0  # The line that shows a check's progress appears only after this many seconds.
 GETTING_READY = "preparing the check"
@@ -307,6 +308,8 @@ def _report(attempt: Attempt, verdict: Verdict, reminder: str) -> CheckResult:
         verdict = dataclasses.replace(verdict, summary=_after_stage(exercise, attempt.stage))
     if not attempt.scope:
         record.add("check", exercise=exercise.id, outcome=verdict.outcome.value, misconception=verdict.misconception)
+    elif attempt.stage:  # A stage is not progress, but it shows where the learner is working.
+        record.add("stage", exercise=exercise.id, outcome=verdict.outcome.value)
     # A project's solution would give away its later milestones, so the learner has to ask for it.
     hides_solution = is_milestone(exercise) or (attempt.scope and verdict)
     card = CheckResult(
@@ -320,6 +323,7 @@ def _report(attempt: Attempt, verdict: Verdict, reminder: str) -> CheckResult:
         command=attempt.repeat_command(verdict),
         hint_call=hints.hint_call(exercise, attempt.in_terminal),
         after_hints=hints.way_to_solution(exercise, attempt.in_terminal),
+        next_step=after_pass(exercise.id) if verdict and not attempt.scope and NBGRADER not in os.environ else None,
     )
     if NBGRADER in os.environ and not card:
         raise LearnerError(card.text())
@@ -417,15 +421,13 @@ def hint(exercise_id: str, rung: int | None = None, *, solution: bool = False) -
     return card
 
 
-class Progress(Table):
+class Progress(CourseMap):
     """A table that shows which exercises the learner has passed. The attribute `standing` holds the same data in the
     form of a dictionary.
     """
 
     def __init__(self) -> None:
-        self.standing = standing()
-        table = course_map(self.standing)
-        super().__init__(table.caption, table.header, table.rows)
+        super().__init__(standing(), notebooks_here(), unavailable())
 
     @property
     @old_name(use="caption")
@@ -435,8 +437,7 @@ class Progress(Table):
 
 
 def progress() -> Progress:
-    """Show which exercises you have passed and which one is next. The data comes from the file in which `check` records
-    its results.
+    """Show the course map: which exercises you have passed and which one is next, with a link to each.
 
     >>> from labsupport import progress
     >>> progress().standing["lessons"][0]["lesson"]

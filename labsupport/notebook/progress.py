@@ -1,8 +1,9 @@
-"""Summarize which exercises the learner has passed, for notebooks and for `python3 -m labsupport progress`."""
+"""Work out from the progress file what the learner has passed, where they stopped, and what comes next."""
 
 from __future__ import annotations
 
 import argparse
+import glob
 import json
 import os
 from collections import Counter
@@ -13,24 +14,23 @@ from labsupport import locations
 from labsupport.lessons import catalogue
 from labsupport.notebook import record
 from labsupport.processes.pyodide import IN_BROWSER
-from labsupport.view.cards import Table
+from labsupport.view.course_map import CourseMap, NextStep, address
 
 LESSONS = locations.COURSE / "lessons"
-SIGNS = {"done": "✓", "tried": "◐", "to do": "○"}
 
 
-def standing() -> dict[str, Any]:
+def standing(file: Path | None = None) -> dict[str, Any]:
     """Return the learner's progress as a JSON-compatible dictionary. It says whether each exercise has been passed or
     attempted, and which exercise is next.
 
     The structure is ``{"done", "of", "next", "lessons": [{"lesson", "title", "notebook", "done", "of", "exercises":
-    [{"id", "title", "state", "checks", "hints"}]}]}``. A state is "done", "tried" or "to do". "next" is an exercise's
-    ID, or "" if all are done.
+    [{"id", "title", "state", "checks", "hints"}]}]}``. A state is "done", "tried" or "to do". "next" is the ID of the
+    first unfinished exercise from where the learner stopped, or "" if all are done.
     """
-    checks = [entry for entry in record.entries("check") if entry.get("outcome") != "not started"]
+    checks = [entry for entry in record.entries("check", file=file) if entry.get("outcome") != "not started"]
     passed = {entry.get("exercise") for entry in checks if entry.get("outcome") == "pass"}
     tries = Counter(entry.get("exercise") for entry in checks)
-    hints = {entry.get("exercise"): entry.get("rung", 0) for entry in record.entries("hint")}
+    hints = {entry.get("exercise"): entry.get("rung", 0) for entry in record.entries("hint", file=file)}
     lessons, everything = [], []
     for lesson in catalogue.lessons():
         exercises = [
@@ -47,30 +47,79 @@ def standing() -> dict[str, Any]:
         done = sum(one["state"] == "done" for one in exercises)
         lessons.append({**told, "done": done, "of": len(exercises), "exercises": exercises})
         everything += exercises
-    left = [one["id"] for one in everything if one["state"] != "done"]
+    number, exercise_id = _last_place(file)
+    ids = [one["id"] for one in everything]
+    start = ids.index(exercise_id) if exercise_id else sum(one < number for one in ids)
+    left = [one["id"] for one in everything[start:] + everything[:start] if one["state"] != "done"]
     done = len(everything) - len(left)
     return {"done": done, "of": len(everything), "next": left[0] if left else "", "lessons": lessons}
 
 
-def course_map(standing: dict[str, Any]) -> Table:
-    """Format the learner's progress as a table with one row per lesson. The argument is the dictionary that the
-    function `standing` returns.
+def _last_place(file: Path | None) -> tuple[str, str]:
+    """Return the lesson in which the learner last worked, and their latest exercise in it. Either may be ""."""
+    lesson_of = {one.id: lesson.number for lesson in catalogue.lessons() for one in lesson.exercises}
+    number = ""
+    latest: dict[str, str] = {}
+    for entry in record.entries("check", "stage", "hint", "prediction", file=file):
+        exercise_id = str(entry.get("exercise"))
+        predicted_in = str(entry.get("name")).partition("-")[0]
+        # Run All checks every untouched exercise, which says nothing about where the learner is.
+        if exercise_id in lesson_of and entry.get("outcome") != "not started":
+            number = lesson_of[exercise_id]
+            latest[number] = exercise_id
+        elif predicted_in in lesson_of.values():
+            number = predicted_in
+    return number, latest.get(number, "")
 
-    A symbol shows the state of each exercise.
+
+def way_back(lessons: Path) -> tuple[str, str]:
+    """Return the URL, relative to `lessons`, at which the learner continues, and a line about their progress.
+
+    Both are "" for a new learner. The URL is that of the latest exercise, even after a pass, because the text that
+    follows it prepares the next one. Once a lesson is done, the URL is the top of the next lesson.
     """
-    following = f"next is {standing['next']}" if standing["next"] else "the course is complete"
-    rows = []
-    for lesson in standing["lessons"]:
-        signs = (f"{SIGNS[one['state']]} {one['id']}{_footnote(one['id'])}" for one in lesson["exercises"])
-        rows.append((f"{lesson['lesson']} · {lesson['title']}", "  ".join(signs)))
-    legend = ", ".join(f"{sign} {state}" for state, sign in SIGNS.items())
-    legend += "; * needs the installed course" if IN_BROWSER else ""
-    caption = f"Your progress: {standing['done']} of {standing['of']} exercises, {following}"
-    return Table(caption, ("lesson", f"exercises: {legend}"), rows)
+    file = _record_in(lessons)
+    number, exercise_id = _last_place(file)
+    if not number:
+        return "", ""
+    found = standing(file)
+    greeting = f"{CourseMap(found).caption}."
+    present = {one["lesson"]: one for one in found["lessons"] if (lessons / one["notebook"]).is_file()}
+    lesson = present.get(found["next"].partition(".")[0]) or present.get(number)
+    if lesson is None:
+        return "", greeting
+    return address(lesson, next((one for one in lesson["exercises"] if one["id"] == exercise_id), None)), greeting
 
 
-def _footnote(exercise_id: str) -> str:
-    return "*" if IN_BROWSER and catalogue.find(exercise_id).needs_servers else ""
+def map_page(lessons: Path) -> str:
+    """Return the current course map of the folder `lessons`, as HTML."""
+    return CourseMap(standing(_record_in(lessons)), [path.name for path in lessons.glob("*.ipynb")]).page()
+
+
+def _record_in(lessons: Path) -> Path:
+    return Path(os.environ.get(record.ENVIRONMENT) or lessons / record.FILE_NAME)
+
+
+def course_map(standing: dict[str, Any]) -> CourseMap:
+    """Return the view of the dictionary that the function `standing` returns."""
+    return CourseMap(standing, notebooks_here(), unavailable())
+
+
+def notebooks_here() -> list[str]:
+    """Return the names of the notebooks in the current directory, where Jupyter starts a notebook's kernel."""
+    return glob.glob("*.ipynb")
+
+
+def unavailable() -> list[str]:
+    """Return the IDs of the exercises that this edition cannot check."""
+    return [one.id for lesson in catalogue.lessons() for one in lesson.exercises if IN_BROWSER and one.needs_servers]
+
+
+def after_pass(exercise_id: str) -> NextStep | None:
+    """Return what follows a recorded pass, or None for a task that does not count, such as the primer's."""
+    number = exercise_id.partition(".")[0]
+    counts = any(lesson.number == number for lesson in catalogue.lessons())
+    return NextStep(course_map(standing()), number) if counts else None
 
 
 def _record_path() -> Path:

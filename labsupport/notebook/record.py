@@ -59,8 +59,8 @@ def add(kind: str, **fields: Any) -> None:
     """Append an entry to the progress file. If writing fails, keep the entry in memory and retry on the next call."""
     own = _kernel_entries[path()]
     own.pending.append({"format": formats.PROGRESS.current, "kind": kind, "at": round(time.time(), 3), **fields})
-    text = _read_text()
-    if _parse_or_warn(text) is None:
+    text = _read_text(path())
+    if _parse_or_warn(text, path()) is None:
         return
     # A full disk or a crash may have left an incomplete last line, so start the new entry on a line of its own.
     separator = "\n" if text and not text.endswith("\n") else ""
@@ -74,26 +74,26 @@ def add(kind: str, **fields: Any) -> None:
     own.pending = []
 
 
-def entries(kind: str) -> list[Entry]:
-    """Return the progress file's entries of one kind, such as "check" or "hint", oldest first.
+def entries(*kinds: str, file: pathlib.Path | None = None) -> list[Entry]:
+    """Return the entries of some kinds, such as "check" or "hint", oldest first. The default `file` is `path()`.
 
     If the file's format is unsupported, return only the entries that this kernel has added.
     """
-    own = _kernel_entries[path()]
-    stored = _parse_or_warn(_read_text())
+    file = file or path()
+    own = _kernel_entries[file]
+    stored = _parse_or_warn(_read_text(file), file)
     if stored is None:
         stored = own.written
-    return [entry for entry in [*stored, *own.pending] if entry.get("kind") == kind]
+    return [entry for entry in [*stored, *own.pending] if entry.get("kind") in kinds]
 
 
 def require_readable() -> None:
     """Raise a `LearnerError` if this release of the course cannot read the format of the progress file."""
-    _parse(_read_text())
+    _parse(_read_text(path()), path())
 
 
-def _read_text() -> str:
+def _read_text(file: pathlib.Path) -> str:
     """Return the text of the progress file, preceded by any that an earlier release wrote in the folder above it."""
-    file = path()
     text = _text_of(file)
     if file.parts[-2:] != ("lessons", FILE_NAME):
         return text
@@ -108,7 +108,7 @@ def _text_of(file: pathlib.Path) -> str:
         return ""
 
 
-def _parse(text: str) -> list[Entry]:
+def _parse(text: str, file: pathlib.Path) -> list[Entry]:
     """Return the entries in `text`, skipping damaged lines.
 
     Raises:
@@ -120,16 +120,16 @@ def _parse(text: str) -> list[Entry]:
             values.append(json.loads(line))
     parsed = [value for value in values if isinstance(value, dict)]
     for entry in parsed:
-        formats.PROGRESS.require_readable(entry.get("format", 1), path())
+        formats.PROGRESS.require_readable(entry.get("format", 1), file)
     return parsed
 
 
-def _parse_or_warn(text: str) -> list[Entry] | None:
+def _parse_or_warn(text: str, file: pathlib.Path) -> list[Entry] | None:
     """Return the entries in `text`. If its format is unsupported, warn the learner once and return None."""
     try:
-        return _parse(text)
+        return _parse(text, file)
     except LearnerError as error:
-        own = _kernel_entries[path()]
+        own = _kernel_entries[file]
         if not own.has_warned:
             own.has_warned = True
             print(f"{error}\nYou can continue, but new progress is lost when this kernel stops.", file=sys.stderr)

@@ -106,6 +106,7 @@ class VerdictCard(Card):
         command: The shell command that repeats a failure. By default, the card shows a Python call.
         hint_call: The command or call that shows the next hint.
         after_hints: The text below the last hint, if `solution` is empty.
+        next_step: The learner's progress after a pass, and what comes next.
     """
 
     verdict: Verdict
@@ -120,6 +121,7 @@ class VerdictCard(Card):
     command: str = ""
     hint_call: str = ""
     after_hints: str = ""
+    next_step: Card | None = None
 
     def __post_init__(self) -> None:
         self.accent, self._symbol, self._word = _LOOK[self.verdict.outcome]
@@ -158,6 +160,8 @@ class VerdictCard(Card):
         ]
         for label, text in self._lines():
             parts.append(f"<p>{f'<b>{escape(label)}:</b> ' if label else ''}{prose(text)}</p>")
+        if self.next_step:
+            parts.append(self.next_step.html())
         if verdict.situations:
             items = "".join(f"<li>{escape(line)}</li>" for line in self._situations)
             parts.append(f'<ul class="lab-situations" aria-label="Test cases">{items}</ul>')
@@ -205,6 +209,8 @@ class VerdictCard(Card):
             lines.append(f"  hint: {self.hint_call}")
         for title, text in self._details().items():
             lines += [f"  {title}:", *(f"    {line}" for line in text.splitlines())]
+        if self.next_step:
+            lines.append(f"  {self.next_step.text()}")
         if self.production is not None:
             lines.append(self.production.text())
         return "\n".join(lines)

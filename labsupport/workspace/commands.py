@@ -10,7 +10,6 @@ import sys
 from pathlib import Path
 
 from labsupport import formats, locations
-from labsupport.environment import lab as jupyterlab
 from labsupport.errors import LabError, LearnerError
 from labsupport.publish import release
 from labsupport.workspace import carry_over, clone, contents
@@ -24,8 +23,8 @@ DOCKER_UPDATE_FROM = (
 )
 
 
-def lab(arguments: argparse.Namespace) -> int:
-    """Run ``lab``: create or update the working folder of an installed course, then start JupyterLab."""
+def folder_for_lab() -> Path:
+    """Return the folder that ``lab`` serves. That of an installed course is first created or updated."""
     path = locations.find_working_folder()
     if path is None:
         path = Path(locations.DEFAULT_FOLDER).absolute()
@@ -42,7 +41,7 @@ def lab(arguments: argparse.Namespace) -> int:
             _report(folder)
         except LabError as error:  # The old lessons still work, so a failed update must not lock the learner out.
             print(error, file=sys.stderr)
-    return jupyterlab.main(arguments, path)
+    return path
 
 
 def init(arguments: argparse.Namespace) -> int:

@@ -36,6 +36,7 @@ def started(tmp_path, free_port):
     variables = {
         **{name: value for name, value in os.environ.items() if not name.startswith("JUPYTER")},
         "HOME": str(tmp_path),
+        "LAB_PROGRESS_FILE": str(tmp_path / "progress.jsonl"),
         "PATH": os.path.dirname(sys.executable),  # This PATH keeps the system's installers out of reach.
     }
     command = [sys.executable, "-m", "labsupport", "lab", "--no-browser", "--port", str(free_port)]
@@ -63,9 +64,12 @@ def test_lab_serves_the_lessons_only_with_the_token_and_stops_cleanly_on_sigint(
     with pytest.raises(urllib.error.HTTPError, match="403"):
         ask("=".join([address.partition("=")[0], "guessed"]), "/api/status")
 
+    assert "Your progress: 0 of" in ask(address, "/course-map")
+    assert "Your progress" not in ask(f"{address}wrong", "/course-map")  # This is the login page.
+
     ask(address, "/api/kernels", b"{}")
     children = psutil.Process(process.pid).children(recursive=True)
-    assert children
+    assert {child.environ()["PYTHONHASHSEED"] for child in children} == {"0"}
     process.send_signal(signal.SIGINT)
     printed, _ = process.communicate(timeout=60)
 

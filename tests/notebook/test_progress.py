@@ -1,9 +1,13 @@
-"""Test the progress report: a passed exercise counts as done, and the first unfinished one is next."""
+"""Test the progress report: what counts as done, what comes next, and where `lab` reopens."""
 
 from __future__ import annotations
 
 import argparse
 import json
+import os
+import re
+import subprocess
+import sys
 
 import pytest
 
@@ -60,3 +64,62 @@ def test_a_finished_course_is_reported_as_complete(written):
     found = progress.standing()
     assert found["next"] == "" and found["done"] == found["of"]
     assert progress.course_map(found).caption.endswith("the course is complete")
+
+
+@pytest.mark.parametrize(
+    ("history", "following", "page"),
+    [
+        ("check 00.1 pass", "00.2", "00_start_here.ipynb#cell-id=x-00-1"),
+        ("check 00.1 pass, check 00.2 pass", "01.1", "01_why_distributed.ipynb"),
+        ("check 00.1 pass, check 19.4 fail, check 19.5 not started", "19.4", "19_time.ipynb#cell-id=x-19-4"),
+        ("check 19.4 fail, stage 01.3 pass", "01.3", "01_why_distributed.ipynb#cell-id=x-01-3"),
+        ("check 00.1 fail, prediction 19-chat -", "19.1", "19_time.ipynb"),
+        ("hint 19.2 -, check 00.1 fail, prediction 19-chat -", "19.2", "19_time.ipynb#cell-id=x-19-2"),
+        ("check 19.4 fail, check P.1 pass, check 77.1 fail", "19.4", "19_time.ipynb#cell-id=x-19-4"),
+        ("check 19.1 not started", "00.1", ""),
+    ],
+)
+def test_the_course_continues_where_the_learner_stopped(history, following, page, monkeypatch, tmp_path):
+    monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "progress.jsonl"))
+    for event in history.split(", "):
+        kind, subject, outcome = event.split(" ", 2)
+        record.add(kind, outcome=outcome, **{"name" if kind == "prediction" else "exercise": subject})
+    assert progress.standing()["next"] == following
+    assert progress.way_back(progress.LESSONS)[0] == page
+
+
+def test_a_withheld_lesson_is_neither_opened_nor_linked(written, monkeypatch, tmp_path):
+    record.add("check", exercise="00.2", outcome="pass")
+    assert progress.way_back(tmp_path)[0] == ""
+    (tmp_path / "00_start_here.ipynb").touch()
+    assert progress.way_back(tmp_path)[0].startswith("00_start_here.ipynb#cell-id=x-00-2")
+    monkeypatch.chdir(tmp_path)
+    assert set(re.findall(r'href="(\d+)', progress.map_page(tmp_path))) == {"00"}
+    assert "href" not in progress.after_pass("00.2").html()
+
+
+def test_every_exercise_on_the_map_links_to_its_heading(written, monkeypatch):
+    monkeypatch.chdir(progress.LESSONS)
+    found = progress.standing()
+    links = re.findall(r'href="([^"#]+)#([^"]+)"', progress.course_map(found).html())
+    assert len(links) == found["of"]
+    for notebook, fragment in links:
+        lesson, number = fragment.removeprefix("cell-id=x-").split("-")
+        text = (progress.LESSONS / notebook).read_text("utf-8")
+        assert re.search(rf'"source": \[\s*"#+ Exercise {lesson}\.{number} ', text)  # navigation.js looks for this.
+
+
+def test_a_pass_names_the_next_exercise_or_the_next_lesson(written):
+    assert re.match(r"1 of \d+ exercises done. Next: 00.2 · Retries", progress.after_pass("00.1").text())
+    record.add("check", exercise="00.2", outcome="pass")
+    assert re.match(r"2 of \d+ exercises done. Next: lesson 01 · ", progress.after_pass("00.2").text())
+    assert progress.after_pass("P.1") is None
+
+
+def test_the_command_ends_quietly_if_its_reader_has_exited(written):
+    reader, writer = os.pipe()
+    os.close(reader)
+    with open(writer, "wb") as pipe:
+        command = [sys.executable, "-m", "labsupport", "progress"]
+        done = subprocess.run(command, cwd=progress.LESSONS.parent, stdout=pipe, stderr=subprocess.PIPE, check=False)
+    assert (done.returncode, done.stderr) == (141, b"")

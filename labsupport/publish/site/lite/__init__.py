@@ -30,6 +30,7 @@ AUTOSAVE_INTERVAL_S = 5  # The default is two minutes, which would lose the late
 SETTINGS = {
     "@jupyterlab/apputils-extension:notification": {"fetchNews": "false", "checkForUpdates": False},
     "@jupyterlab/apputils-extension:themes": {"adaptive-theme": True},
+    "@jupyterlab/notebook-extension:tracker": {"codeCellConfig": {"lineNumbers": True}},
     "@jupyterlab/docmanager-extension:plugin": {
         "autosaveInterval": AUTOSAVE_INTERVAL_S,
         "defaultViewers": {"markdown": "Markdown Preview"},

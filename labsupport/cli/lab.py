@@ -1,0 +1,18 @@
+"""Implement ``lab``: bring the working folder up to date, and open JupyterLab where the learner stopped."""
+
+from __future__ import annotations
+
+import argparse
+
+from labsupport.environment import lab as jupyterlab
+from labsupport.notebook import progress
+from labsupport.workspace import commands
+
+
+def main(arguments: argparse.Namespace) -> int:
+    """Serve the lessons until Ctrl-C."""
+    folder = commands.folder_for_lab()
+    page, greeting = progress.way_back(folder / "lessons")
+    return jupyterlab.main(
+        arguments, folder, page or jupyterlab.FIRST_LESSON, greeting, lambda: progress.map_page(folder / "lessons")
+    )

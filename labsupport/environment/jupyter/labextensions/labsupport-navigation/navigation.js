@@ -1,0 +1,89 @@
+// A JupyterLab extension that shows the course map, and scrolls to the exercise that an address names.
+//
+// JupyterLab itself loses an address's fragment while it starts, and if the notebook is open in a hidden tab.
+// This file imports nothing, so it needs no build: its last lines provide what JupyterLab expects of a bundle.
+(() => {
+  const NAME = "labsupport-navigation";
+  const EXERCISE = /^#cell-id=x-(\d+)-(\d+)$/;
+  const SETTLE_MS = 5000;
+  const firstAddress = new URL(location.href);
+
+  async function reveal(app, path, fragment) {
+    const panel = await app.commands.execute("docmanager:open", { path });
+    const exercise = EXERCISE.exec(fragment);
+    if (!exercise || !panel) return;
+    await panel.context.ready;
+    await panel.revealed;
+    const heading = new RegExp(`^#+ Exercise ${exercise[1]}\\.${exercise[2]}\\b`);
+    const notebook = panel.content;
+    const index = notebook.widgets.findIndex((cell) => heading.test(cell.model.sharedModel.getSource()));
+    if (index < 0) return;
+    notebook.activeCellIndex = index;
+    holdInView(notebook, notebook.widgets[index]);
+  }
+
+  // The cells above grow as they are rendered. Follow until they have settled, or until the learner takes over.
+  function holdInView(notebook, cell) {
+    const done = new AbortController();
+    for (const type of ["wheel", "pointerdown", "keydown"]) {
+      addEventListener(type, () => done.abort(), { capture: true, signal: done.signal });
+    }
+    let top;
+    let movedAt;
+    requestAnimationFrame(function follow(now) {
+      if (done.signal.aborted || cell.isDisposed) return;
+      if (cell.node.getBoundingClientRect().top !== top) {
+        if (cell.node.offsetParent) cell.node.scrollIntoView();
+        else notebook.scrollToCell(cell, "start");
+        top = cell.node.getBoundingClientRect().top;
+        movedAt = now;
+      }
+      if (now - movedAt > SETTLE_MS) done.abort();
+      requestAnimationFrame(follow);
+    });
+  }
+
+  async function showMap(app) {
+    const { baseUrl, token } = app.serviceManager.serverSettings;
+    const headers = token ? { Authorization: `token ${token}` } : {};
+    const response = await fetch(`${baseUrl}course-map`, { headers, cache: "no-store" }).catch(() => null);
+    const dialog = document.createElement("dialog");
+    dialog.className = "jp-RenderedHTMLCommon";
+    dialog.ariaLabel = "Course map";
+    dialog.style = "background:var(--jp-layout-color1);border:1px solid var(--jp-border-color1);padding:12px";
+    dialog.innerHTML =
+      '<button style="float:right" autofocus>Close</button>' +
+      (response?.ok ? await response.text() : "<p>The server did not send the map. Start <code>lab</code> again.</p>");
+    dialog.onclose = () => dialog.remove();
+    dialog.onclick = (event) => {
+      const link = event.target.closest("a");
+      if (link || event.target.matches("dialog, button")) dialog.close();
+      if (!link) return;
+      event.preventDefault();
+      reveal(app, fileName(link), link.hash);
+    };
+    document.body.append(dialog);
+    dialog.showModal();
+  }
+
+  function fileName(address) {
+    return decodeURIComponent(address.pathname.split("/").pop());
+  }
+
+  function activate(app) {
+    app.commands.addCommand("labsupport:course-map", { label: "Course map", execute: () => showMap(app) });
+    app.commands.commandExecuted.connect((_, { id, args, result }) => {
+      if (id === "rendermime:handle-local-link" && EXERCISE.test(args.id)) {
+        result.then(() => reveal(app, args.path, args.id));
+      }
+    });
+    if (EXERCISE.test(firstAddress.hash) && firstAddress.pathname.endsWith(".ipynb")) {
+      history.replaceState(history.state, "", location.pathname + location.search); // A reload must not jump back.
+      app.restored.then(() => reveal(app, fileName(firstAddress), firstAddress.hash));
+    }
+  }
+
+  const plugin = { id: `${NAME}:plugin`, autoStart: true, activate };
+  window._JUPYTERLAB ??= {};
+  window._JUPYTERLAB[NAME] = { init() {}, get: async () => () => ({ __esModule: true, default: plugin }) };
+})();

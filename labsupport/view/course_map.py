@@ -1,0 +1,94 @@
+"""Show a learner's progress, with links to the lessons and exercises."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from html import escape
+from typing import Any
+from urllib.parse import quote
+
+from labsupport.view.cards import Card, Table
+
+SIGNS = {"done": "✓", "tried": "◐", "to do": "○"}
+
+Fields = Mapping[str, Any]
+
+
+def address(lesson: Fields, exercise: Fields | None = None) -> str:
+    """Return the relative URL of a lesson's notebook, or of an exercise in it."""
+    if exercise is None:
+        return quote(lesson["notebook"])
+    return f"{quote(lesson['notebook'])}#cell-id=x-{exercise['id'].replace('.', '-')}"
+
+
+class CourseMap(Table):
+    """A table with one row per lesson, in which a symbol shows the state of each exercise.
+
+    Args:
+        standing: The learner's progress, as ``progress --json`` prints it.
+        notebooks: The names of the notebooks that a link can reach.
+        starred: The IDs of the exercises that need the installed course.
+    """
+
+    def __init__(self, standing: Fields, notebooks: Collection[str] = (), starred: Collection[str] = ()) -> None:
+        self.standing = standing
+        self._notebooks = notebooks
+        self._starred = starred
+        following = f"next is {standing['next']}" if standing["next"] else "the course is complete"
+        legend = ", ".join(f"{sign} {state}" for state, sign in SIGNS.items())
+        legend += "; * needs the installed course" if starred else ""
+        super().__init__(
+            f"Your progress: {standing['done']} of {standing['of']} exercises, {following}",
+            ("lesson", f"exercises: {legend}"),
+            [(_name(lesson), "  ".join(map(self._label, lesson["exercises"]))) for lesson in standing["lessons"]],
+        )
+
+    def html(self) -> str:
+        """Return the caption and the table as an HTML fragment."""
+        rows = []
+        for lesson in self.standing["lessons"]:
+            links = []
+            for exercise in lesson["exercises"]:
+                link = self._link(self._label(exercise).replace(" ", "\xa0"), lesson, exercise)
+                links.append(f"<b>{link}</b>" if exercise["id"] == self.standing["next"] else link)
+            rows.append(f"<tr><td>{self._link(_name(lesson), lesson)}</td><td>{'&ensp; '.join(links)}</td></tr>")
+        head = "".join(f'<th scope="col">{escape(name)}</th>' for name in self.header)
+        caption = f"<p><b>{escape(self.caption)}</b></p>"
+        return f"{caption}<table><thead><tr>{head}</tr></thead><tbody>{''.join(rows)}</tbody></table>"
+
+    def _label(self, exercise: Fields) -> str:
+        return f"{SIGNS[exercise['state']]} {exercise['id']}{'*' * (exercise['id'] in self._starred)}"
+
+    def _link(self, text: str, lesson: Fields, exercise: Fields | None = None) -> str:
+        if lesson["notebook"] not in self._notebooks:
+            return escape(text)
+        title = f' title="{escape(exercise["title"])}"' if exercise else ""
+        return f'<a href="{address(lesson, exercise)}"{title}>{escape(text)}</a>'
+
+
+class NextStep(Card):
+    """The line below a pass in the lesson numbered `current`, with the count and what comes next."""
+
+    def __init__(self, course: CourseMap, current: str) -> None:
+        standing = course.standing
+        count = f"{standing['done']} of {standing['of']} exercises done."
+        self._text = self._html = f"{count} The course is complete."
+        for lesson in standing["lessons"]:
+            for exercise in lesson["exercises"]:
+                if exercise["id"] != standing["next"]:
+                    continue
+                is_here = lesson["lesson"] == current
+                name = f"{exercise['id']} · {exercise['title']}" if is_here else f"lesson {_name(lesson)}"
+                self._text = f"{count} Next: {name}"
+                # Within a lesson, a link would skip the text that prepares the next exercise.
+                self._html = f"{count} Next: {escape(name) if is_here else course._link(name, lesson)}"
+
+    def html(self) -> str:
+        return f"<p>{self._html}</p>"
+
+    def text(self) -> str:
+        return self._text
+
+
+def _name(lesson: Fields) -> str:
+    return f"{lesson['lesson']} · {lesson['title']}"
