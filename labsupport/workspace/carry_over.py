@@ -10,7 +10,7 @@ from pathlib import Path
 from labsupport import locations
 from labsupport.errors import LearnerError, SetupError
 from labsupport.publish import versions
-from labsupport.workspace import inventory, merge
+from labsupport.workspace import inventory, merge, trust
 from labsupport.workspace.folder import Folder, Record, with_label
 from labsupport.workspace.history import LESSON, History
 from labsupport.workspace.repository import Repository, is_clone
@@ -93,7 +93,9 @@ def _carry_file(folder: Folder, name: str, old: bytes, source: Path) -> None:
         if not merge.has_work(merge.parse(old, name), folder.known[name]):
             return
         if _is_free(folder, name, current):
-            folder.replace_with_merged(name, current, folder.merged(name, old, current))
+            merged = folder.merged(name, old, current)
+            trust.carry(old, merged.data)
+            folder.replace_with_merged(name, current, merged)
             return
     elif folder.is_unedited(name, current) or _key(name, current) in folder.record.imported:
         folder.notes.append(f"{name}: copied. Backup: {folder.replace(name, current, old)}")

@@ -13,7 +13,7 @@ from labsupport import formats, locations
 from labsupport.errors import LabError, LearnerError
 from labsupport.publish import release
 from labsupport.workspace import carry_over, clone, contents
-from labsupport.workspace.folder import Folder, opened
+from labsupport.workspace.folder import Folder, Record, opened
 from labsupport.workspace.repository import Repository, is_clone
 
 # In the course's container, this variable names the place where docker-compose.yml mounts the host's folder.
@@ -34,11 +34,14 @@ def folder_for_lab() -> Path:
                 do=f"run the command in another directory, or add the lessons to it with `labsupport init {path.name}`",
             )
         _create(path)
-    elif not locations.is_checkout(path):
+    else:
         try:
-            with opened(path) as folder:
-                _update_from_package(folder)
-            _report(folder)
+            if locations.is_checkout(path):
+                _finish_earlier_update(path)
+            else:
+                with opened(path) as folder:
+                    _update_from_package(folder)
+                _report(folder)
         except LabError as error:  # The old lessons still work, so a failed update must not lock the learner out.
             print(error, file=sys.stderr)
     return path
@@ -64,6 +67,8 @@ def update(arguments: argparse.Namespace) -> int:
             do="run `docker compose` in the course's folder, or unset this variable outside Docker",
         )
     source = carry_over.find_course(arguments.source, path) if arguments.source else None
+    if locations.is_checkout(path):
+        _finish_earlier_update(path)
     with opened(path) as folder:
         if not locations.is_checkout(path):
             _update_from_package(folder)
@@ -89,6 +94,13 @@ def update(arguments: argparse.Namespace) -> int:
     if not (folder.changed or folder.notes or folder.problems):
         print("The lessons are up to date.")
     return _report(folder)
+
+
+def _finish_earlier_update(path: Path) -> None:
+    if _numbers(Record.load(path).version) < _numbers(formats.VERSION):
+        with opened(path) as folder:
+            clone.finish_update(folder)
+        _report(folder)
 
 
 def _create(path: Path) -> int:

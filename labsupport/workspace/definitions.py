@@ -1,53 +1,169 @@
-"""Find the definitions that a learner's code took from an old version of a lesson, and that the new version lacks."""
+"""Find the definitions that a learner's code took from an old version of a lesson, and no longer gets in the new one.
+
+A `Namespace` follows the new notebook from top to bottom without running it. For each name that a cell needs, directly
+or through the functions that it calls, it compares the statement that binds the name there with the one that bound it
+in the old notebook. The old statement is repeated if the name is:
+
+    unbound       its cell was removed, or now comes later
+    displaced     the old statement still exists, but another one now comes between it and the cell
+    left behind   bound only in an earlier sitting, so that a fresh kernel lacks it
+
+A definition that the course has rewritten or moved into a library is none of these, and the new one is used.
+"""
 
 from __future__ import annotations
 
 import ast
 import copy
 import dataclasses
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from labsupport import statements
+
+ANY_NAME = "*"  # ``from m import *`` counts as binding this name.
+
+
+@dataclasses.dataclass(frozen=True)
+class CodeCell:
+    """A cell's code, which is "" for text. `is_own` says whether the learner wrote or edited it."""
+
+    source: str
+    is_own: bool
+    starts_sitting: bool
 
 
 @dataclasses.dataclass(frozen=True)
 class Definition:
-    """A top-level statement that can be restored on its own, with the global names that it binds and reads."""
+    """A top-level statement that can be repeated on its own.
+
+    Attributes:
+        names: The global names that it binds, changes and reads.
+        cell, sitting: Its position in the notebook.
+        is_own: Whether it is in one of the learner's cells.
+        is_plain: Whether it only defines something, as opposed to a call that may start a server.
+    """
 
     source: str
-    binds: frozenset[str]
-    reads: frozenset[str]
+    names: statements.Statement
+    cell: int
+    sitting: int
+    is_own: bool
+    is_plain: bool
 
 
-def in_cell(source: str) -> list[Definition]:
-    """Return the statements of a code cell, with one for each imported name. Invalid Python has none."""
-    if not statements.statements(source):
-        return []
-    python = statements.as_python(source)
+class Namespace:
+    """The names of the notebook `new`, cell by cell, compared with those of the notebook `old`."""
+
+    def __init__(self, old: Sequence[CodeCell], new: Sequence[CodeCell]) -> None:
+        self._old = _definitions(old)
+        self._new = _definitions(new)
+        self._old_sources = {one.source for one in self._old}
+        self._new_sources = {one.source for one in self._new}
+        self._new_names = {name for one in self._new for name in one.names.binds}
+        self._bound: dict[str, Definition] = {}
+
+    def run(self, cell: int) -> None:
+        """Bind the names of a cell of the new notebook."""
+        self._bound |= {name: one for one in self._new if one.cell == cell for name in one.names.binds}
+
+    def restore(self, cell: int, old_cell: int) -> list[str]:
+        """Bind and return the statements that must precede `cell`, whose index in the old notebook was `old_cell`."""
+        own = [one for one in self._new if one.cell == cell]
+        start = next((index for index, one in enumerate(self._old) if one.cell == old_cell), None)
+        if not own or start is None:
+            return []
+        needed = statements.used("\n".join(one.source for one in own))
+        chosen: dict[int, Definition] = {}
+        # A repeated statement may overwrite a name that was right before, so search until nothing is added.
+        while (found := self._missing(needed, start, own[0].sitting, chosen)).keys() - chosen.keys():
+            chosen |= found
+        restored = [dataclasses.replace(chosen[index], sitting=own[0].sitting) for index in sorted(chosen)]
+        self._bound |= {name: one for one in restored for name in one.names.binds}
+        return [one.source for one in restored]
+
+    def _missing(
+        self, needed: frozenset[str], start: int, sitting: int, chosen: dict[int, Definition]
+    ) -> dict[int, Definition]:
+        """Return the statements to repeat, by their old index, for the cell whose first statement had index `start`."""
+        overwritten = {name for one in chosen.values() for name in one.names.binds}
+        found = {}
+        pending = {(name, start) for name in needed}
+        seen = set()
+        while pending := pending - seen:
+            name, before = min(pending)
+            seen.add((name, before))
+            index = self._old_binding(name, before)
+            if index is None:
+                continue
+            old = self._old[index]
+            current = self._bound.get(name if name in old.names.binds else ANY_NAME)
+            if current and name not in overwritten and not self._is_displaced(old, current):
+                is_left_behind = current.sitting < sitting and old.sitting == self._old[start].sitting
+                if is_left_behind and current.names.is_import:
+                    found[index] = current
+                    continue
+                # A copy of the learner's own code would hide their later edits to the original.
+                if not (is_left_behind and old.is_plain and not old.is_own and old.source == current.source):
+                    if current.source == old.source:
+                        pending |= {(read, at) for read in old.names.uses_later for at in (before, start)}
+                        pending |= {(read, index) for read in old.names.uses_now if old.source.startswith("class ")}
+                    continue
+            for part in [index, *self._completing(name, index, before)]:
+                found[part] = self._old[part]
+                pending |= {(read, part) for read in found[part].names.uses_now}
+                # A function may be called by the statement that needs it, and again by the cell.
+                pending |= {(read, at) for read in found[part].names.uses_later for at in (before, start)}
+        return found
+
+    def _old_binding(self, name: str, before: int) -> int | None:
+        """Return the index of the old statement from which the one at index `before` got a name."""
+        indexes = [index for index, one in enumerate(self._old) if name in one.names.binds]
+        if not indexes and name not in statements.BUILTIN:
+            return max((index for index in range(before) if ANY_NAME in self._old[index].names.binds), default=None)
+        # A function may use a name from further down. That is no loss as long as the new notebook has it too.
+        later = indexes[0] if indexes and name not in self._new_names else None
+        return max((index for index in indexes if index < before), default=later)
+
+    def _is_displaced(self, old: Definition, current: Definition) -> bool:
+        if current.source == old.source or old.source not in self._new_sources:
+            return False
+        return old.is_own or (old.is_plain and current.source in self._old_sources)
+
+    def _completing(self, name: str, index: int, before: int) -> list[int]:
+        """Return the old statements that complete a binding: those that fill in its object, or import submodules."""
+        binding = self._old[index]
+        if binding.names.is_import:
+            return [other for other in range(index) if self._old[other].source.startswith(f"import {name}.")]
+        return [
+            other
+            for other, one in enumerate(self._old[:before])
+            if other > index and name in one.names.changes and (one.is_own or one.cell == binding.cell)
+        ]
+
+
+def _definitions(cells: Sequence[CodeCell]) -> list[Definition]:
+    """Return the statements of a notebook, with one for each imported name. Invalid Python has none."""
     found = []
-    for node in ast.parse(python).body:
-        for part in _split_imports(node):
-            statement = statements.analyze(part)
-            lines = python.split("\n")[statement.first - 1 : statement.last]
-            text = ast.unparse(part) if statement.is_import else "\n".join(lines)
-            found.append(Definition(text, statement.binds, statement.uses_now | statement.uses_later))
-    return found
-
-
-def missing(needed: Iterable[str], available: set[str], dropped: Sequence[Definition]) -> list[Definition]:
-    """Return the dropped statements that define `needed` names, and those that they depend on, in their old order."""
-    chosen: set[int] = set()
-    pending = [(name, len(dropped)) for name in needed]
-    while pending:
-        name, before = pending.pop()
-        definitions = [index for index, statement in enumerate(dropped) if name in statement.binds]
-        if name in available or not definitions:
+    sitting = 0
+    for index, cell in enumerate(cells):
+        sitting += cell.starts_sitting
+        analyzed = statements.statements(cell.source)
+        if not analyzed:
             continue
-        index = max((index for index in definitions if index < before), default=definitions[0])
-        if index not in chosen:
-            chosen.add(index)
-            pending += [(read, index) for read in dropped[index].reads]
-    return [dropped[index] for index in sorted(chosen)]
+        python = statements.as_python(cell.source)
+        for node, whole in zip(ast.parse(python).body, analyzed, strict=True):
+            shares_line = sum(other.first <= whole.last and whole.first <= other.last for other in analyzed) > 1
+            lines = python.split("\n")[whole.first - 1 : whole.last]
+            is_plain = isinstance(node, (ast.ClassDef, *statements.FUNCTIONS)) or not any(
+                isinstance(part, ast.Call) for part in ast.walk(node)
+            )
+            for part in _split_imports(node):
+                names = statements.analyze(part) if whole.is_import else whole
+                if names.binds_anything:
+                    names = dataclasses.replace(names, binds=names.binds | {ANY_NAME})
+                text = ast.unparse(part) if names.is_import or shares_line else "\n".join(lines)
+                found.append(Definition(text, names, index, sitting, cell.is_own, is_plain))
+    return found
 
 
 def _split_imports(node: ast.stmt) -> list[ast.stmt]:

@@ -18,7 +18,7 @@ from labsupport import formats, locations
 from labsupport.errors import DISK_ERRORS, LearnerError, SetupError
 from labsupport.files import locked, write_atomically
 from labsupport.publish import backups, versions
-from labsupport.workspace import merge
+from labsupport.workspace import merge, trust
 
 
 @dataclasses.dataclass
@@ -141,6 +141,8 @@ class Folder:
         backup = self.back_up(name, old)
         if self.read(name) != old:
             raise LearnerError(f"{name} was saved during the update, and was left as it is.", do="update again")
+        if name.endswith(".ipynb"):
+            trust.carry(old, new)
         self.write(name, new)
         return backup
 

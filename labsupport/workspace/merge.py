@@ -8,8 +8,8 @@ Each cell is compared with the version that the learner started from:
     edited by the learner and the course    the new version, followed by the learner's as a Markdown cell
     added by the learner                    kept, after the same course cell as before
 
-If the learner's code uses an import or a definition that the new version no longer has, it is restored in a cell of
-its own. The result depends only on the inputs, so merging the same notebooks twice gives the same bytes.
+If the learner's code uses an import or a definition that no longer precedes it, that is restored in a cell of its own.
+The result depends only on the inputs, so merging the same notebooks twice gives the same bytes.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labsupport import formats, statements
+from labsupport import formats
 from labsupport.publish.versions import Cells, cell_digest, digest, source_of
 from labsupport.workspace import definitions
 
@@ -121,13 +121,10 @@ def merge(old: Notebook, new: Notebook, base: Cells) -> Merged:
     leading: list[Cell] = []
     group = leading
     learners_cells: list[Cell] = []
-    dropped: list[Cell] = []
     for cell_id, cell in zip(_identify(old["cells"], base, new_cells), old["cells"], strict=True):
         is_untouched = cell_digest(cell) == base.get(cell_id)
         if cell_id not in new_cells:
-            if is_untouched:
-                dropped.append(cell)
-            elif source_of(cell).strip():
+            if not is_untouched and source_of(cell).strip():
                 group.append(cell)
                 learners_cells.append(cell)
                 result.own_cells += 1
@@ -138,7 +135,7 @@ def merge(old: Notebook, new: Notebook, base: Cells) -> Merged:
         if cell_digest(cell) == cell_digest(current):
             group[0] = _with_identity(cell, current)  # The old cell has the learner's outputs.
         elif is_untouched:
-            dropped.append(cell)
+            continue
         elif is_exercise or cell_digest(current) == base.get(cell_id):
             group[0] = _with_identity(cell, current)
             learners_cells.append(group[0])
@@ -146,11 +143,10 @@ def merge(old: Notebook, new: Notebook, base: Cells) -> Merged:
             result.own_cells += not is_exercise
         else:
             group.append(quoted(cell, QUOTE_HEADING))
-            dropped.append(cell)
             result.conflicts.append(cell_id)
 
     cells = [*leading, *(cell for group in placed.values() for cell in group)]
-    cells = _with_restored_definitions(cells, learners_cells, dropped)
+    cells = with_restored_definitions(cells, old["cells"], set(map(cell_digest, learners_cells)))
     assign_ids(cells, course_cells=[group[0] for group in placed.values()])
     # The learner's choice of kernel is kept, and the course's stamp is replaced.
     stamp = {key: value for key, value in new["metadata"].items() if key == "labsupport"}
@@ -214,25 +210,35 @@ def quoted(cell: Cell, heading: str) -> Cell:
     return {"cell_type": "markdown", "metadata": {}, "source": source, **attachments}
 
 
-def _code_of(cell: Cell) -> str:
-    return source_of(cell) if cell["cell_type"] == "code" else ""
+def _has_tag(cell: Cell, tag: str) -> bool:
+    tags = cell["metadata"].get("tags")
+    return isinstance(tags, list) and tag in tags
 
 
-def _with_restored_definitions(cells: list[Cell], learners_cells: list[Cell], dropped: list[Cell]) -> list[Cell]:
-    """Insert a cell before each of the learner's cells that uses names which only the `dropped` cells defined."""
-    candidates = [statement for cell in dropped for statement in definitions.in_cell(_code_of(cell))]
-    if not candidates or not learners_cells:
+def with_restored_definitions(cells: list[Cell], old_cells: list[Cell], own: set[str]) -> list[Cell]:
+    """Insert a cell before each check or learner's cell that lacks definitions which it had among `old_cells`.
+
+    `own` has the digests of the learner's cells.
+    """
+    if not own:
         return cells
-    available: set[str] = set()
+
+    def code_of(cell: Cell) -> definitions.CodeCell:
+        source = source_of(cell) if cell["cell_type"] == "code" else ""
+        return definitions.CodeCell(source, cell_digest(cell) in own, _has_tag(cell, "sitting"))
+
+    namespace = definitions.Namespace(list(map(code_of, old_cells)), list(map(code_of, cells)))
+    unmatched = dict(enumerate(map(cell_digest, old_cells)))
     result = []
-    for cell in cells:
-        if any(cell is other for other in learners_cells):
-            needed = statements.used(_code_of(cell))
-            if restored := definitions.missing(needed, available, candidates):
-                available.update(*(statement.binds for statement in restored))
-                source = "\n".join([RESTORED_COMMENT, *dict.fromkeys(statement.source for statement in restored)])
-                result.append(_code_cell(source))
-        available |= statements.bound(_code_of(cell))
+    for index, cell in enumerate(cells):
+        content = cell_digest(cell)
+        same = [old for old, other in unmatched.items() if other == content]
+        if same and (content in own or _has_tag(cell, "check")):
+            old_index = next((old for old in same if _id_of(old_cells[old]) == _id_of(cell)), same[0])
+            del unmatched[old_index]
+            if restored := namespace.restore(index, old_index):
+                result.append(_code_cell("\n".join([RESTORED_COMMENT, *restored])))
+        namespace.run(index)
         result.append(cell)
     return result
 

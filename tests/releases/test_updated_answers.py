@@ -1,0 +1,85 @@
+"""After `update`, the answers in the solved notebooks of release 1.1.0 work in their new places."""
+
+from __future__ import annotations
+
+import ast
+import shutil
+
+import nbformat
+import pytest
+
+from labsupport import statements
+from labsupport.publish import release
+from labsupport.workspace import folder
+from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
+from tests.lessons.shown import complaints, verdicts
+
+SOLVED = sorted((ROOT / "tests" / "releases" / "090d672").glob("*.ipynb"))
+every_notebook = pytest.mark.parametrize("solved", SOLVED, ids=lambda path: path.stem)
+
+
+def tagged(cells, tag):
+    return {cell.id: cell.source for cell in cells if tag in cell.metadata.get("tags", [])}
+
+
+def update(solved, work):
+    """Put the release's answers into its learners' notebook, update that to the current lesson, and return its path."""
+    name = f"lessons/{solved.name}"
+    answers = tagged(nbformat.read(solved, 4).cells, "exercise")
+    given = release.learners_text(solved.read_text("utf-8"))
+    lesson = nbformat.reads(given, 4)
+    for cell in lesson.cells:
+        cell.source = answers.get(cell.id, cell.source)
+    with folder.opened(work) as opened_folder:
+        opened_folder.update({name: given.encode()})
+        nbformat.write(lesson, work / name)
+        opened_folder.update({name: (ROOT / name).read_bytes()})
+    assert opened_folder.problems == []
+    assert answers.items() <= tagged(nbformat.read(work / name, 4).cells, "exercise").items()
+    return work / name
+
+
+def undefined_names(cells):
+    """Return the names that each answer or check needs, also through other code, and that its sitting lacks so far."""
+    reads = {}
+    missing = set()
+    for cell in cells:
+        tags = cell.metadata.get("tags", [])
+        if cell.cell_type != "code":
+            continue
+        if "sitting" in tags:
+            reads = {}
+        # The analyzer also infers names that the code does not read, such as the message class of a handler.
+        nodes = list(ast.walk(ast.parse(statements.as_python(cell.source))))
+        mentioned = {node.id for node in nodes if isinstance(node, ast.Name)}
+        methods = {getattr(part, "name", "") for node in nodes if isinstance(node, ast.ClassDef) for part in node.body}
+        for statement in statements.statements(cell.source):
+            needed = set(statement.uses_now - methods) if {"exercise", "check"} & set(tags) else set()
+            while "check" in tags and (more := {read for name in needed for read in reads.get(name, ())} - needed):
+                needed |= more
+            missing |= {(cell.id, name) for name in needed - reads.keys() - statements.BUILTIN}
+            reads |= dict.fromkeys(statement.binds, ((statement.uses_now - methods) | statement.uses_later) & mentioned)
+    return missing
+
+
+def test_the_analysis_notices_a_missing_definition():
+    cells = [cell for cell in nbformat.read(SOLVED[0], 4).cells if cell.id != "echo-messages"]
+    assert ("check-00-1", "EchoOk") in undefined_names(cells)
+
+
+@every_notebook
+def test_an_updated_answer_finds_every_name_that_it_uses(solved, tmp_path):
+    assert undefined_names(nbformat.read(update(solved, tmp_path), 4).cells) == set()
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("scratch")
+@every_notebook
+def test_an_updated_notebook_runs_and_passes_its_checks(solved, tmp_path):
+    shutil.copytree(ROOT / "lessons", tmp_path / "lessons", ignore=shutil.ignore_patterns(".*", "*.ipynb"))
+    path = update(solved, tmp_path)
+    with opened(path, path.parent) as book:
+        book.execute()
+    cells = [cell for cell in book.nb.cells if cell.cell_type == "code"]
+    assert complaints(cells) == []
+    assert list(verdicts(cells).values()) == ["pass"] * len(tagged(nbformat.read(solved, 4).cells, "check"))

@@ -1,0 +1,90 @@
+"""An update keeps Jupyter's trust in the learner's outputs, and extends it to nothing else."""
+
+import contextlib
+
+import nbformat.sign
+import pytest
+
+from labsupport import locations
+from labsupport.workspace import carry_over, commands
+from labsupport.workspace.folder import opened
+from tests.workspace.clones import CHECKOUT, write
+from tests.workspace.editions import FIRST, LESSON, SECOND, edit, notebook, snapshot, sources
+
+
+@pytest.fixture
+def notary():
+    notary = nbformat.sign.NotebookNotary()
+    with contextlib.closing(notary.store):
+        yield notary
+
+
+def update(path, files):
+    with opened(path) as folder:
+        folder.update(files)
+
+
+def solve(path):
+    edit(path / LESSON, task="math.pi")
+    lesson = nbformat.read(path / LESSON, 4)
+    [task] = [cell for cell in lesson.cells if cell.id == "task"]
+    task.outputs = [nbformat.v4.new_output("display_data", {"text/html": "<svg>\n</svg>"})]
+    nbformat.write(lesson, path / LESSON)
+    return lesson
+
+
+@pytest.mark.parametrize("was_trusted", [True, False])
+@pytest.mark.parametrize("destination", ["old", "new"])
+def test_a_merged_notebook_is_trusted_only_if_its_original_was(was_trusted, destination, notary, tmp_path):
+    update(tmp_path / "old", FIRST)
+    lesson = solve(tmp_path / "old")
+    if was_trusted:
+        notary.sign(lesson)
+    notary.sign(nbformat.reads(SECOND[LESSON].decode(), 4))
+    with opened(tmp_path / destination) as folder:
+        folder.update(SECOND)
+        if destination == "new":
+            carry_over.carry_over(tmp_path / "old", folder)
+    assert notary.check_signature(nbformat.read(folder.path / LESSON, 4)) == was_trusted
+
+
+@pytest.mark.parametrize("foreign", ["output", "widgets"])
+def test_content_from_elsewhere_is_never_signed(foreign, notary, tmp_path):
+    update(tmp_path, FIRST)
+    lesson = solve(tmp_path)
+    notary.sign(lesson)
+    if foreign == "output":
+        lesson.cells[1].outputs = [nbformat.v4.new_output("display_data", {"text/html": "<script></script>"})]
+    else:
+        lesson.metadata.widgets = {"state": "from elsewhere"}
+    with opened(tmp_path) as folder:
+        folder.replace(LESSON, folder.read(LESSON), nbformat.writes(lesson).encode())
+    assert not notary.check_signature(nbformat.read(tmp_path / LESSON, 4))
+
+
+def test_an_unusable_database_does_not_stop_the_update(tmp_path, monkeypatch):
+    update(tmp_path, FIRST)
+    solve(tmp_path)
+    monkeypatch.setenv("JUPYTER_DATA_DIR", str(tmp_path / LESSON))
+    update(tmp_path, SECOND)
+    assert sources(tmp_path / LESSON)["text"] == "New text"
+
+
+def test_lab_finishes_the_update_that_an_earlier_release_made_in_a_clone(notary, tmp_path, monkeypatch):
+    write(tmp_path, CHECKOUT)
+    update(tmp_path, FIRST)
+    notary.sign(solve(tmp_path))
+    with opened(tmp_path) as folder:  # Release 1.1.0 leaves a backup, and an unsigned answer above its import.
+        folder.back_up(LESSON, folder.read(LESSON))
+        folder.write(LESSON, notebook(task="pass", setup="import math, time"))
+        folder.record.version = "1.1.0"
+        folder.save_record()
+    solve(tmp_path)
+    monkeypatch.setattr(locations, "find_working_folder", lambda: tmp_path)
+    commands.folder_for_lab()
+    lesson = nbformat.read(tmp_path / LESSON, 4)
+    assert lesson.cells[0].source.endswith("\nimport math")
+    assert notary.check_signature(lesson)
+    finished = snapshot(tmp_path)
+    commands.folder_for_lab()
+    assert snapshot(tmp_path) == finished
