@@ -24,11 +24,14 @@ COPY_NUMBER = re.compile(r"(?: ?\(\d+\)|-\d+)$")
 LMS_PREFIX_END = re.compile(r"(?:_\d{3,}|anon_[A-Za-z0-9]+_\d+|(?<=\d)_\d+|-\d\d|_assignsubmission_file)(?=_.)")
 # Editors and mail programs can change the case of the extension, or append a second one.
 PYTHON_EXTENSION = re.compile(r"\.py(?:\.py|\.txt)?$", re.IGNORECASE)
+PRODUCTION_VERSION = re.compile(r"(?:^|/)solutions/production/\d\d(?:\.\d+)?\.py$")
 
 
 def is_module(path: str) -> bool:
     """Return whether a submitted file may be one of the learner's own modules."""
-    # The course's own solutions/ has no Python files, so any file in a folder of that name is the learner's.
+    if PRODUCTION_VERSION.search(path):
+        return False
+    # The course's own solutions/ has no other Python files, so any file in a folder of that name is the learner's.
     folders = set(PurePosixPath(path).parts[:-1]) - {"solutions"}
     return bool(PYTHON_EXTENSION.search(path)) and not COURSE_FOLDERS & folders
 

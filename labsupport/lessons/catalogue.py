@@ -160,6 +160,16 @@ def solution_of(exercise: Exercise) -> str:
     return ""
 
 
+def production_version_of(exercise: Exercise) -> str:
+    """Return the hardened code that replaces a minimal reference solution in production, or "" if there is none."""
+    lesson = next((one for one in lessons() if exercise in one.exercises), None)
+    if lesson is None:
+        return ""
+    name = lesson.number if lesson.project_file else exercise.id  # A project's milestones share one solution.
+    path = solved_notebook(lesson).parent / "production" / f"{name}.py"
+    return path.read_text("utf-8") if path.is_file() else ""
+
+
 def _explain_missing_instructors_lesson(number: str) -> None:
     """Raise LearnerError if `number` is reserved for instructors, and no lesson with that number has been added."""
     numbers = [one.number for one in lessons()]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 import os
 from collections.abc import Sequence
 from html import escape
@@ -69,7 +70,26 @@ def hint_call(exercise: Exercise, in_terminal: bool, solution: bool = False) -> 
 
 def available_solution(exercise: Exercise) -> str:
     """Return the reference solution, or "" in an edition without one and in nbgrader's feedback for learners."""
-    return "" if NBGRADER in os.environ else catalogue.solution_of(exercise)
+    solution = "" if NBGRADER in os.environ else catalogue.solution_of(exercise)
+    production = catalogue.production_version_of(exercise)
+    return _with_difference(solution, production) if solution and production else solution
+
+
+def _with_difference(minimal: str, production: str) -> str:
+    """Return a minimal solution, followed by the changes for production as comments, so that the whole still runs."""
+    before, after = ([line for line in code.splitlines() if line.strip()] for code in (minimal, production))
+    changes = list(difflib.unified_diff(before, after, lineterm=""))[3:]  # The first three lines are headers.
+    return "\n".join(
+        [
+            "# This solution is minimal, to show the idea. The production version follows it.",
+            minimal.strip(),
+            "",
+            "",
+            "# For production, add the lines marked + and remove those marked -.",
+            "#",
+            *("#   ..." if line.startswith("@@") else f"# {line[0]} {line[1:]}" for line in changes),
+        ]
+    )
 
 
 def way_to_solution(exercise: Exercise, in_terminal: bool) -> str:

@@ -6,10 +6,11 @@ cell can be skipped, repeated, or run after a kernel restart.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labsupport.compat.old_names import old_name
+from labsupport.errors import LearnerError
 from labsupport.notebook import record
 from labsupport.view.cards import Table
 from labsupport.view.panels.live import Choices
@@ -17,6 +18,8 @@ from labsupport.view.panels.live import Choices
 # This maps the name of each prediction made since the notebook's kernel started to its question, the observed result
 # and the explanation.
 _seen: dict[str, dict[str, str]] = {}
+# This maps the name of each of those predictions to the `formerly` argument of `predict`.
+_reworded: dict[str, Mapping[str, str]] = {}
 
 
 class Prediction(Choices):
@@ -46,13 +49,20 @@ class Prediction(Choices):
         return self.question, self.guess or "(nothing)", self.actual or "(not run yet)", self.because
 
 
-def predict(name: str, question: str, options: Sequence[str]) -> Prediction:
+def predict(
+    name: str, question: str, options: Sequence[str], *, formerly: Mapping[str, str] | None = None
+) -> Prediction:
     """Return a multiple-choice question that asks the learner to predict the result of an experiment.
 
     Args:
         name: An ID for the question that is unique in the course, such as "12-lost".
         question: The text of the question.
         options: The possible answers.
+        formerly: Maps the earlier text of each reworded option to its text in `options`, so that a stored prediction
+            keeps its meaning.
+
+    Raises:
+        LearnerError: `formerly` does not map earlier texts to current options.
 
     >>> from labsupport import predict
     >>> predict("demo-loss", "Does the message arrive?", ["yes", "no"])
@@ -60,6 +70,13 @@ def predict(name: str, question: str, options: Sequence[str]) -> Prediction:
       ( ) yes
       ( ) no
     """
+    for old, new in (formerly or {}).items():
+        if old in options or new not in options:
+            raise LearnerError(
+                f"In prediction {name!r}, `formerly` cannot map {old!r} to {new!r}.",
+                do="map a text that is no longer an option to one of the current options",
+            )
+    _reworded[name] = formerly or {}
     _seen.setdefault(name, {})["question"] = question
     return Prediction(name, question, options)
 
@@ -108,4 +125,5 @@ def what_you_saw() -> Table:
 def _guess(name: str) -> str:
     """Return the learner's latest stored answer to the question `name`, or "" if there is none."""
     guesses: list[Any] = [entry["guess"] for entry in record.entries("prediction") if entry.get("name") == name]
-    return guesses[-1] if guesses else ""
+    guess = str(guesses[-1]) if guesses else ""
+    return _reworded.get(name, {}).get(guess, guess)

@@ -15,20 +15,15 @@ import pytest
 import redis
 
 from labsupport import CeleryWorkers, Etcd, Proxy, RabbitMQ, Redis
-from labsupport.lessons import catalogue
 from labsupport.lessons.l08_stores import etcd
 from labsupport.lessons.l09_leader_election import leases
 from labsupport.lessons.l14_order_system.pieces import write_new
+from tests.lessons.copied import cell
 from tests.waiting import LIMIT_S, until
-from tests.workspace.editions import sources
 
 FULL_AFTER_ONE = {"x-max-length": 1, "x-overflow": "reject-publish"}
 TO_DEAD = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs.dead"}
 on_the_broker = pytest.mark.xdist_group("copied-rabbitmq")
-
-
-def cell(lesson, cell_id):
-    return sources(catalogue.solved_notebook(catalogue.lesson(lesson)))[cell_id]
 
 
 def executed(lesson, cell_id, **names):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import types
 from concurrent.futures import ThreadPoolExecutor
 
@@ -15,18 +14,16 @@ from labsupport.lessons.l18_sharded_store.contract import StoreRequest, shard_of
 from labsupport.lessons.l18_sharded_store.deployment import Deployment
 from labsupport.node.letters import letter
 from labsupport.sim.scripted import ScriptedWorld
-from tests.judging import TESTS
+from tests.lessons.copied import cell
 from tests.waiting import until
 
 
 def run_cells(lesson, *cell_ids, **given):
     """Run cells of a solved notebook, and return a module with the names that they define."""
-    (path,) = (TESTS.parent / "solutions").glob(f"{lesson}_*.ipynb")
-    sources = {cell["id"]: "".join(cell["source"]) for cell in json.loads(path.read_bytes())["cells"]}
     module = types.ModuleType("__main__")
     vars(module).update(given)
     for cell_id in cell_ids:
-        exec(compile(sources[cell_id], cell_id, "exec", dont_inherit=True), vars(module))
+        exec(compile(cell(lesson, cell_id), cell_id, "exec", dont_inherit=True), vars(module))
     return module
 
 

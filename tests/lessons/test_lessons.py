@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import pathlib
 import socket
 from collections.abc import Iterator
@@ -9,6 +10,7 @@ from collections.abc import Iterator
 import nbformat
 import pytest
 
+from labsupport.lessons import catalogue
 from labsupport.services.commands import up
 from labsupport.view.cards import PRODUCTION
 from tests.lessons.kernel import opened, scratch  # noqa: F401
@@ -43,10 +45,20 @@ def unusable_external_servers(lesson, monkeypatch):
 def test_a_lesson_runs_as_it_is_given_out_and_then_its_solutions_pass(lesson):
     with opened(ROOT / "lessons" / f"{lesson}.ipynb", ROOT / "lessons") as book:
         *numbers, cleanup = (number for number, cell in enumerate(book.nb.cells) if cell.cell_type == "code")
-        book.execute_cell(numbers)
+        try:
+            book.execute_cell(numbers)
+        finally:
+            _keep(book.nb, lesson)
         _says_what_is_true(book.nb.cells, lesson, "not started")
         book.execute_cell([*solved(book.nb.cells, lesson), cleanup])
         _says_what_is_true(book.nb.cells, lesson, "pass")
+
+
+def _keep(notebook: nbformat.NotebookNode, lesson: str) -> None:
+    """Save an executed notebook for proofreading, if LAB_KEEP_RUNS names a folder."""
+    if folder := os.environ.get("LAB_KEEP_RUNS"):
+        pathlib.Path(folder).mkdir(parents=True, exist_ok=True)
+        nbformat.write(notebook, pathlib.Path(folder, f"{lesson}.ipynb"))
 
 
 def solved(cells: list, lesson: str) -> Iterator[int]:
@@ -71,5 +83,8 @@ def _says_what_is_true(cells: list, lesson: str, outcome: str) -> None:
     assert contradictions(cells, lesson, solved=outcome == "pass") == []
     found = verdicts(cells)
     assert found == dict.fromkeys(found, outcome) != {}
+    # A minimal reference may fail a production case. test_production_versions.py judges its production version.
+    minimal = {one.call for one in catalogue.lesson(lesson[:2]).exercises if catalogue.production_version_of(one)}
+    cells = [cell for cell in cells if cell.source not in minimal]
     shown = [output.get("data", {}).get("text/plain", "") for cell in cells for output in cell.outputs]
     assert [text for text in shown if PRODUCTION in text and f"{PRODUCTION}: all met" not in text] == []

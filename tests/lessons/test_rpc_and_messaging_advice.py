@@ -17,15 +17,10 @@ import redis
 
 from labsupport import Faults, Kafka, Nats, Node, Redis, World, load_thrift, message
 from labsupport.checks.rpc import beside
-from labsupport.lessons import catalogue
 from labsupport.lessons.l02_grpc.checks.grpc_calls import channel_to, serving
 from labsupport.lessons.l02_grpc.idl import idl, methods_of
+from tests.lessons.copied import cell
 from tests.waiting import LIMIT_S, until
-from tests.workspace.editions import sources
-
-
-def cell(lesson, cell_id):
-    return sources(catalogue.solved_notebook(catalogue.lesson(lesson)))[cell_id]
 
 
 def definitions(lesson, cell_id, **names):

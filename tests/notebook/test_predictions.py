@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from labsupport.errors import LearnerError
 from labsupport.notebook import predictions, record
 
 
@@ -11,6 +12,7 @@ from labsupport.notebook import predictions, record
 def fresh(monkeypatch, tmp_path):
     monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "progress.jsonl"))
     monkeypatch.setattr(predictions, "_seen", {})
+    monkeypatch.setattr(predictions, "_reworded", {})
 
 
 def test_a_prediction_is_shown_next_to_the_observed_result():
@@ -27,3 +29,16 @@ def test_a_result_is_shown_even_if_the_question_was_not_run():
 def test_rerunning_a_question_keeps_the_prediction():
     predictions.predict("00-x", "How many?", ["one", "two"]).act("choose", "1")
     assert "(x) two" in predictions.predict("00-x", "How many?", ["one", "two"]).text()
+
+
+def test_a_stored_prediction_follows_its_reworded_option():
+    record.add("prediction", name="00-x", guess="both of them")
+    assert predictions.predict("00-x", "How many?", ["one", "two"], formerly={"both of them": "two"}).guess == "two"
+    assert predictions.saw("00-x", 2).rows == [("two", "2", "")]
+    assert predictions.what_you_saw().rows == [("How many?", "two", "2", "")]
+
+
+@pytest.mark.parametrize("formerly", [{"both": "three"}, {"one": "two"}])
+def test_a_rewording_that_would_lose_or_change_a_prediction_is_refused(formerly):
+    with pytest.raises(LearnerError, match="cannot map"):
+        predictions.predict("00-x", "How many?", ["one", "two"], formerly=formerly)

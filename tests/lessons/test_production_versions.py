@@ -1,0 +1,94 @@
+"""A file in solutions/production/ passes every case, follows its minimal solution, and is never given out."""
+
+import ast
+import functools
+import json
+import shutil
+
+import pytest
+
+from labsupport.checks import answer_files
+from labsupport.checks.answer import Answer
+from labsupport.checks.run import production_cases
+from labsupport.grading.assembly.assemble import Pristine
+from labsupport.grading.assembly.notebooks import read
+from labsupport.grading.execution import worker
+from labsupport.lessons import catalogue
+from labsupport.notebook import hints
+from labsupport.publish import edition
+from labsupport.view.cards import VerdictCard
+from tests.checks.own_exercises import once_known
+from tests.judging import Judge, is_right
+from tests.lessons import copied
+
+HARDENED = [one for lesson in catalogue.lessons() for one in lesson.exercises if catalogue.production_version_of(one)]
+
+
+@pytest.fixture(scope="module")
+def judge():
+    with Judge() as judge:
+        yield judge
+
+
+def answer_to(exercise):
+    """Return the production version as an answer in the exercise's cell, where it can use the notebook's names."""
+    lesson = catalogue.lesson(exercise.id[:2])
+    notebook = json.loads(catalogue.solved_notebook(lesson).read_bytes())
+    (cell,) = [cell for cell in notebook["cells"] if cell["id"] == copied.cell_id_of(exercise)]
+    cell["source"] = catalogue.production_version_of(exercise)
+    cells, _ = read(json.dumps(notebook).encode())
+    (assembled,) = [one for one in Pristine.of(lesson).assemble(cells) if one.exercise == exercise.id]
+    define = functools.partial(worker._define, cells=assembled.parts, path=lesson.modules(), cell_s=120)
+    return Answer(exercise.takes, "pickle", b"", prepare=define)
+
+
+@pytest.mark.parametrize("name", [pytest.param(one.id, marks=pytest.mark.xdist_group(one.id)) for one in HARDENED])
+def test_a_production_version_passes_the_graded_and_the_production_cases(name, judge):
+    exercise = catalogue.find(name)
+    verdict = once_known(lambda: judge.verdict(exercise, answer_to(exercise), seed=2))
+    assert is_right(verdict, None), VerdictCard(verdict).text()
+    if titles := production_cases(exercise):
+        verdict = once_known(lambda: judge.verdict(exercise, answer_to(exercise), seed=2, only=titles))
+        assert is_right(verdict, None), VerdictCard(verdict).text()
+
+
+def test_every_production_version_is_named_after_an_exercise_or_a_project():
+    used = set(map(catalogue.production_version_of, HARDENED))
+    paths = catalogue.SOLUTIONS.glob("production/*.py")
+    assert [path.name for path in paths if path.read_text("utf-8") not in used] == []
+
+
+@pytest.fixture
+def hardened(tmp_path, monkeypatch):
+    """Return an exercise of a small copy of the course, in which its production version adds one line."""
+    exercise = catalogue.find("00.1")
+    folder = tmp_path / "solutions" / "production"
+    folder.mkdir(parents=True)
+    (folder / "00.1.py").write_text(f"{catalogue.solution_of(exercise)}\nHARDENING = 1\n")
+    shutil.copy(catalogue.solved_notebook(catalogue.lesson("00")), folder.parent)
+    monkeypatch.setattr(catalogue, "notebook_folder", lambda lesson: tmp_path / "lessons")
+    monkeypatch.setattr(edition, "ROOT", tmp_path)
+    return exercise
+
+
+def test_the_worked_solution_is_called_minimal_and_the_difference_follows_as_comments(hardened):
+    shown = hints.available_solution(hardened)
+    assert "minimal" in shown.splitlines()[0]
+    assert [line for line in shown.splitlines() if line.startswith(("# +", "# -"))] == ["# + HARDENING = 1"]
+    assert ast.dump(ast.parse(shown)) == ast.dump(ast.parse(catalogue.solution_of(hardened)))
+
+
+def test_the_tests_of_copied_code_get_the_production_version(hardened):
+    assert "HARDENING" in copied.cell("00", "x-00-1")
+
+
+def test_neither_the_learners_edition_nor_nbgraders_feedback_has_a_production_version(hardened, monkeypatch):
+    assert [name for name, data in edition.given_out().items() if b"HARDENING" in data] == []
+    monkeypatch.setenv(hints.NBGRADER, "autograde")
+    assert hints.available_solution(hardened) == ""
+
+
+def test_a_production_version_in_a_submitted_clone_is_not_the_learners_module():
+    assert not answer_files.is_module("course/solutions/production/05.2.py")
+    assert not answer_files.is_module("solutions/production/17.py")
+    assert answer_files.is_module("solutions/production/raft.py")
