@@ -12,6 +12,7 @@ from typing import Any
 from labsupport.compat.old_names import old_name
 from labsupport.errors import LearnerError
 from labsupport.notebook import record
+from labsupport.problems.dice import Dice
 from labsupport.view.cards import Table
 from labsupport.view.panels.live import Choices
 
@@ -26,7 +27,8 @@ class Prediction(Choices):
     """A multiple-choice question that stores the learner's choice in the progress file. `predict` creates it."""
 
     def __init__(self, name: str, question: str, options: Sequence[str]) -> None:
-        super().__init__(question, options, self._store, _guess(name))
+        # Authors tend to write the result last. A guess is stored as text, so the order does not affect it.
+        super().__init__(question, Dice(name).shuffled(options), self._store, _guess(name))
         self.name = name
 
     def _store(self, option: str) -> None:
@@ -57,7 +59,7 @@ def predict(
     Args:
         name: An ID for the question that is unique in the course, such as "12-lost".
         question: The text of the question.
-        options: The possible answers.
+        options: The possible answers. They are shown in a shuffled order that depends only on `name`.
         formerly: Maps the earlier text of each reworded option to its text in `options`, so that a stored prediction
             keeps its meaning.
 
@@ -67,8 +69,8 @@ def predict(
     >>> from labsupport import predict
     >>> predict("demo-loss", "Does the message arrive?", ["yes", "no"])
     What do you expect? Does the message arrive?
-      ( ) yes
       ( ) no
+      ( ) yes
     """
     for old, new in (formerly or {}).items():
         if old in options or new not in options:

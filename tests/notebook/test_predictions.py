@@ -15,8 +15,22 @@ def fresh(monkeypatch, tmp_path):
     monkeypatch.setattr(predictions, "_reworded", {})
 
 
+def choose(option):
+    question = predictions.predict("00-x", "How many?", ["one", "two"])
+    question.act("choose", str(question.options.index(option)))
+
+
+def test_the_order_is_stable_and_does_not_favor_a_position():
+    def positions(last):
+        return [predictions.predict(f"00-{name}", "?", ["a", "b", last]).options.index(last) for name in range(300)]
+
+    found = positions("c")
+    assert found == positions("reworded")
+    assert all(70 < found.count(position) < 130 for position in range(3))
+
+
 def test_a_prediction_is_shown_next_to_the_observed_result():
-    predictions.predict("00-x", "How many?", ["one", "two"]).act("choose", "0")
+    choose("one")
     assert predictions.saw("00-x", 2, because="both count").rows == [("one", "2", "both count")]
     assert predictions.what_you_saw().rows == [("How many?", "one", "2", "both count")]
 
@@ -27,7 +41,7 @@ def test_a_result_is_shown_even_if_the_question_was_not_run():
 
 
 def test_rerunning_a_question_keeps_the_prediction():
-    predictions.predict("00-x", "How many?", ["one", "two"]).act("choose", "1")
+    choose("two")
     assert "(x) two" in predictions.predict("00-x", "How many?", ["one", "two"]).text()
 
 
