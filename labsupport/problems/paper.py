@@ -9,12 +9,21 @@ import hashlib
 from collections.abc import Sequence
 from html import escape
 from pathlib import Path
+from string import ascii_lowercase
 
 from labsupport.problems.catalogue import practice
 from labsupport.problems.problem import Problem
+from labsupport.problems.reasons import REASONS
 from labsupport.view.cards import prose
 
 STYLE = Path(__file__).with_suffix(".css").read_text("utf-8")
+PART_POINTS = 2
+POINTS = f'<b class="points">{PART_POINTS} points</b>'
+SCHEME = (
+    f"<p><b>Marking scheme.</b> Give {PART_POINTS} points for any correct answer. Give 1 point if the working shows "
+    "the right method with one slip, such as one wrong, missing or extra item. Each explanation has two criteria. "
+    "Accept any wording, and do not deduct again for a slip in the answer that it explains.</p>"
+)
 
 
 def problems_of(seed: int, families: Sequence[str]) -> list[Problem]:
@@ -30,26 +39,45 @@ def render(seed: int, families: Sequence[str], title: str) -> dict[str, str]:
     problems = problems_of(seed, families)
     code = _digest("".join(problem.statement + problem.description for problem in problems))[:6].upper()
     title = f"{title} · paper {code}"
-    paper = '<p class="name">Name:</p>'
+    paper = f"<p>Total: {sum(map(_points, problems))} points. Show your working, which can earn partial credit.</p>"
     key = f'<p class="note">Keep this key and its seeds private. The seed of the paper is {seed}.</p>'
+    key += f"<p>Total: {sum(map(_points, problems))} points.</p>{SCHEME}"
+    # Each section has its own header, because not every browser prints text in the page's margins.
+    header = f'<header>{escape(title)}<span class="name">Name:</span></header>'
     for number, problem in enumerate(problems, 1):
-        start = f"<h2>{number}. {escape(problem.title)}</h2><p>{prose(problem.statement)}</p>{problem.picture}"
-        paper += f"<section>{start}{_questions(problem)}</section>"
-        key += f"<section>{start}{_answers(problem)}</section>"
+        heading = f"<h2>{number}. {escape(problem.title)} ({_points(problem)} points)</h2>"
+        start = f"{heading}<p>{prose(problem.statement)}</p>{problem.picture}"
+        paper += f"<section>{header}{start}{_questions(problem)}</section>"
+        key += f"<section><header>Key: {escape(title)}</header>{start}{_answers(problem)}</section>"
     return {"key.html": _page("key", f"Key: {title}", key), "paper.html": _page("paper", title, paper)}
 
 
+def _points(problem: Problem) -> int:
+    return PART_POINTS * (len(problem.parts) + 1)
+
+
+def _why(problem: Problem) -> str:
+    reason = REASONS[problem.family]
+    letter = ascii_lowercase[[part.name for part in problem.parts].index(reason.part)]
+    return f"Explain why your answer to ({letter}) is correct. {reason.request}"
+
+
 def _questions(problem: Problem) -> str:
-    items = "".join(
-        f'<li><p>{prose(part.question)} {prose(part.form)}</p><div class="room"></div></li>' for part in problem.parts
-    )
-    return f'<ol type="a" style="--parts:{len(problem.parts)}">{items}</ol>'
+    questions = [*(f"{part.question} {part.form}" for part in problem.parts), _why(problem)]
+    items = "".join(f"<li><p>{POINTS}{prose(question)}</p></li>" for question in questions)
+    return f'<ol type="a">{items}</ol>'
 
 
 def _answers(problem: Problem) -> str:
     items = "".join(
-        f"<li><p>{prose(part.question)}</p><p><b>Answer: {escape(part.key)}.</b> {prose(part.explanation)}</p></li>"
+        f"<li><p>{POINTS}{prose(part.question)}</p>"
+        f"<p><b>Answer: {escape(part.key)}.</b> {prose(part.explanation)}</p></li>"
         for part in problem.parts
+    )
+    reason = REASONS[problem.family]
+    items += (
+        f"<li><p>{POINTS}{_why(problem)}</p><p><b>Rule, 1 point.</b> {escape(reason.rule)}</p>"
+        f"<p><b>Application, 1 point.</b> {escape(reason.application)}</p></li>"
     )
     blanks = ", ".join(f'{part.name}=""' for part in problem.parts)
     call = f'practice("{problem.family}", seed={problem.seed}).answer({blanks})'

@@ -45,7 +45,11 @@ def says_none(answer: object, *synonyms: str) -> bool:
 
 
 def name(word: str, names: Sequence[str]) -> str:
-    """Return the item of `names` that a lowercase word stands for. The number 2 can stand for "n2" or "T2"."""
+    """Return the item of `names` that a lowercase word stands for. The number 2 can stand for "n2" or "T2", and
+    "v2" for the version or value 2.
+    """
+    if re.fullmatch(r"v\d+", word) and word[1:] in names:
+        return word[1:]
     for candidate in names:
         if word == candidate.lower() or (word.isdigit() and word == candidate[1:]):
             return candidate
@@ -99,6 +103,13 @@ def number(answer: object) -> int:
     if not re.fullmatch(r"[0-9]{1,9}(\.0)?", text):
         raise Malformed(f"{cut(text, 30)!r} is not a non-negative whole number.")
     return int(float(text))
+
+
+def without_label(answer: object, label: str) -> object:
+    """Remove the name of the thing that was asked for, as in "e = (5, 3, 3)" or "V(e): 5 3 3"."""
+    if not isinstance(answer, str):
+        return answer
+    return re.sub(rf"(?i)^\s*(?:{label}|[a-z]+[(\[]{label}[)\]])\s*[=:]", "", answer)
 
 
 def numbers(answer: object, labels: Sequence[str], default: int | None = None) -> list[int]:

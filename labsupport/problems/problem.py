@@ -94,7 +94,7 @@ def selection(name: str, question: str, noun: str, facts: Mapping[str, tuple[boo
         form=f"List the {noun}, separated by commas, or write `none`.",
         refute=refute,
         key=parsing.listed(selected),
-        explanation=" ".join(facts[item][1] for item in selected or facts),
+        explanation=" ".join(facts[item][1] for item in sorted(facts, key=lambda item: item not in selected)),
     )
 
 

@@ -14,7 +14,15 @@ STEPS = ["request n2->n4", "vote n4->n2", "vote n4->n2", "request n3->n1", "vote
 CORRECT = {
     "lamport-clocks timestamps": ["5 5 3", [5, 5, 3], "l=3, d=5, i=5", {"d": 5, "i": 5, "l": 3}, "5, 5 and 3."],
     "lamport-clocks concurrent": ["abckl", set("abckl"), "L; K; C; B; A", "events a, b, c, k and l"],
-    "vector-clocks vector": ["<5,3,3>", (5, 3, 3), "[5 3 3]", {"n3": 3, "n1": 5, "n2": 3}],
+    "vector-clocks vector": [
+        "<5,3,3>",
+        (5, 3, 3),
+        "[5 3 3]",
+        {"n3": 3, "n1": 5, "n2": 3},
+        "e = (5, 3, 3)",
+        "V(e): 5 3 3",
+    ],
+    "quorums versions": ["v7, v8", "V8 and V7"],
     "cuts inconsistent": ["M2", 2, "only message m2"],
     "cuts cut": ["n1: none, n2: h, n3: k", {"n1": None, "n2": "h", "n3": "k"}, "defghijk", "b h l"],
     "linearizability order": ["badfecg", "B-A-D-F-E-C-G", "yes: B → A → D → F → C → G → E", "B<A<D<F<E<C<G"],
@@ -34,6 +42,8 @@ CORRECT = {
     ],
 }
 MALFORMED = {
+    "vector-clocks vector": ["d = (5, 3, 3)", "e ="],
+    "quorums versions": ["n7, n8", "v1"],
     "lamport-clocks timestamps": ["5 5", "5 5 -3", "5 5 3.5", {3, 4, 5}, "d=5 d=5 l=3", "553", None],
     "lamport-clocks concurrent": ["a-c, k, l", "a..c", "all except d", "z"],
     "linearizability order": ["yes", True, "B A D", "BADFECGG", set("ABCDEFG"), "G<-C<-E<-F<-D<-A<-B"],

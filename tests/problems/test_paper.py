@@ -38,6 +38,23 @@ def test_only_the_key_has_the_answers_and_the_seeds(problems, tmp_path):
         assert all(f"Answer: {part.key}." in key for part in problem.parts)
 
 
+def test_each_problem_has_a_header_points_that_add_up_and_a_reason_that_only_the_key_gives():
+    for name, page in paper.render(SEED, list(FAMILIES), "Exam").items():
+        part_points = re.compile(r'class="points">(\d+)')
+        assert f"Total: {sum(map(int, part_points.findall(page)))} points" in page
+        for family, section in zip(FAMILIES, page.split("<section>")[1:], strict=True):
+            assert re.match(r"<header>(Key: )?Exam · paper \w{6}", section)
+            assert f"({sum(map(int, part_points.findall(section)))} points)</h2>" in section
+            assert section.count("Explain why") == 1
+            assert (html.escape(paper.REASONS[family].rule) in section) == (name == "key.html")
+
+
+def test_the_key_also_explains_the_servers_that_cannot_win():
+    part = practice("raft-logs", 1).parts[-1]
+    assert part.refute(f"n1, {part.key}").removeprefix("Your answer includes n1. ") in part.explanation != ""
+    assert "n1" not in part.key
+
+
 def test_a_second_run_replaces_a_different_paper_only_on_request(problems, tmp_path, capsys):
     assert problems("--families", "paxos") == 0
     first = written(tmp_path)

@@ -93,7 +93,8 @@ class VectorClocks(_Clocks):
         seen = {node: [event for event in lane if event in chains] for node, lane in self.run.lanes.items()}
 
         def refute(answer: object) -> str:
-            for node, given in zip(NODES, parsing.numbers(answer, NODES, default=0), strict=True):
+            vector = parsing.numbers(parsing.without_label(answer, asked), NODES, default=0)
+            for node, given in zip(NODES, vector, strict=True):
                 events = seen[node]
                 start = f"The entry for {node} cannot be {given}:"
                 if given != len(events) and asked in events:
