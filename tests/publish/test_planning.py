@@ -52,7 +52,7 @@ def test_an_outline_has_the_values_in_the_notebook():
     assert OUTLINES["18"].prerequisites == ("07", "10", "15")
 
 
-@pytest.mark.parametrize("route", ["A working engineer", "A 10-week term", "A 14-week term"])
+@pytest.mark.parametrize("route", ["A working engineer", "A 10-week term", "A 12-week term", "A 14-week term"])
 def test_a_route_takes_prerequisites_and_earlier_milestones_first(route):
     order = exercises_in(section(route))
     assert len(order) == len(set(order)) > 0
@@ -63,7 +63,7 @@ def test_a_route_takes_prerequisites_and_earlier_milestones_first(route):
         assert needed <= set(order[:position]), exercise_id
 
 
-@pytest.mark.parametrize("weeks", [10, 14])
+@pytest.mark.parametrize("weeks", [10, 12, 14])
 def test_the_grader_assigns_the_stated_work_hours_and_weight_each_week(weeks, tmp_path):
     shutil.copy(ROOT / "docs" / "terms" / f"{weeks}-weeks.toml", tmp_path / "term.toml")
     assignments = PolicyFile(tmp_path).policy(LESSONS).assignments
@@ -119,7 +119,7 @@ def test_a_fork_without_a_lesson_gets_all_tables_without_it(number, removed, mon
     page = planning.page(ROOT / planning.PAGE)
     assert gone.notebook not in page
     assert re.search(rf"\| {number}(\.1)? \(not in this course\)", page)
-    assert page.count("This route takes") == 3
+    assert page.count("This route takes") == 4
     assert page.count("**Objectives.**") == len(LESSONS) - 1
 
 
