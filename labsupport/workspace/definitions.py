@@ -88,7 +88,7 @@ class Namespace:
         overwritten = {name for one in chosen.values() for name in one.names.binds}
         found = {}
         pending = {(name, start) for name in needed}
-        seen = set()
+        seen: set[tuple[str, int]] = set()
         while pending := pending - seen:
             name, before = min(pending)
             seen.add((name, before))
