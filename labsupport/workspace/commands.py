@@ -10,12 +10,11 @@ import sys
 from pathlib import Path
 
 from labsupport import formats, locations
-from labsupport.environment import lab as jupyterlab
 from labsupport.errors import LabError, LearnerError
 from labsupport.locations import HOST_FOLDER_VARIABLE
 from labsupport.publish import release
 from labsupport.workspace import carry_over, clone, contents
-from labsupport.workspace.folder import Folder, opened
+from labsupport.workspace.folder import Folder, Record, opened
 from labsupport.workspace.repository import Repository, is_clone
 
 DOCKER_UPDATE_FROM = (
@@ -23,8 +22,8 @@ DOCKER_UPDATE_FROM = (
 )
 
 
-def lab(arguments: argparse.Namespace) -> int:
-    """Run ``lab``: create or update the working folder of an installed course, then start JupyterLab."""
+def folder_for_lab() -> Path:
+    """Return the folder that ``lab`` serves. That of an installed course is first created or updated."""
     path = locations.find_working_folder()
     if path is None:
         path = Path(locations.DEFAULT_FOLDER).absolute()
@@ -34,14 +33,17 @@ def lab(arguments: argparse.Namespace) -> int:
                 do=f"run the command in another directory, or add the lessons to it with `labsupport init {path.name}`",
             )
         _create(path)
-    elif not locations.is_checkout(path):
+    else:
         try:
-            with opened(path) as folder:
-                _update_from_package(folder)
-            _report(folder)
+            if locations.is_checkout(path):
+                _finish_earlier_update(path)
+            else:
+                with opened(path) as folder:
+                    _update_from_package(folder)
+                _report(folder)
         except LabError as error:  # The old lessons still work, so a failed update must not lock the learner out.
             print(error, file=sys.stderr)
-    return jupyterlab.main(arguments, path)
+    return path
 
 
 def init(arguments: argparse.Namespace) -> int:
@@ -64,6 +66,8 @@ def update(arguments: argparse.Namespace) -> int:
             do="run `docker compose` in the course's folder, or unset this variable outside Docker",
         )
     source = carry_over.find_course(arguments.source, path) if arguments.source else None
+    if locations.is_checkout(path):
+        _finish_earlier_update(path)
     with opened(path) as folder:
         if not locations.is_checkout(path):
             _update_from_package(folder)
@@ -89,6 +93,13 @@ def update(arguments: argparse.Namespace) -> int:
     if not (folder.changed or folder.notes or folder.problems):
         print("The lessons are up to date.")
     return _report(folder)
+
+
+def _finish_earlier_update(path: Path) -> None:
+    if _numbers(Record.load(path).version) < _numbers(formats.VERSION):
+        with opened(path) as folder:
+            clone.finish_update(folder)
+        _report(folder)
 
 
 def _create(path: Path) -> int:

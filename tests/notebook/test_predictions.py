@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from labsupport.errors import LearnerError
 from labsupport.notebook import predictions, record
 
 
@@ -11,10 +12,25 @@ from labsupport.notebook import predictions, record
 def fresh(monkeypatch, tmp_path):
     monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "progress.jsonl"))
     monkeypatch.setattr(predictions, "_seen", {})
+    monkeypatch.setattr(predictions, "_reworded", {})
+
+
+def choose(option):
+    question = predictions.predict("00-x", "How many?", ["one", "two"])
+    question.act("choose", str(question.options.index(option)))
+
+
+def test_the_order_is_stable_and_does_not_favor_a_position():
+    def positions(last):
+        return [predictions.predict(f"00-{name}", "?", ["a", "b", last]).options.index(last) for name in range(300)]
+
+    found = positions("c")
+    assert found == positions("reworded")
+    assert all(70 < found.count(position) < 130 for position in range(3))
 
 
 def test_a_prediction_is_shown_next_to_the_observed_result():
-    predictions.predict("00-x", "How many?", ["one", "two"]).act("choose", "0")
+    choose("one")
     assert predictions.saw("00-x", 2, because="both count").rows == [("one", "2", "both count")]
     assert predictions.what_you_saw().rows == [("How many?", "one", "2", "both count")]
 
@@ -25,5 +41,18 @@ def test_a_result_is_shown_even_if_the_question_was_not_run():
 
 
 def test_rerunning_a_question_keeps_the_prediction():
-    predictions.predict("00-x", "How many?", ["one", "two"]).act("choose", "1")
+    choose("two")
     assert "(x) two" in predictions.predict("00-x", "How many?", ["one", "two"]).text()
+
+
+def test_a_stored_prediction_follows_its_reworded_option():
+    record.add("prediction", name="00-x", guess="both of them")
+    assert predictions.predict("00-x", "How many?", ["one", "two"], formerly={"both of them": "two"}).guess == "two"
+    assert predictions.saw("00-x", 2).rows == [("two", "2", "")]
+    assert predictions.what_you_saw().rows == [("How many?", "two", "2", "")]
+
+
+@pytest.mark.parametrize("formerly", [{"both": "three"}, {"one": "two"}])
+def test_a_rewording_that_would_lose_or_change_a_prediction_is_refused(formerly):
+    with pytest.raises(LearnerError, match="cannot map"):
+        predictions.predict("00-x", "How many?", ["one", "two"], formerly=formerly)
