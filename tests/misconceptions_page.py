@@ -1,4 +1,4 @@
-"""Generate the instructors' page of misconceptions: ``python3 -m tests.misconceptions_page``."""
+"""Generate the instructors' page of misconceptions: ``.venv/bin/python -m tests.misconceptions_page``."""
 
 from __future__ import annotations
 

@@ -2,14 +2,13 @@
 
 import html
 import re
-import shutil
 
 import pytest
 
 from labsupport import cli, environment, locations, practice
 from labsupport.problems import paper
 from labsupport.problems.catalogue import FAMILIES
-from tests.suite import BROWSERS
+from tests.machine import chromium_program
 
 SEED = 918273645546372819
 
@@ -99,7 +98,7 @@ def test_a_file_in_place_of_the_folder_is_explained(problems, tmp_path, capsys):
 def test_each_problem_prints_on_one_page():
     from playwright.sync_api import sync_playwright
 
-    program = next(filter(None, map(shutil.which, BROWSERS)))
+    program = chromium_program()
     with sync_playwright() as playwright:
         options = ["--no-sandbox", "--disable-gpu", "--disable-background-networking"]
         page = playwright.chromium.launch(executable_path=program, args=options).new_page()

@@ -91,7 +91,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Group the tests that share a fixture such as a cluster, drop the unselected tests, and order the others."""
     tiers = _tiers(config)
-    selected = [item for item in items if tier_of(item) in tiers]
+    selected = [item for item in items if tier_of(item) in tiers and not _has_no_inputs(item)]
     for item in selected:
         if not item.get_closest_marker("xdist_group") and (shared := _shared_by(item)):
             item.add_marker(pytest.mark.xdist_group(shared))
@@ -119,6 +119,11 @@ def _tiers(config: pytest.Config) -> set[Tier]:
     if option.all or option.changed is not None or option.file_or_dir or option.markexpr:
         return set(Tier)
     return {Tier.DEFAULT, Tier.SECOND} if option.keyword else {Tier.DEFAULT}
+
+
+def _has_no_inputs(item: pytest.Item) -> bool:
+    """Return whether this is pytest's placeholder for an empty list of parameters, which is no limit of the machine."""
+    return any(mark.kwargs.get("reason", "").startswith("got empty parameter") for mark in item.iter_markers("skip"))
 
 
 def _is_affected(item: pytest.Item, changes: Changes) -> bool:

@@ -1,4 +1,4 @@
-"""`test --changed` selects the tests and stored answers that a change can plausibly affect, and leaves out unrelated ones."""
+"""`test --changed` selects the tests and stored answers that a change can plausibly affect."""
 
 import subprocess
 

@@ -1,6 +1,6 @@
 """Generate the API reference from the docstrings of the public API.
 
-Run ``python3 -m labsupport.publish.api_reference`` after changing a public docstring or signature.
+Run ``.venv/bin/python -m labsupport.publish.api_reference`` after changing a public docstring or signature.
 
 `contents` lists the public names, `entries` reads their documentation from the source, and `pages` writes it as
 Markdown.

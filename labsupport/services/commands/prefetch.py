@@ -56,19 +56,20 @@ def bring(lesson: str) -> list[ProgramMissing]:
     return missing
 
 
-def bring_all(*more: str, also: Sequence[SystemPackage] = ()) -> list[str]:
+def bring_all(*more: str, also: Sequence[SystemPackage] = (), without: Sequence[str] = ()) -> list[str]:
     """Install everything that any lesson needs, and return the names of the programs that are still missing.
 
     Args:
         more: Extras that no lesson needs.
         also: System packages that no lesson needs.
+        without: The extras of systems to leave out.
 
     Raises:
         SetupError: Python packages, Java or JAR files cannot be installed.
     """
     # Skip the wheels that contain Java or a last-resort server program. They are installed only on machines that have
     # no better source.
-    skipped = {"dev", "site", "java", "jre", *(pin.fallback_extra for pin in _pins())}
+    skipped = {"dev", "site", "java", "jre", *without, *(pin.fallback_extra for pin in _pins())}
     environment.add(*(name for name in environment.extras() if name not in skipped), *more)
     programs.bring([*packages(), *also], insist=True)
     missing = []
@@ -81,7 +82,7 @@ def bring_all(*more: str, also: Sequence[SystemPackage] = ()) -> list[str]:
                 print(error, file=sys.stderr)
                 missing.append(pin.title)
     for kind in services.kinds():
-        if kind.pin.title not in missing:
+        if kind.pin.title not in missing and kind.pin.extra not in without:
             kind.fetch()
     return missing
 
