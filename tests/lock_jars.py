@@ -28,7 +28,6 @@ def lines_of(kind: type[MavenService], folder: Path) -> list[str]:
     maven = MavenContext(repo_cache=folder, local_repos=[], remote_repos={"central": jars.repository()})
     direct, indirect = maven.resolver.resolve([maven.create_dependency(each) for each in kind.maven])
     needed = [each for each in (*direct, *indirect) if each.scope in ("compile", "runtime", None)]
-    needed += map(maven.create_dependency, kind.maven_tools)
     downloader = Downloader()
     lines = []
     for file in sorted({each.artifact.resolve() for each in needed}):

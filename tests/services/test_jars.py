@@ -6,13 +6,12 @@ import collections
 import hashlib
 import http.server
 import random
-import subprocess
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from labsupport import Kafka, ZooKeeper
+from labsupport import ZooKeeper
 from labsupport.environment import downloads
 from labsupport.errors import SetupError
 from labsupport.services.install import jars
@@ -144,18 +143,6 @@ def test_zookeeper_starts_from_a_misbehaving_mirror(request, monkeypatch):
     mirror.faults.update({path: [dice.choice(TEMPORARY_FAULTS)] for path in files})
     with ZooKeeper().start(external=False):
         assert len(mirror.requests) == 2 * len(files)
-
-
-@pytest.mark.long
-def test_kafkas_class_path_runs_its_consumer_group_command():
-    with Kafka().start(external=False) as kafka:
-        kafka.create_topic("orders")
-        command = [kafka.find_java().path, "-cp", ":".join(map(str, jars.class_path(Kafka.pin)))]
-        command += ["org.apache.kafka.tools.consumer.group.ConsumerGroupCommand", "--group", "billing"]
-        command += ["--bootstrap-server", f"127.0.0.1:{kafka.port}", "--timeout", "120000"]
-        subprocess.run([*command, "--reset-offsets", "--topic", "orders", "--to-earliest", "--execute"], check=True)
-        described = subprocess.check_output([*command, "--describe"], text=True)
-    assert "LAG" in described and "orders" in described
 
 
 @pytest.mark.parametrize("variable", ["PIP_CERT", "REQUESTS_CA_BUNDLE", "SSL_CERT_FILE"])

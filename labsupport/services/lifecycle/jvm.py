@@ -168,7 +168,6 @@ class MavenService(JavaService):
     """A Java service whose JAR files are downloaded from Maven Central."""
 
     maven: tuple[str, ...]  # These are the system's Maven artifacts. install/jars.txt adds their dependencies.
-    maven_tools: tuple[str, ...] = ()  # These artifacts are on the class path without their dependencies.
 
     @classmethod
     def find_program(cls) -> FoundProgram:
@@ -182,10 +181,10 @@ class MavenService(JavaService):
     @classmethod
     def fetch(cls) -> None:
         super().fetch()
-        jars.class_path(cls.pin, *cls.maven, *cls.maven_tools)
+        jars.class_path(cls.pin, *cls.maven)
 
     def _jars(self) -> list[Path]:
-        return jars.class_path(self.pin, *self.maven, *self.maven_tools)
+        return jars.class_path(self.pin, *self.maven)
 
 
 def write_properties(file: Path, settings: Mapping[str, object]) -> None:
