@@ -360,11 +360,12 @@ def _require_tested_clients(exercise: Exercise) -> None:
     """Raise `SetupError` if the user's own environment has an old client, with which a right answer could fail."""
     from labsupport import services
     from labsupport.environment import packages
+    from labsupport.services import thrift
 
     if not packages.is_in_venv():
         lesson = exercise.id.partition(".")[0]
-        pins = [kind.pin for kind in services.kinds() if lesson in kind.pin.lessons]
-        packages.require_tested_versions(*(pin.extra for pin in pins if pin.extra))
+        pins = [thrift.PIN, *(kind.pin for kind in services.kinds())]
+        packages.require_tested_versions(*(pin.extra for pin in pins if pin.extra and lesson in pin.lessons))
 
 
 def load_check(exercise: Exercise) -> Callable[..., Any]:
