@@ -225,7 +225,9 @@ def with_restored_definitions(cells: list[Cell], old_cells: list[Cell], own: set
 
     def code_of(cell: Cell) -> definitions.CodeCell:
         source = source_of(cell) if cell["cell_type"] == "code" else ""
-        return definitions.CodeCell(source, cell_digest(cell) in own, _has_tag(cell, "sitting"))
+        # A copy of an untouched exercise would hide the answer that the learner writes later.
+        is_own = cell_digest(cell) in own or _has_tag(cell, "exercise")
+        return definitions.CodeCell(source, is_own, _has_tag(cell, "sitting"))
 
     namespace = definitions.Namespace(list(map(code_of, old_cells)), list(map(code_of, cells)))
     unmatched = dict(enumerate(map(cell_digest, old_cells)))
