@@ -103,7 +103,7 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
-    words = "install what is missing, then open JupyterLab on the first lesson"
+    words = "install what is missing, then open JupyterLab where you stopped"
     lab = command("lab", "labsupport.cli.lab", words, needs_programs=True)
     lab.add_argument("--no-browser", action="store_true", help="print the address instead of opening a browser")
     lab.add_argument(

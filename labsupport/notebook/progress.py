@@ -25,7 +25,8 @@ def standing(file: Path | None = None) -> dict[str, Any]:
 
     The structure is ``{"done", "of", "next", "lessons": [{"lesson", "title", "notebook", "done", "of", "exercises":
     [{"id", "title", "state", "checks", "hints"}]}]}``. A state is "done", "tried" or "to do". "next" is the ID of the
-    first unfinished exercise from where the learner stopped, or "" if all are done.
+    first unfinished exercise, and a further key, "continue_at", has the first one from where the learner stopped.
+    Both are "" if all are done.
     """
     checks = [entry for entry in record.entries("check", file=file) if entry.get("outcome") != "not started"]
     passed = {entry.get("exercise") for entry in checks if entry.get("outcome") == "pass"}
@@ -52,7 +53,8 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     start = ids.index(exercise_id) if exercise_id else sum(one < number for one in ids)
     left = [one["id"] for one in everything[start:] + everything[:start] if one["state"] != "done"]
     done = len(everything) - len(left)
-    return {"done": done, "of": len(everything), "next": left[0] if left else "", "lessons": lessons}
+    following = {"next": min(left, key=ids.index, default=""), "continue_at": left[0] if left else ""}
+    return {"done": done, "of": len(everything), **following, "lessons": lessons}
 
 
 def _last_place(file: Path | None) -> tuple[str, str]:
@@ -85,7 +87,7 @@ def way_back(lessons: Path) -> tuple[str, str]:
     found = standing(file)
     greeting = f"{CourseMap(found).caption}."
     present = {one["lesson"]: one for one in found["lessons"] if (lessons / one["notebook"]).is_file()}
-    lesson = present.get(found["next"].partition(".")[0]) or present.get(number)
+    lesson = present.get(found["continue_at"].partition(".")[0]) or present.get(number)
     if lesson is None:
         return "", greeting
     return address(lesson, next((one for one in lesson["exercises"] if one["id"] == exercise_id), None)), greeting

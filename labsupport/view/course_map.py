@@ -34,7 +34,7 @@ class CourseMap(Table):
         self.standing = standing
         self._notebooks = notebooks
         self._starred = starred
-        following = f"next is {standing['next']}" if standing["next"] else "the course is complete"
+        following = f"next is {standing['continue_at']}" if standing["continue_at"] else "the course is complete"
         legend = ", ".join(f"{sign} {state}" for state, sign in SIGNS.items())
         legend += "; * needs the installed course" if starred else ""
         super().__init__(
@@ -50,7 +50,7 @@ class CourseMap(Table):
             links = []
             for exercise in lesson["exercises"]:
                 link = self._link(self._label(exercise).replace(" ", "\xa0"), lesson, exercise)
-                links.append(f"<b>{link}</b>" if exercise["id"] == self.standing["next"] else link)
+                links.append(f"<b>{link}</b>" if exercise["id"] == self.standing["continue_at"] else link)
             rows.append(f"<tr><td>{self._link(_name(lesson), lesson)}</td><td>{'&ensp; '.join(links)}</td></tr>")
         head = "".join(f'<th scope="col">{escape(name)}</th>' for name in self.header)
         caption = f"<p><b>{escape(self.caption)}</b></p>"
@@ -75,7 +75,7 @@ class NextStep(Card):
         self._text = self._html = f"{count} The course is complete."
         for lesson in standing["lessons"]:
             for exercise in lesson["exercises"]:
-                if exercise["id"] != standing["next"]:
+                if exercise["id"] != standing["continue_at"]:
                     continue
                 is_here = lesson["lesson"] == current
                 name = f"{exercise['id']} · {exercise['title']}" if is_here else f"lesson {_name(lesson)}"

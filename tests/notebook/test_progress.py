@@ -84,7 +84,7 @@ def test_the_course_continues_where_the_learner_stopped(history, following, page
     for event in history.split(", "):
         kind, subject, outcome = event.split(" ", 2)
         record.add(kind, outcome=outcome, **{"name" if kind == "prediction" else "exercise": subject})
-    assert progress.standing()["next"] == following
+    assert progress.standing()["continue_at"] == following
     assert progress.way_back(progress.LESSONS)[0] == page
 
 
