@@ -21,4 +21,4 @@ def chromium_program() -> str:
 def skip_if_a_program_is_missing(lesson: str) -> None:
     """Install a lesson's servers. A kernel or a check would report a missing one as an ordinary failure."""
     if missing := _missing_programs(lesson):
-        pytest.skip(missing[0].what)
+        pytest.skip(str(missing[0]))

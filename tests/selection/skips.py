@@ -26,7 +26,7 @@ def pytest_runtest_makereport(
     report = yield
     if call.excinfo and isinstance(call.excinfo.value, ProgramMissing):
         report.outcome = "skipped"
-        report.longrepr = (str(item.path), 0, call.excinfo.value.what)
+        report.longrepr = (str(item.path), 0, str(call.excinfo.value))
     # No single run can be both root's and an ordinary user's.
     return report if _is_for_another_user(item) else _with_skip_refused(report, item.config)
 

@@ -16,7 +16,7 @@ from labsupport.publish.api_reference.entries import Entry, describe, describe_f
 INDEX = "api.md"
 FOLDER = "api"
 AUTHORS_PAGE = f"{FOLDER}/checks.md"
-COMMAND = "python3 -m labsupport.publish.api_reference"
+COMMAND = ".venv/bin/python -m labsupport.publish.api_reference"
 
 INTRODUCTION = f"""\
 # API reference
