@@ -180,6 +180,7 @@ def plan_search(exercise: Exercise, path: str | None, minutes: float, seed: int 
         raise LearnerError("The browser edition cannot interrupt a search.", do="pass a number of minutes")
     _require_simulator(exercise, "searched")
     cores = capacity.workers(memory_mb=CHILD_MEMORY_MB)
+    seed = random.SystemRandom().randrange(10**6) if seed is None else seed
     return Attempt(exercise, path, seed, full, search=Search(60 * minutes, cores))
 
 
