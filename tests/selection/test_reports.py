@@ -36,7 +36,7 @@ def test_a_skip_is_explained_in_the_last_lines_or_refused(run):
     code = "def test_a(): pytest.skip('no namespaces')"
     done = run(code)
     assert done.returncode == 0
-    assert done.stdout.splitlines()[-3:-1] == ["1 in tests/test_small.py", "    no namespaces"]
+    assert list(filter(None, done.stdout.splitlines()))[-3:-1] == ["1 in tests/test_small.py", "    no namespaces"]
     assert run(code, "--no-skips").returncode == 1
 
 
