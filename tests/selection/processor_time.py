@@ -55,15 +55,24 @@ class Descendants:
 
     def sample(self) -> None:
         with self._lock, contextlib.suppress(psutil.Error):
-            root = psutil.Process(self._pid)
-            times = root.cpu_times()
-            total_s = times.children_user + times.children_system
-            for process in root.children(recursive=True):
-                with contextlib.suppress(psutil.Error):
-                    times = process.cpu_times()
-                    total_s += times.user + times.system + times.children_user + times.children_system
+            # A scan misses a child that is reaped after its parent's times were read. Its time would return in the
+            # next sample and count twice, so a decrease is believed only if further scans confirm it.
+            total_s = self._scan()
+            if total_s < self._latest_s:
+                total_s = max(self._scan(), self._scan())
             self._unclaimed_s += max(0.0, total_s - self._latest_s)
             self._latest_s = total_s
+
+    def _scan(self) -> float:
+        root = psutil.Process(self._pid)
+        descendants = root.children(recursive=True)
+        times = root.cpu_times()
+        total_s = times.children_user + times.children_system
+        for process in descendants:
+            with contextlib.suppress(psutil.Error):
+                times = process.cpu_times()
+                total_s += times.user + times.system + times.children_user + times.children_system
+        return total_s
 
     def claim(self) -> float:
         """Return the seconds that were used since the previous call."""
