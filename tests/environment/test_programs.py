@@ -15,7 +15,9 @@ import pytest
 from labsupport.environment import programs
 from labsupport.environment.programs import SystemPackage
 
-FAKE = """#!{python}
+# A "#!" line cannot name a path with a space, so the shell starts Python, for which that command is only a string.
+FAKE = """#!/bin/sh
+"exec" "{python}" "$0" "$@"
 import os, sys
 here = os.path.dirname(os.path.abspath(__file__))
 words = [word for word in sys.argv[1:] if not word.startswith("-") and "Lock" not in word]
