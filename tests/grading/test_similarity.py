@@ -95,8 +95,12 @@ def test_the_reference_solution_does_not_count_as_copying():
 def without_given_code(source, pristine):
     """Remove the definitions that a stored answer repeats from the lesson's other cells, such as message classes."""
     given = pristine.given - {name for exercise in pristine.lesson.exercises for name in exercise.takes}
-    nodes = ast.parse(source).body
-    return "\n".join(ast.unparse(node) for node in nodes if getattr(node, "name", None) not in given)
+    lines = source.split("\n")
+    for node in reversed(ast.parse(source).body):
+        if getattr(node, "name", None) in given:
+            first = min(part.lineno for part in [node, *node.decorator_list])
+            del lines[first - 1 : node.end_lineno]
+    return "\n".join(lines)
 
 
 @pytest.mark.parametrize("exercise", [one.id for lesson in catalogue.lessons() for one in lesson.exercises])
