@@ -12,6 +12,7 @@ from labsupport.services.lifecycle.node import ServiceNode
 from labsupport.services.probes import NotYet, connect
 
 WITHOUT_SQLITE = re.compile(r"Unknown queue|unrecogni[sz]ed option")
+STATUS_TIMEOUT_S = 30.0  # A busy machine can stall the server for seconds.
 
 
 class JobCounts(NamedTuple):
@@ -78,7 +79,7 @@ class Gearman(Service):
         Raises:
             ServiceError: no server is running.
         """
-        status = self._ask(node or self._running(), "get_status")
+        status = self._ask(node or self._running(), "get_status", STATUS_TIMEOUT_S)
         return {each["task"]: JobCounts(each["queued"], each["running"], each["workers"]) for each in status}
 
     def _find_leader(self, of: str) -> ServiceNode | None:

@@ -7,7 +7,9 @@ tests/judging.py explains the file names.
 
 from __future__ import annotations
 
+import os
 import pathlib
+import signal
 import threading
 
 import pytest
@@ -187,3 +189,21 @@ def test_a_client_that_is_stalled_for_longer_than_the_outage_still_experiences_i
     path = TESTS / "wrong_answers" / "12.3" / "takes_silence_for_failure-impatient_reconnect.py"
     verdict = verdict_on(path, judge)
     assert is_right(verdict, "takes_silence_for_failure"), VerdictCard(verdict).text()
+
+
+@pytest.mark.xdist_group("12.3")
+@pytest.mark.parametrize(("ending", "outcome"), [("SIGCONT", Outcome.PASS), ("SIGKILL", Outcome.UNKNOWN)])
+def test_a_stalled_job_server_is_not_blamed_on_a_worker_that_the_case_crashed(monkeypatch, judge, ending, outcome):
+    wait_until_queued = labels.Labels.wait_until_queued
+
+    def disturb_the_server(stage, client):
+        pid = stage.server.nodes[0].pid
+        os.kill(pid, signal.SIGSTOP)
+        threading.Timer(2, os.kill, [pid, signal.Signals[ending]]).start()
+        wait_until_queued(stage, client)
+
+    monkeypatch.setattr(labels.Labels, "wait_until_queued", disturb_the_server)
+    exercise = catalogue.find("12.3")
+    answer = Answer.from_file(exercise.takes, TESTS / "right_answers" / "12.3" / "verdict_and_queue.py")
+    verdict = judge.verdict(exercise, answer, seed=2, only=["the job server restarts while a label is queued"])
+    assert verdict.outcome is outcome, VerdictCard(verdict).text()

@@ -96,6 +96,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         noticed: The latest exceptions that the process reported with `Tell.noticed`.
         has_started: Whether the process got as far as loading the answer.
         is_endless: Whether a wait timed out while the process kept using the CPU.
+        may_crash: A check sets this if it provokes or tolerates the process's crash, which then explains no error.
     """
 
     def __init__(
@@ -107,6 +108,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         self.exit_status: int | None = None
         self.has_started = False
         self.is_endless = False
+        self.may_crash = False
         self.told: list[dict[str, Any]] = []
         self._lifetime_s = 0.0
         self._killed = False
@@ -246,9 +248,11 @@ class Child(contextlib.AbstractContextManager["Child"]):
     def broke_down(self) -> bool:
         """Return whether the child process failed on its own, with an exception or a nonzero exit status.
 
-        A process that the check has killed does not count.
+        A process that the check has killed, or that `may_crash`, does not count.
         """
-        return not self._killed and self._ended.wait(1) and (self.failure is not None or self.exit_status != 0)
+        if self._killed or self.may_crash:
+            return False
+        return self._ended.wait(1) and (self.failure is not None or self.exit_status != 0)
 
     @property
     def start_failure(self) -> str:

@@ -189,6 +189,7 @@ class Labels(Stage):
         if not any(worker.running for worker in self.workers):
             self.wire.note(f"check: starts worker {len(self.workers) + 1}")
             self.workers.append(self.launch("worker", run_worker, hosts=self.server.hosts))
+            self.workers[-1].may_crash = True
 
     def wait_until_queued(self, client: Child) -> None:
         """Wait until the server has a job that no worker is running, or until the client has returned."""
