@@ -123,7 +123,9 @@ class _Pickler(cloudpickle.Pickler):
         return rebuilding.same, (self._home(vars(module)),), variables, None, None, rebuilding.fill_module
 
     def _function(self, function: FunctionType) -> Any:
-        if not self._is_included(function) and cloudpickle._should_pickle_by_reference(function):
+        # A generated function has no module, and cloudpickle would search every imported one for it.
+        may_be_imported = function.__module__ is not None and not self._is_included(function)
+        if may_be_imported and cloudpickle._should_pickle_by_reference(function):
             return NotImplemented
         if sys.version_info >= (3, 14):
             _quote_undefined_annotations(function)
