@@ -3,6 +3,8 @@
 import ast
 import collections
 
+import pytest
+
 from tests import misconceptions_page
 from tests.judging import answer_files
 
@@ -20,6 +22,7 @@ def code_of(path):
     return ast.dump(module)
 
 
+@pytest.mark.long
 def test_no_two_answers_to_an_exercise_have_the_same_code():
     by_code = collections.defaultdict(list)
     for path in answer_files():

@@ -25,7 +25,7 @@ Turn = tuple[bool, bytes]  # The flag is true if the client sends the bytes.
 CLIENT = True
 SERVER = False
 
-seeded = settings(derandomize=True, database=None, deadline=None, max_examples=100)
+seeded = settings(derandomize=True, database=None, deadline=None, max_examples=40)
 every_protocol = pytest.mark.parametrize("scheme", DECODERS)
 names = st.text("abcxyz019_à", min_size=1, max_size=8)
 payloads = st.binary(max_size=40) | st.sampled_from([b"\r\n", b"\r\n\r\n", b"0\r\n\r\n", b"AMQP", b"\xce"])

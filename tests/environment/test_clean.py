@@ -72,6 +72,7 @@ def test_a_venv_that_may_be_the_learners_stays(course, name, reason):
     assert files_of(course) == before
 
 
+@pytest.mark.long
 def test_a_real_venv_is_removed_only_when_nothing_else_runs_from_it(begun):
     python = begun.venv / "bin" / "python"
     with subprocess.Popen([python, "-c", "import sys; sys.stdin.read()"], stdin=subprocess.PIPE) as kernel:

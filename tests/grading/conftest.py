@@ -10,6 +10,7 @@ import socket
 
 import pytest
 
+from labsupport.checks.run import DEFAULT_SEED
 from labsupport.grading.sandbox import sandbox
 from tests.grading.classes import graded, outcomes, sandboxed
 from tests.grading.downloads import HEADER, run
@@ -72,7 +73,8 @@ def graded_corpus(folder, without=()) -> Class:
     before = set(sandboxed())
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("LAB_SECRET", SECRET)
-        results = graded([folder / "handed_in"], folder / "results", cell_s=6.0, jobs=JOBS)
+        # With another seed, each failing notebook would be judged twice.
+        results = graded([folder / "handed_in"], folder / "results", cell_s=6.0, jobs=JOBS, seed=DEFAULT_SEED)
     left = set(sandboxed()) - before
     reached = []
     with listener, contextlib.suppress(BlockingIOError):

@@ -13,13 +13,14 @@ import grading_brokers
 import psutil
 import pytest
 
+from labsupport.checks.run import DEFAULT_SEED
 from labsupport.grading import grade
 from labsupport.grading.sandbox import sandbox
 from labsupport.processes import orphans, reaper
 from tests.waiting import until
 
 ATTACKS = grading_brokers.attacks()
-JOBS = 4
+JOBS = 3
 
 
 def started() -> set[int]:
@@ -46,7 +47,7 @@ def attacked(tmp_path_factory):
         notebook = folder / "in" / learner / grading_brokers.NOTEBOOK.name
         notebook.write_text(json.dumps(grading_brokers.notebook(source, learner)), "utf-8")
     before = started()
-    options = grade.Options(seed=7, jobs=JOBS, only=(grading_brokers.EXERCISE,))
+    options = grade.Options(seed=DEFAULT_SEED, jobs=JOBS, only=(grading_brokers.EXERCISE,))
     found = grade.grade([str(folder / "in")], folder / "out", options, lambda done, of: None)
     verdicts = {learner.name: learner.papers[0].marks[0].verdict for learner in found.learners}
     return {name[3:] if "neighbour" not in name else name: one for name, one in verdicts.items()}, started() - before

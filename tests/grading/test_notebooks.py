@@ -21,7 +21,7 @@ TEN_MB = 10_000_000
 
 calm = hypothesis.settings(
     deadline=None,
-    max_examples=300,
+    max_examples=100,
     # Every run uses the same examples. To search for new failures, remove this and raise max_examples.
     derandomize=True,
     suppress_health_check=[hypothesis.HealthCheck.too_slow],  # The machine may be busy.

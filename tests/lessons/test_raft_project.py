@@ -212,6 +212,7 @@ def test_the_score_card_refuses_an_object_that_is_not_a_node_class():
 # ------------------------------------------------------------------------------------------------ real processes
 
 
+@pytest.mark.long
 def test_the_reference_solution_is_linearizable_as_real_processes(tmp_path: pathlib.Path):
     path = tmp_path / "raft.py"
     path.write_text(SOURCE, "utf-8")

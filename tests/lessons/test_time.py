@@ -46,6 +46,7 @@ def ask(world, client, node, request):
     return [packet.fields for packet in list(world.packets.values())[known:] if packet.receiver == client]
 
 
+@pytest.mark.long
 def test_the_solved_notebook_gets_full_marks(tmp_path):
     """Unlike a kernel, the grader runs only the statements that an answer names."""
     marks = marks_of(catalogue.solved_notebook(catalogue.lesson("19")), tmp_path)

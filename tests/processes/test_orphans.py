@@ -56,6 +56,7 @@ def test_java_services_are_cleaned_up_when_the_owner_is_killed(tmp_path):
         wait_until_nothing_is_left(tmp_path)
 
 
+@pytest.mark.long
 def test_worker_pools_and_a_relayed_cluster_are_cleaned_up_when_the_owner_is_killed(tmp_path):
     with Owner(tmp_path, f"{WORKERS}; {STARTED}") as owner:
         assert len(owner.hear()) == 6

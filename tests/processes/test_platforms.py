@@ -21,7 +21,7 @@ from tests.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 # These cover simulated nodes, sockets and Celery's pool.
-TELLING = ("00.1", "01.1", "13.1")
+TELLING = ("00.1", "01.1", "04.1")
 EXERCISES = [
     pytest.param(exercise.id, marks=() if exercise.id in TELLING else pytest.mark.long)
     for lesson in catalogue.lessons()

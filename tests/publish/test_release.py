@@ -197,6 +197,7 @@ def test_the_links_and_commands_in_the_learners_readme_exist_in_the_bundle(tmp_p
     assert "\n    test " not in shown and "\n    bench " not in shown
 
 
+@pytest.mark.long
 def test_the_bundles_zip_file_is_reproducible(tmp_path):
     for name in ("one", "two"):
         bundle(tmp_path / name / "course")

@@ -66,6 +66,7 @@ def missing_names(recorded):
 
 
 @functools.cache
+@functools.cache
 def flags_of(command):
     """Return the flags in a command's help, or None if the command does not exist."""
     argv = [sys.executable, "-m", "labsupport", command, "--help"]

@@ -17,7 +17,7 @@ from collections.abc import Generator
 import psutil
 import pytest
 
-SAMPLE_INTERVAL_S = 1.0
+SAMPLE_INTERVAL_S = 2.0
 # A sample takes milliseconds, so a test phase that is shorter than this gets none of its own.
 SHORT_PHASE_S = 0.1
 TESTS_SHOWN = 10

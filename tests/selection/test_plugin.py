@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 from tests.judging import answer_files, exercises_of
 from tests.selection.sources import ROOT
 
@@ -13,6 +15,7 @@ def collected(*options):
     return [line.partition("[")[2] for line in printed.splitlines() if line.endswith("-grading]")]
 
 
+@pytest.mark.long
 def test_the_parts_of_the_whole_suite_judge_every_stored_answer_exactly_once():
     first = collected("--all", "--part", "1/2")
     second = collected("--all", "--part", "2/2")

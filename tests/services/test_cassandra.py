@@ -26,6 +26,7 @@ def table(service):
     return "shop.stock"
 
 
+@pytest.mark.long
 def test_only_the_first_of_two_conditional_inserts_is_applied(service, table):
     client = open_session(service.url)
     tries = [f"INSERT INTO {table} (k, v) VALUES ('lock', '{who}') IF NOT EXISTS" for who in "ab"]

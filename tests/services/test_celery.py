@@ -178,6 +178,7 @@ def test_the_startup_error_shows_why_the_application_cannot_be_loaded(servers, t
         CeleryWorkers(path, **servers, nodes=1).start()
 
 
+@pytest.mark.long
 def test_an_omitted_broker_and_backend_start_and_stop_with_the_workers():
     before = len(running_services())
     with CeleryWorkers(nodes=1) as workers:

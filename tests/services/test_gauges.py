@@ -17,6 +17,7 @@ def wait_for(gauge, wanted: dict[str, int]) -> None:
 
 
 @pytest.mark.parametrize("kind", ["classic", "quorum"])
+@pytest.mark.long
 def test_a_rabbitmq_gauge_counts_ready_unacked_and_redelivered_messages(kind):
     import pika
 

@@ -105,6 +105,7 @@ def test_a_started_server_is_ready_and_empty(single):
     assert single.leader() is single.nodes[0]
 
 
+@pytest.mark.long
 def test_acknowledged_writes_survive_a_kill_and_a_restart(single):
     topic = create(single, "kept")
     produce(single, topic, *map(str, range(20)))
@@ -201,6 +202,7 @@ os.kill(os.getpid(), signal.SIGKILL)
 """
 
 
+@pytest.mark.long
 def test_the_new_group_protocol_detects_a_crashed_consumer_before_the_default_timeout(single):
     topic = create(single, "inherited")
     produce(single, topic, "one")

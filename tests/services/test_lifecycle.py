@@ -191,7 +191,9 @@ print(ports.draw(1) != [{ours}])"""
     ports.give_back([ours])
 
 
-@pytest.mark.parametrize("kind", [*ALL, ZooKeeper, Kafka, DynamoDB])
+@pytest.mark.parametrize(
+    "kind", [*ALL, ZooKeeper, *(pytest.param(kind, marks=pytest.mark.long) for kind in (Kafka, DynamoDB))]
+)
 def test_a_port_that_is_taken_between_its_reservation_and_the_start_is_replaced(kind, monkeypatch):
     real, strangers = ports.draw, []
 

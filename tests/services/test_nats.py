@@ -119,6 +119,7 @@ def test_a_cluster_replaces_the_leader_of_a_stream(cluster):
     until(lambda: run(stored(first.url, "REPLICATED")) == 10, "all ten messages", errors=(nats.errors.Error,))
 
 
+@pytest.mark.long
 def test_a_paused_stream_leader_is_replaced_and_acknowledged_messages_survive(cluster):
     run(store(cluster.url, 10, "FROZEN", replicas=3))
     first = cluster.leader("FROZEN")
@@ -130,6 +131,7 @@ def test_a_paused_stream_leader_is_replaced_and_acknowledged_messages_survive(cl
     until(lambda: cluster.leader("FROZEN", timeout_s=60) is not first)
 
 
+@pytest.mark.long
 def test_a_paused_metadata_leader_is_replaced(cluster):
     first = cluster.leader()
     first.pause()

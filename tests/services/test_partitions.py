@@ -168,6 +168,7 @@ def test_stopping_a_service_closes_its_relay():
     assert relay.closed
 
 
+@pytest.mark.long
 def test_a_write_that_an_isolated_redis_primary_acknowledged_is_lost():
     with Redis(nodes=3, partitions=True) as service:
 
@@ -188,6 +189,7 @@ def test_a_write_that_an_isolated_redis_primary_acknowledged_is_lost():
         until(lambda: ask(first, "GET", "key") == "before")
 
 
+@pytest.mark.long
 def test_a_nats_stream_elects_a_new_leader_on_the_majority_side():
     with Nats(nodes=3, partitions=True) as nats:
 

@@ -163,6 +163,7 @@ def test_the_shortened_boot_has_every_kind_of_queue(arguments, single):
 
 
 @pytest.mark.parametrize("arguments", [{}, QUORUM], ids=["classic", "quorum"])
+@pytest.mark.long
 def test_confirmed_messages_survive_a_kill_and_a_restart(arguments):
     with RabbitMQ() as service, service.namespace() as url:
         port, channel = service.port, pika.BlockingConnection(pika.URLParameters(url)).channel()

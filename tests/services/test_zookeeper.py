@@ -153,6 +153,7 @@ def test_without_a_majority_there_is_no_leader_but_a_server_can_restart(ensemble
         assert session.exists("/kept")
 
 
+@pytest.mark.long
 def test_an_isolated_leader_is_replaced_and_serves_no_clients():
     with ZooKeeper(nodes=3, partitions=True) as service:
         first = service.leader()

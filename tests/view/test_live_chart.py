@@ -81,6 +81,7 @@ def test_line_labels_do_not_overlap():
 
 
 @pytest.mark.own_process
+@pytest.mark.long
 def test_a_chart_of_a_real_queue_shows_its_jobs_and_stops_with_the_broker():
     before = set(threading.enumerate())
     with RabbitMQ() as rabbit, pika.BlockingConnection(pika.URLParameters(rabbit.url)) as connection:

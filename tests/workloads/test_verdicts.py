@@ -87,6 +87,7 @@ def test_a_faulty_program_is_invalid_with_the_expected_anomaly(workload, program
 # ------------------------------------------------------------------------------------------------ faults
 
 
+@pytest.mark.long
 def test_a_broadcast_survives_partitions_only_if_it_retransmits():
     faults = {"nemesis": ["partition"], "nemesis_interval_s": 0.4, "time_limit_s": 3.0}
     good = run("broadcast", "broadcast", nodes=5, **faults)
