@@ -5,8 +5,10 @@ from __future__ import annotations
 import functools
 import os
 import pathlib
+import shutil
 import socket
 import subprocess
+import sys
 import types
 
 import psutil
@@ -21,7 +23,7 @@ from labsupport.publish import release
 from tests.grading.classes import RIGHT, graded, outcomes, sandboxed
 from tests.grading.conftest import UNTOLD, graded_corpus, listener_on_a_low_port
 from tests.grading.test_grade import hand_in
-from tests.grading.test_sandbox import DAEMON, LATE, PAGE_TABLES, ran, started
+from tests.grading.test_sandbox import DAEMON, LATE, PAGE_TABLES, UID, ran, started
 from tests.machine import landlock_abi, skip_if_a_program_is_missing
 from tests.waiting import until
 
@@ -51,6 +53,7 @@ REFUSED = [
     "resource.prlimit(pid, resource.RLIMIT_NOFILE, (1, 1))",
     "os.setpriority(os.PRIO_PROCESS, pid, 19)",
     *(f"open(f'/proc/{{pid}}/{name}', 'rb')" for name in ("cmdline", "environ", "mem")),
+    "from labsupport.grading.sandbox import isolation; isolation.forbid_tracing()",
     "socket.socket(socket.AF_UNIX).connect(unix)",
     "multiprocessing.get_context('spawn').Lock()",
     "socket.socketpair(type=socket.SOCK_DGRAM)",
@@ -176,6 +179,22 @@ def test_code_that_uses_too_much_is_killed(machine, name):
     with pytest.raises(ChildEnded) as ended:
         error_of(machine, f"{TOO_MUCH[name]}\ntime.sleep(600)")
     assert ended.value.child.exit_status == -9
+
+
+def test_root_in_a_default_container_sees_the_deleted_files_of_the_sandboxs_user():
+    if os.geteuid() != 0 or not shutil.which("setpriv"):
+        pytest.skip("dropping a capability needs root and setpriv")
+    code = f"""
+import subprocess, tempfile
+from labsupport.grading.sandbox import watch
+pipe, file = subprocess.PIPE, tempfile.TemporaryFile()
+with subprocess.Popen(["cat"], bufsize=0, stdin=pipe, stdout=pipe, stderr=file, user={UID}, group={UID}) as cat:
+    cat.stdin.write(b"x"), cat.stdout.read(1)
+    with watch.inspecting_as({UID}):
+        assert watch.deleted_files([cat.pid])
+    assert not watch.deleted_files([cat.pid])
+"""
+    subprocess.run(["setpriv", "--bounding-set", "-sys_ptrace", sys.executable, "-c", code], check=True)
 
 
 def test_too_many_processes_are_killed(monkeypatch):

@@ -14,9 +14,11 @@ import pytest
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import Child, ChildEnded
+from labsupport.checks.run import load_check
 from labsupport.grading.assembly import kernel
 from labsupport.grading.sandbox import sandbox
 from labsupport.grading.sandbox.limits import ResourceLimits
+from labsupport.lessons import catalogue
 from labsupport.processes import linux, orphans
 from tests.waiting import until
 
@@ -249,6 +251,9 @@ def test_the_pidfd_of_an_exited_process_resolves_to_no_pid():
 
 def test_importing_the_checks_that_the_zygote_preloads_starts_no_thread():
     """A library with threads, such as numpy's, waits for them at each fork, and forever in a child that lacks them."""
+    for lesson in catalogue.lessons():
+        for exercise in lesson.exercises:
+            load_check(exercise)  # This installs a missing client.
     code = (
         "import importlib, os; from labsupport.lessons import catalogue\n"
         "for lesson in catalogue.lessons():\n"

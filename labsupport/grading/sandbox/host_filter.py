@@ -86,6 +86,13 @@ def _process_rules() -> dict[str, list[Instruction | Label]]:
     on_itself: list[Instruction | Label] = [load_argument(0), if_equal(0, then=ALLOW, otherwise=DENY)]
     return dict.fromkeys(ONLY_ON_ITSELF, on_itself) | {
         "setpriority": [load_argument(1), if_equal(0, otherwise=DENY), *on_itself],
+        # A process that is not dumpable would hide its open files from `watch`.
+        "prctl": [
+            load_argument(0),
+            if_equal(linux.PR_SET_DUMPABLE, otherwise=ALLOW),
+            load_argument(1),
+            if_equal(0, then=DENY, otherwise=ALLOW),
+        ],
         # A descriptor's owner receives a signal when there is input, and a lease blocks others who open the file.
         "fcntl": [
             load_argument(1),

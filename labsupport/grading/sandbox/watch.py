@@ -14,7 +14,7 @@ import os
 import select
 import signal
 import struct
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping
 
 from labsupport.grading.sandbox.limits import MB, ResourceLimits
 from labsupport.processes import linux
@@ -51,12 +51,32 @@ def kill_descendants() -> None:
             os.kill(target, signal.SIGKILL)
 
 
-def exceeds_scratch_space(directories: Iterable[str], pids: Iterable[int], limits: ResourceLimits) -> bool:
-    """Return whether the files in `directories`, with the deleted ones that `pids` have open, exceed the limits."""
+@contextlib.contextmanager
+def inspecting_as(uid: int | None) -> Iterator[None]:
+    """Read /proc as the sandbox's user. In a default container, root may not inspect another user's processes."""
+    if uid is None:
+        yield
+        return
+    before = {call: linux.libc_call(call, uid) for call in ("setfsgid", "setfsuid")}
+    try:
+        yield
+    finally:
+        for call, number in before.items():
+            linux.libc_call(call, number)
+
+
+def deleted_files(pids: Iterable[int]) -> dict[int, int]:
+    """Return the number of blocks, by inode, of each deleted file that these processes have open."""
     blocks: dict[int, int] = {}
     for pid in pids:
         with contextlib.suppress(OSError), os.scandir(f"/proc/{pid}/fd") as descriptors:
             blocks |= {one.st_ino: one.st_blocks for one in map(os.DirEntry.stat, descriptors) if not one.st_nlink}
+    return blocks
+
+
+def exceeds_scratch_space(directories: Iterable[str], deleted: Mapping[int, int], limits: ResourceLimits) -> bool:
+    """Return whether the files in `directories`, together with the `deleted_files`, exceed the limits."""
+    blocks = dict(deleted)
     waiting = list(directories)
     names = 0
     while waiting and names <= limits.scratch_files:

@@ -243,9 +243,13 @@ class _InitProcess:
         elif self.confinement and time.monotonic() - self.watched_at >= MEMORY_POLL_INTERVAL_S:
             # The kernel limits neither a directory's size nor the processes of one tree, so those are watched too.
             pids = watch.descendants()
-            if len(pids) > ResourceLimits.processes or watch.exceeds_scratch_space(self.directories, pids, self.limits):
+            with watch.inspecting_as(self.settings.uid):
+                deleted = watch.deleted_files(pids)
+                too_many = len(pids) > ResourceLimits.processes
+                too_large = not too_many and memory.exceeds(self.limits.total_mb, pids)
+            if too_many or watch.exceeds_scratch_space(self.directories, deleted, self.limits):
                 self._kill_children()
-            elif memory.exceeds(self.limits.total_mb, pids):
+            elif too_large:
                 self.exceeded_memory = True
                 self._kill_children()
             self.watched_at = time.monotonic()
