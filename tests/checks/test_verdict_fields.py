@@ -12,6 +12,7 @@ from labsupport.checks.run import production_case, run_check, situation
 from labsupport.grading.execution.causes import reason_for_review, with_memory_limit
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.view.cards import VerdictCard
 
 
 class Rejecting:
@@ -56,6 +57,10 @@ def verdict_of(case):
 def test_a_failure_cites_only_a_requirement_that_it_is_known_to_break(case, requirement):
     verdict = verdict_of(case)
     assert (verdict.outcome, verdict.requirement) == (Outcome.FAIL, requirement)
+
+
+def test_the_card_puts_the_requirements_number_first():
+    assert "requirement 2: Remember." in VerdictCard(verdict_of("diagnosed")).text()
 
 
 def test_every_exercise_cites_numbers_of_its_statement_for_its_own_misconceptions():
