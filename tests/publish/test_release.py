@@ -191,8 +191,9 @@ def test_the_links_and_commands_in_the_learners_readme_exist_in_the_bundle(tmp_p
     shown = subprocess.run(
         [sys.executable, tmp_path / "course/labsupport", "--help"], capture_output=True, text=True, check=True
     ).stdout
-    commands = re.findall(r"python3 -m labsupport (\w+)", text)
-    assert commands == ["lab", "doctor", "update", "check"]
+    guide = (tmp_path / "course/docs/learning.md").read_text("utf-8")
+    commands = set(re.findall(r"python3 -m labsupport (\w+)", text + guide))
+    assert commands == {"lab", "check", "hint", "pack", "update", "doctor"}
     assert [name for name in commands if f"\n    {name} " not in shown] == []
     assert "\n    test " not in shown and "\n    bench " not in shown
 

@@ -23,7 +23,7 @@ RELEASE = pathlib.Path(__file__).with_name("6e69fdb")
 NOTEBOOKS = sorted(RELEASE.glob("*.ipynb"))
 POINTS = json.loads((RELEASE / "points.json").read_text("utf-8"))
 CASE_TITLES = json.loads((RELEASE / "case_titles.json").read_text("utf-8"))
-# The reference solutions that broke their own statement, with their misconception. docs/compatibility.md explains each.
+# The reference solutions that broke their own statement, with their misconception. docs/old-names.md explains each.
 CORRECTIONS = {
     "01.1": "learns_without_bound",
     "02.2": "misses_callers_who_leave",

@@ -47,7 +47,7 @@ def test_a_module_that_stored_answers_import_selects_them():
         ("labsupport/lessons/l10_raft/lesson.py", "lessons/test_raft.py", True),
         ("labsupport/lessons/l10_raft/lesson.py", "services/test_redis.py", False),
         ("tests/cluster/nodes.py", "cluster/test_run.py", True),
-        ("docs/contributing.md", "services/test_guide.py", True),
+        ("docs/extending.md", "services/test_guide.py", True),
         ("docs/maelstrom.md", "test_manual.py", True),
         ("docs/maelstrom.md", "releases/test_solved_notebooks.py", False),
         ("Dockerfile", "packaging/test_container.py", True),

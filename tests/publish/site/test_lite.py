@@ -209,7 +209,7 @@ def test_the_notebooks_and_their_recordings_contain_no_solution(site, number):
         modules = {name: archive.read(name).decode() for name in archive.namelist() if name.endswith(".py")}
     # The manual must name every module that gives away a large part of a lesson's answers.
     revealing = [name for name, code in modules.items() if sum(line in code for line in secret) > len(secret) / 2]
-    manual = (ROOT / "docs" / "site.md").read_text("utf-8")
+    manual = (ROOT / "docs" / "teaching.md").read_text("utf-8")
     assert [name for name in revealing if name.removeprefix("labsupport/") not in manual] == []
     texts.append((site.folder / "lab" / "files" / f"{lesson.notebook}.ipynb").read_text("utf-8"))
     assert secret
