@@ -1,0 +1,121 @@
+"""The commands of the learner's, instructor's and contributor's guides run as printed, in a copy of the course."""
+
+import csv
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from labsupport.environment import ROOT
+from labsupport.publish import edition
+from tests.grading.downloads import FIRST, zipped
+from tests.manual import DOCS, PROGRAM, code_lines, commands
+from tests.workspace.clones import commit, git, write
+from tests.workspace.editions import LESSON, edit, sources
+
+SOLVED = sources(ROOT / "solutions" / FIRST)
+WORKSHEET = b"""Identifier,Full name,Grade,Maximum Grade,Last modified (submission),Last modified (grade)
+Participant 1,Jo Roe,,15,2027-03-14 12:00,-
+Participant 2,Jane Doe,,15,-,-
+"""
+
+
+@pytest.fixture(autouse=True)
+def own_settings(monkeypatch, tmp_path):
+    monkeypatch.setenv("BROWSER", "true")
+    monkeypatch.setenv("LAB_PROGRESS_FILE", str(tmp_path / "progress.jsonl"))
+
+
+@pytest.fixture
+def course(tmp_path):
+    for name in ("labsupport", "lessons", "solutions", "docs", ".devcontainer"):
+        shutil.copytree(ROOT / name, tmp_path / "clone" / name)
+    for name in edition.FOR_LEARNERS:
+        if (ROOT / name).is_file():
+            shutil.copy(ROOT / name, tmp_path / "clone")
+    return tmp_path / "clone"
+
+
+def with_our_python(command):
+    """Substitute the suite's Python, so that the copy of the course installs nothing."""
+    return [sys.executable, *command[1:]] if command[0] in ("python3", ".venv/bin/python") else command
+
+
+def run(command, folder, status=0):
+    done = subprocess.run(
+        with_our_python(command), cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True
+    )
+    assert done.returncode == status, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+@pytest.mark.second
+def test_a_learner_checks_a_project_submits_and_updates(course, tmp_path):
+    lab, starter, check, hint, pack, update, doctor = commands(DOCS / "learning.md")
+    # These two start servers, so test_lab.py and test_doctor.py cover them.
+    assert [lab, doctor] == [[*PROGRAM, "lab"], [*PROGRAM, "doctor"]]
+    git(course, "init")
+    commit(course, {".gitignore": (ROOT / ".gitignore").read_bytes()})
+    git(tmp_path, "clone", "clone", "upstream")
+    git(course, "remote", "add", "--fetch", "origin", "../upstream")
+    git(course, "branch", "--set-upstream-to", "origin/" + git(course, "branch", "--show-current").strip())
+
+    calls = code_lines(DOCS / "learning.md", "python")
+    cells = ["from labsupport import Node, check, hint, message, progress", SOLVED["messages"], SOLVED["x-00-2"]]
+    write(course, {"cells.py": "\n".join(cells + calls).encode()})
+    assert "PASS" in run(["python3", "cells.py"], course)
+
+    run(starter, course)
+    assert "NOT STARTED" in run(check, course, status=1)
+    assert "17.1" in (course / "run.html").read_text("utf-8")
+    assert "Hints for exercise 17.1" in run(hint, course)
+
+    edit(course / LESSON, **{"x-00-2": SOLVED["x-00-2"]})
+    shutil.copy(ROOT / "solutions/01_why_distributed.ipynb", course / "lessons")
+    run(pack, course)
+    assert len(list(course.glob("*.zip"))) == 1
+
+    commit(tmp_path / "upstream", {"syllabus.md": b"Week 2"})
+    run(update, course)
+    assert (course / "syllabus.md").exists()
+    assert sources(course / LESSON)["x-00-2"] == SOLVED["x-00-2"]
+
+
+@pytest.mark.second
+def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(course):
+    mkdir, copy, plan, release, grade, review, grade_late = commands(DOCS / "first-week.md")
+    run(mkdir, course)
+    run(copy, course)
+    term = course / "results/term.toml"
+    policy = term.read_text("utf-8").replace("# time_zone", "time_zone")
+    term.write_text(policy.replace('# due = ""', 'due = "2027-03-14 23:59"'), "utf-8")
+    assert "week-01" in run(plan, course)
+    run(release, course)
+    assert (course / "course.zip").exists()
+
+    solved = (ROOT / "solutions" / FIRST).read_bytes()
+    download = zipped({f"Jo Roe_1_assignsubmission_file/{FIRST}": solved})
+    write(course, {"week1.zip": download, "class.csv": WORKSHEET, f"Jane Doe/{FIRST}": solved})
+    run(grade, course)
+    with subprocess.Popen(with_our_python(review), cwd=course, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            assert any(line.startswith("Open http://127.0.0.1:") for line in server.stdout)
+        finally:
+            server.terminate()
+    run(grade_late, course)
+
+    rows = csv.DictReader((course / "results/moodle_week-01.csv").read_text("utf-8-sig").splitlines())
+    # Jane's file is late by two started days, at 10% each.
+    assert {row["Full name"]: row["Grade"] for row in rows} == {"Jo Roe": "5.00", "Jane Doe": "4.00"}
+    assert (course / "results/feedback_week-01.zip").exists()
+
+
+@pytest.mark.long
+def test_a_contributor_releases_an_edit_and_tries_an_answer(course):
+    release, test, try_answer = commands(DOCS / "contributing.md")
+    assert test[:4] == [*PROGRAM, "test"]  # test_manual.py verifies its options.
+    edit(course / "solutions" / FIRST, smallest="A new paragraph.")
+    run(release, course)
+    assert sources(course / LESSON)["smallest"] == "A new paragraph."
+    assert "FAIL" in run(try_answer, ROOT)
