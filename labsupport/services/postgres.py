@@ -14,6 +14,7 @@ import contextlib
 import ctypes
 import dataclasses
 import os
+import secrets
 import signal
 import subprocess
 from collections.abc import Sequence
@@ -22,7 +23,7 @@ from typing import Any
 
 from labsupport.environment import programs
 from labsupport.environment.program_cache import InstallError
-from labsupport.errors import ServiceError, SetupError
+from labsupport.errors import LearnerError, ServiceError, SetupError
 from labsupport.processes import orphans, reaper, server_user
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services.install.pins import Origin, Pin, numbers
@@ -64,13 +65,14 @@ class _PostgresPin(Pin):
 class PostgreSQL(Service):
     """One PostgreSQL server, or several independent ones. Clients connect to a node's `url`.
 
-    Each server has an empty database `lab`, which belongs to the user in the URL. That user is not a superuser.
+    Each server has an empty database `lab`, which belongs to the user in the URL.
     `PREPARE TRANSACTION` is enabled. Committed and prepared transactions survive `kill` and `restart`, but not a power
     failure, because `fsync` is off.
 
     Args:
         nodes: The number of servers. They do not replicate to each other.
         port: The port of a single server. By default, a free port is chosen.
+        superuser: Whether the user in the URL is a superuser, who can create databases, roles and extensions.
 
     >>> from labsupport import PostgreSQL
     >>> with PostgreSQL() as server:
@@ -98,6 +100,29 @@ class PostgreSQL(Service):
     no_leader = "its servers are independent databases"
     room_mb = 60
 
+    def __init__(self, nodes: int = 1, *, port: int | None = None, superuser: bool = False) -> None:
+        super().__init__(nodes, port=port)
+        self._superuser = superuser
+
+    def create_database(self) -> str:
+        """Create an empty database with a unique name on the first running server, and return its URL.
+
+        Raises:
+            LearnerError: The service was created without `superuser=True`.
+        """
+        if not self._superuser:
+            raise LearnerError(f"The user {self.user} may not create databases.", do="write PostgreSQL(superuser=True)")
+        url = self._running().url
+        import psycopg
+
+        name = f"lab_{secrets.token_hex(6)}"
+        with psycopg.connect(url, autocommit=True) as connection:
+            connection.execute(f"CREATE DATABASE {name}")
+        return f"{url.removesuffix(self.path)}/{name}"
+
+    def _needs_own_processes(self) -> bool:
+        return self._superuser or super()._needs_own_processes()
+
     def _plan(self) -> list[ServiceNode]:
         self._server_user = server_user.ServerUser()
         if not self._server_user.can_enter(self._directory.parent):
@@ -107,7 +132,7 @@ class PostgreSQL(Service):
         self._server_user.admit(self._directory)
         self._bin = self._reachable_programs()
         servers = [self._server(f"postgresql-{index}", port) for index, port in enumerate(self._client_ports())]
-        self._create_database(servers[0])
+        self._initialize(servers[0])
         for server in servers[1:]:
             self._run_tool(server, ["cp", "-Rp", f"{servers[0].data}/.", str(server.data)])
         return list(servers)
@@ -135,9 +160,10 @@ class PostgreSQL(Service):
         directory = self._folder(name)
         self._server_user.admit(directory)
         self._server_user.make_directory(directory / "data")
-        # No rule admits the superuser, who could run programs and read files as the server's user.
+        # By default, no rule admits a superuser, who could run programs and read files as the server's user.
         access_rules = directory / "pg_hba.conf"
-        access_rules.write_text(f"host lab {self.user} 127.0.0.1/32 scram-sha-256\n")
+        databases_and_users = "all all" if self._superuser else f"lab {self.user}"
+        access_rules.write_text(f"host {databases_and_users} 127.0.0.1/32 scram-sha-256\n")
         access_rules.chmod(0o644)
         settings = {**SETTINGS, "port": str(port), "hba_file": str(access_rules)}
         if numbers(self.program.version) >= (18,):
@@ -147,7 +173,7 @@ class PostgreSQL(Service):
         server._popen_options = self._server_user.popen_options
         return server
 
-    def _create_database(self, server: _Server) -> None:
+    def _initialize(self, server: _Server) -> None:
         """Initialize the data directory of `server`, with the course's user and database."""
         initdb = [str(self._bin / "initdb"), "-D", str(server.data), "--username=postgres", "--auth=reject"]
         initdb += ["--no-locale", "--encoding=UTF8", "--no-sync", "--wal-segsize=1"]
@@ -159,6 +185,9 @@ class PostgreSQL(Service):
             "ALTER DATABASE postgres RENAME TO lab",
             f"ALTER DATABASE lab OWNER TO {self.user}",
         ]
+        if self._superuser:
+            # Tools such as createdb connect to the database `postgres` in order to create another one.
+            statements += [f"ALTER ROLE {self.user} SUPERUSER", "CREATE DATABASE postgres"]
         # A failed statement must not be logged, because the first one contains the password.
         settings = {**SETTINGS, "exit_on_error": "on", "log_min_error_statement": "panic"}
         single_user = [str(self._bin / "postgres"), "--single", "-D", str(server.data), *_options(settings)]

@@ -13,7 +13,7 @@ from labsupport import PostgreSQL, environment
 from labsupport.checks.wiretap import Wiretap
 from labsupport.environment import conda_forge, programs
 from labsupport.environment.program_cache import InstallError
-from labsupport.errors import ServiceError
+from labsupport.errors import LearnerError, ServiceError
 from labsupport.services.install import pins
 from tests import other_user
 from tests.services.owners import Owner
@@ -124,6 +124,27 @@ def test_access_requires_the_password_and_never_grants_superuser_rights(servers,
     assert servers.password not in " ".join(postmaster.cmdline()) + node.logs(1000)
     if other_user.CAN_SWITCH_USER:
         assert other_user.read(node._log) == "PermissionError"
+
+
+def test_creating_a_database_requires_a_superuser():
+    with pytest.raises(LearnerError, match="superuser=True"):
+        PostgreSQL().create_database()
+
+
+@pytest.mark.second
+def test_a_superuser_gets_empty_databases_and_can_create_roles(psycopg):
+    with PostgreSQL(superuser=True) as server:
+        for _ in range(2):
+            with psycopg.connect(server.create_database()) as connection:
+                connection.execute("CREATE TABLE orders (id text)")
+        with psycopg.connect(server.url, dbname="postgres", autocommit=True) as connection:
+            connection.execute("CREATE ROLE shop LOGIN PASSWORD 'secret'")
+            connection.execute("CREATE DATABASE shop OWNER shop")
+        server.nodes[0].restart()
+        psycopg.connect(server.url, user="shop", password="secret", dbname="shop").close()
+        for user in ("lab", "postgres"):
+            with pytest.raises(psycopg.OperationalError, match="password authentication failed"):
+                psycopg.connect(server.url, user=user, password="wrong")
 
 
 def test_the_servers_have_no_leader(servers):
