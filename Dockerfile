@@ -18,7 +18,7 @@ ENV HOME=/home/learner
 WORKDIR /home/learner/course
 
 # The notebooks are mounted and not copied, so editing them never invalidates the downloads.
-COPY --chown=learner pyproject.toml requirements.txt ./
+COPY --chown=learner pyproject.toml pytest_labsupport.py requirements.txt ./
 COPY --chown=learner labsupport labsupport
 COPY --chown=learner lessons/idl lessons/idl
 RUN python3 -m labsupport fetch && .venv/bin/uv cache clean

@@ -17,7 +17,13 @@ import pytest
 import labsupport
 from labsupport.node.messages import Message
 from labsupport.publish.api_reference import pages
-from labsupport.publish.api_reference.contents import FOR_AUTHORS, LESSON_LIBRARIES, SUPPORTING_TYPES, TOPICS
+from labsupport.publish.api_reference.contents import (
+    FOR_AUTHORS,
+    LESSON_LIBRARIES,
+    PYTEST_PLUGIN,
+    SUPPORTING_TYPES,
+    TOPICS,
+)
 from labsupport.publish.api_reference.entries import Entry, describe, describe_for_authors
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -59,7 +65,13 @@ def docstrings() -> dict[str, str]:
     """The docstring of every object and member in the reference, by qualified name."""
     for_authors = {module: " ".join(names) for module, names in FOR_AUTHORS.items()}
     return docstrings_of(
-        {"labsupport": " ".join(TOPICS.values()), **SUPPORTING_TYPES, **LESSON_LIBRARIES, **for_authors}
+        {
+            "labsupport": " ".join(TOPICS.values()),
+            **SUPPORTING_TYPES,
+            **PYTEST_PLUGIN,
+            **LESSON_LIBRARIES,
+            **for_authors,
+        }
     )
 
 

@@ -78,6 +78,7 @@ TOP_LEVEL = {
     "LICENSE",
     "requirements.txt",
     "pyproject.toml",
+    "pytest_labsupport.py",
     "docker-compose.yml",
     "Dockerfile",
     "docs",

@@ -69,7 +69,7 @@ def cpu_time_s(pid: int) -> float:
     import psutil  # This import is deferred because it takes longer than many checks.
 
     total_s = 0.0
-    for process in _with_descendants(pid):
+    for process in with_descendants(pid):
         with contextlib.suppress(psutil.Error):
             total_s += sum(process.cpu_times()[:2])
     return total_s
@@ -129,7 +129,7 @@ class CpuWait:
         used_s = cpu_time_s(self._pid)
         self._waiting_share = 0.0
         if self._cpu_time_s is not None:
-            pids = [process.pid for process in _with_descendants(self._pid)]
+            pids = [process.pid for process in with_descendants(self._pid)]
             if thread_states(*pids) & RUNNABLE:
                 running_share = (used_s - self._cpu_time_s) / (now - self._sampled_at)
                 self._waiting_share = min(max(0.0, 1 - running_share), MAX_WAITING_SHARE)
@@ -137,7 +137,8 @@ class CpuWait:
         self._sampled_at = now
 
 
-def _with_descendants(pid: int) -> list[psutil.Process]:
+def with_descendants(pid: int) -> list[psutil.Process]:
+    """Return a process followed by its descendants, or an empty list if it has exited."""
     import psutil
 
     try:

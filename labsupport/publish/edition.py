@@ -24,6 +24,7 @@ FOR_LEARNERS = (
     "LICENSE",
     "requirements.txt",
     "pyproject.toml",
+    "pytest_labsupport.py",
     "docker-compose.yml",
     "Dockerfile",
     ".devcontainer",

@@ -20,6 +20,7 @@ TEMPLATE_OF = {
     ".gitignore": "gitignore.txt",
 }
 # The files of a .dist-info directory that come from the wheel. Installers add others, some with local paths.
+PYTEST_PLUGIN = "pytest_labsupport.py"
 WHEEL_METADATA = ("METADATA", "WHEEL", "entry_points.txt", "LICENSE")
 
 
@@ -38,6 +39,7 @@ def _wheel(distribution: metadata.Distribution) -> bytes:
     """Pack the installed package into a wheel again. The same package always gives the same bytes."""
     info = f"labsupport-{distribution.version}.dist-info"
     members = versions.files_in(locations.PACKAGE.parent, "labsupport")
+    members[PYTEST_PLUGIN] = (locations.PACKAGE.parent / PYTEST_PLUGIN).read_bytes()
     installed_info = versions.files_in(locations.PACKAGE.parent, info)
     members |= {name: data for name, data in installed_info.items() if Path(name).name in WHEEL_METADATA}
 

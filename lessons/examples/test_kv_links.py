@@ -3,37 +3,38 @@
 import contextlib
 import http.client
 
-from labsupport import Proxy, Redis
+from labsupport import Redis
 
 URL = "https://example.com/raft"
 
 
-def test_links_survive_a_lost_response_and_a_crash(run):
-    with Redis().start(external=False) as server, Proxy(server.url) as network:
-        service = run("kv_links.py", "0", LAB_REDIS_URL=network.url)
-        port = int(service.expect(r"port (\d+)\n")[1])
+def test_links_survive_a_lost_response_and_a_crash(fault_lab, run):
+    server = fault_lab.start(Redis())
+    network = fault_lab.proxy(server.url)
+    service = run("kv_links.py", "0", LAB_REDIS_URL=network.url)
+    port = int(service.expect(r"port (\d+)\n")[1])
 
-        def request(method, body=None, attempts=20):
-            """Return the status and the redirect's target. Retry after a 503, as a client should."""
-            for _ in range(attempts):
-                with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as connection:
-                    connection.request(method, "/raft", body)
-                    with connection.getresponse() as response:
-                        if response.status != 503:
-                            return response.status, response.getheader("Location")
-            return 503, None
+    def request(method, body=None, attempts=20):
+        """Return the status and the redirect's target. Retry after a 503, as a client should."""
+        for _ in range(attempts):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as connection:
+                connection.request(method, "/raft", body)
+                with connection.getresponse() as response:
+                    if response.status != 503:
+                        return response.status, response.getheader("Location")
+        return 503, None
 
-        assert request("PUT", "not a URL") == (400, None)
-        assert request("GET") == (404, None)
+    assert request("PUT", "not a URL") == (400, None)
+    assert request("GET") == (404, None)
 
-        network.blackhole(toward="client")  # Redis applies the write, but its response is lost.
-        assert request("PUT", URL, attempts=1) == (503, None)
-        network.heal()
-        assert request("PUT", URL) == (200, None)
-        assert request("PUT", "https://example.com/paxos") == (409, None)
+    network.blackhole(toward="client")  # Redis applies the write, but its response is lost.
+    assert request("PUT", URL, attempts=1) == (503, None)
+    network.heal()
+    assert request("PUT", URL) == (200, None)
+    assert request("PUT", "https://example.com/paxos") == (409, None)
 
-        server.nodes[0].kill()
-        assert request("GET", attempts=1) == (503, None)  # An outage must not look like a missing link.
-        server.nodes[0].restart()
-        assert request("GET") == (302, URL)
-        assert service.stop() == 0
+    server.nodes[0].kill()
+    assert request("GET", attempts=1) == (503, None)  # An outage must not look like a missing link.
+    server.nodes[0].restart()
+    assert request("GET") == (302, URL)
+    assert service.terminate() == 0

@@ -12,6 +12,7 @@ import dataclasses
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -192,6 +193,16 @@ def test_a_working_folder_has_the_example_programs(work, repository):
     assert shipped == {path.name for path in (repository / "lessons" / "examples").iterdir()}
 
 
+@pytest.mark.second
+def test_the_wheel_registers_the_plugin_once_even_if_a_conftest_names_it(from_wheel, tmp_path):
+    test = "def test_it(fault_lab):\n    fault_lab.run('-m', 'this', ready='Zen')\n"
+    (tmp_path / "test_it.py").write_text(f"import sys\nprint('imported:', 'labsupport' in sys.modules)\n{test}")
+    command = ["pytest", "-s", "-Werror", f"--basetemp={tmp_path / 'runs'}"]
+    assert "imported: False" in from_wheel.run(*command, cwd=tmp_path)
+    shutil.copy(ROOT / "lessons" / "examples" / "conftest.py", tmp_path)
+    assert "1 passed" in from_wheel.run(*command, "-p", "pytest_labsupport", cwd=tmp_path)
+
+
 @pytest.mark.long
 def test_the_example_programs_pass_their_tests_in_a_working_folder(scratch, dist, tmp_path):
     installation = install(scratch, "examples", *dist.glob("*.whl"))  # Starting ZooKeeper adds its client to it.
@@ -361,6 +372,34 @@ def test_fresh_environment_keeps_its_older_packages_beside_the_wheel(fresh, dist
     fresh.run("labsupport", "doctor", "--repair", cwd=tmp_path)
     fresh.run(*use_grpc, cwd=tmp_path)
     assert older.items() <= versions_in(fresh).items()
+
+
+@pytest.mark.long
+def test_the_engineers_guide_runs_as_printed_and_detects_a_lost_write(fresh, dist, tmp_path):
+    guide = (ROOT / "docs" / "your-service.md").read_text("utf-8")
+    install_command, test_command = re.findall(r"```sh\n(.*?)```", guide, re.S)
+    service, test, conftest = re.findall(r"```python\n(.*?)```", guide, re.S)
+    project = tmp_path / "my shop"
+    (project / "src").mkdir(parents=True)
+    (project / "tests").mkdir()
+    (project / "src/shop.py").write_text(service)
+    (project / "tests/test_shop.py").write_text(test)
+
+    def run(command, status=0):
+        return fresh.run(*shlex.split(command), cwd=project, status=status, PATH=os.environ["PATH"], PIP_COMPILE="0")
+
+    run(install_command.replace("SOURCE", shlex.quote(str(*dist.glob("*.whl")))))
+    assert "1 passed" in run(test_command)
+
+    (project / "src/shop.py").write_text(re.sub(r"    if .*\n.*\n", "", service))
+    output = run(test_command, status=1)
+    for expected in ("AssertionError: an acknowledged order", "Booting worker", "log of postgresql", "log of kafka"):
+        assert expected in output
+
+    (project / "tests/conftest.py").write_text(conftest)
+    use = "(database_url):\n    psycopg.connect(database_url, autocommit=True).execute('CREATE TABLE t ()')\n"
+    (project / "tests/test_shared.py").write_text(f"import psycopg\ndef test_one{use}def test_two{use}")
+    assert "2 passed" in run("pytest tests/test_shared.py")
 
 
 @pytest.mark.long

@@ -38,6 +38,7 @@ TESTED_IN = {
     "labsupport/browser/": "publish/site",
     "labsupport/compat/": "releases",
     "lessons/examples/": "lessons/test_examples.py",
+    "pytest_labsupport.py": "testing",
     "docs/api": "test_public_api.py",
     "docs/terms/": "publish/test_planning.py",
 }

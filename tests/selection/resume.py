@@ -18,7 +18,14 @@ from labsupport import build
 from labsupport.files import is_visible
 
 FOLDERS = ("docs", "labsupport", "lessons", "solutions", "tests")
-TOP_LEVEL_FILES = ("README.md", "Dockerfile", "docker-compose.yml", "pyproject.toml", "requirements.txt")
+TOP_LEVEL_FILES = (
+    "README.md",
+    "Dockerfile",
+    "docker-compose.yml",
+    "pyproject.toml",
+    "pytest_labsupport.py",
+    "requirements.txt",
+)
 PASSED = pytest.StashKey[list[str]]()
 
 

@@ -34,6 +34,9 @@ SUPPORTING_TYPES = {
     "labsupport.problems.problem": "Problem MarkedProblem Mark",
 }
 
+# Tests receive instances of these classes from the pytest plugin.
+PYTEST_PLUGIN = {"labsupport.testing.fault_lab": "FaultLab", "labsupport.testing.program": "Program"}
+
 # These are the lesson modules that notebooks import from, each with the names that a notebook may import.
 LESSON_LIBRARIES = {
     "labsupport.lessons.l06_rabbitmq.comparison": "compare_brokers",

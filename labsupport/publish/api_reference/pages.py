@@ -10,12 +10,19 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from labsupport.lessons import catalogue
-from labsupport.publish.api_reference.contents import FOR_AUTHORS, LESSON_LIBRARIES, SUPPORTING_TYPES, TOPICS
+from labsupport.publish.api_reference.contents import (
+    FOR_AUTHORS,
+    LESSON_LIBRARIES,
+    PYTEST_PLUGIN,
+    SUPPORTING_TYPES,
+    TOPICS,
+)
 from labsupport.publish.api_reference.entries import Entry, describe, describe_for_authors
 
 INDEX = "api.md"
 FOLDER = "api"
 AUTHORS_PAGE = f"{FOLDER}/checks.md"
+PLUGIN_PAGE = f"{FOLDER}/pytest-plugin.md"
 COMMAND = ".venv/bin/python -m labsupport.publish.api_reference"
 
 INTRODUCTION = f"""\
@@ -32,7 +39,7 @@ MAX_SIGNATURE_WIDTH = 100
 
 def render() -> dict[str, str]:
     """Return the text of each page, by its path within the docs folder."""
-    pages = {INDEX: _index(), AUTHORS_PAGE: _authors_page()}
+    pages = {INDEX: _index(), AUTHORS_PAGE: _authors_page(), PLUGIN_PAGE: _plugin_page()}
     for topic in TOPICS:
         pages[f"{FOLDER}/{_topic_file(topic)}"] = _topic_page(topic)
     pages[f"{FOLDER}/{_topic_file(SUPPORTING_TOPIC)}"] = _supporting_types_page()
@@ -69,6 +76,9 @@ def _index() -> Iterator[str]:
         rows.append(f"| [{topic}]({page}) | {', '.join(links)} |")
     yield "\n".join(rows)
 
+    yield "## For testing your own service"
+    yield f"[The pytest plugin]({PLUGIN_PAGE}) covers the fixture `fault_lab` and the programs that it runs."
+
     yield "## For authors of checks"
     yield f"[Checks]({AUTHORS_PAGE}) covers `Exercise`, `Lesson`, `Trial`, `Stage` and the objects that they use."
 
@@ -101,6 +111,18 @@ def _supporting_types_page() -> Iterator[str]:
             yield f"## {_heading(name)}"
             yield f"Defined in `{module}`."
             yield from _entry_blocks(describe(module, name), member_level=3, show_signature=False)
+
+
+def _plugin_page() -> Iterator[str]:
+    yield "# The pytest plugin"
+    yield (
+        f"This page is part of the [API reference](../{INDEX}). [Testing your own service](../your-service.md) has a "
+        "complete example."
+    )
+    for module, name in PYTEST_PLUGIN.items():
+        yield f"## {_heading(name)}"
+        yield f"Defined in `{module}`."
+        yield from _entry_blocks(describe(module, name), member_level=3, show_signature=False)
 
 
 def _authors_page() -> Iterator[str]:

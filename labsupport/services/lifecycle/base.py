@@ -50,6 +50,8 @@ Kind = TypeVar("Kind", bound="Service")
 Gauge = Callable[[], dict[str, int]]
 
 ATTEMPTS = 5  # A service tries to start at most this many times. It retries only after a `StartAgain` error.
+# Each of these functions is called with a service that is about to stop, while its logs still exist.
+stop_observers: list[Callable[[Service], None]] = []
 
 _registry: Registry[Service] = Registry()
 atexit.register(_registry.stop_all)
@@ -279,6 +281,8 @@ class Service:
             # releases the lock.
             self._phase = "stopped"
         with self._life:
+            for observe in stop_observers:
+                observe(self)
             if self._phase != "not started":
                 # Mark the service as stopped before cleaning up, so that any thread that is restarting a node gives up.
                 self._phase = "stopped"

@@ -1,0 +1,171 @@
+"""Provide `FaultLab`, which owns the programs, servers and proxies of a test and collects their logs."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import TypeVar
+
+from labsupport.errors import LearnerError
+from labsupport.services.lifecycle.base import Service, running_services, stop_observers
+from labsupport.services.network import ports
+from labsupport.services.network.proxy import Proxy
+from labsupport.testing.program import POLL_INTERVAL_S, TIMEOUT_S, Program
+
+__tracebackhide__ = True  # pytest then reports a failure at the test's own line.
+
+Value = TypeVar("Value")
+Server = TypeVar("Server", bound=Service)
+Sections = dict[object, tuple[str, str]]  # This maps a program or a node to the title and the text of its log.
+
+PROGRAM_LOG_LINES = 100
+SERVER_LOG_LINES = 20
+
+
+class FaultLab:
+    """The value of the pytest fixtures `fault_lab` and `session_fault_lab`.
+
+    Everything that it starts ends after the test, or after the last test for `session_fault_lab`. A failing test shows
+    the logs of its programs and servers.
+    """
+
+    def __init__(self, root: Path, log_folder: Path, python_path: Sequence[Path] = ()) -> None:
+        self._root = root
+        self._log_folder = log_folder
+        self._python_path = python_path
+        self._programs: list[Program] = []
+        self._stopped_servers: Sections = {}
+        self._cleanup = contextlib.ExitStack()
+        # A `with` block stops its server and deletes the log before pytest reports the failure.
+        stop_observers.append(self._save_logs)
+        self._cleanup.callback(stop_observers.remove, self._save_logs)
+
+    def run(
+        self,
+        *command: object,
+        env: Mapping[str, object] | None = None,
+        cwd: str | Path = ".",
+        ready: int | str | None = None,
+        timeout_s: float = TIMEOUT_S,
+    ) -> Program:
+        """Start a command without a shell, and return its `Program`.
+
+        Python programs run unbuffered, and can import from the folders in pytest's `pythonpath` setting.
+
+        Args:
+            command: The program and its arguments, separately or as one list. `python`, `-m` and a `.py` file use
+                pytest's own interpreter. The programs of its virtual environment take precedence over `PATH`.
+            env: Additional environment variables. Values are converted to strings, and None removes a variable.
+            cwd: The working directory, relative to pytest's root directory.
+            ready: A port number, or a regular expression for the output. `run` and `restart` wait for it.
+            timeout_s: How long to wait for `ready`.
+
+        Raises:
+            LearnerError: The command cannot be started.
+            AssertionError: The program exited or timed out before it was ready.
+        """
+        descriptor, log = tempfile.mkstemp(prefix=f"{len(self._programs)}-", suffix=".log", dir=self._log_folder)
+        os.close(descriptor)
+        program = Program(_arguments(command), self._environment(env or {}), Path(log), self._root / cwd, ready)
+        self._cleanup.callback(program.kill)
+        self._programs.append(program)
+        program._wait_until_ready(timeout_s)
+        return program
+
+    def start(self, server: Server) -> Server:
+        """Start a server such as `Kafka()`, and return it once it is ready. `LAB_*_URL` variables are ignored."""
+        if not isinstance(server, Service):
+            raise LearnerError(
+                f"{server!r} is not a server.",
+                do="pass an instance, as in start(Kafka()); use run() for a command, and proxy() for a proxy",
+            )
+        if server not in running_services():  # A running server belongs to the fixture that started it.
+            self._cleanup.callback(server.stop)
+        return server.start(external=False)
+
+    def proxy(self, target: object) -> Proxy:
+        """Start a `Proxy` to a URL or a server, and return it. Its faults affect the clients that use its `url`."""
+        return self._cleanup.enter_context(Proxy(target))
+
+    def free_port(self) -> int:
+        """Return a free TCP port, which no concurrent test receives, even while your program is down."""
+        reserved = ports.draw(1)
+        self._cleanup.callback(ports.give_back, reserved)
+        return reserved[0]
+
+    def wait_until(self, condition: Callable[[], Value], timeout_s: float = TIMEOUT_S) -> Value:
+        """Call `condition` until it returns a truthy value, and return that value.
+
+        An `OSError`, such as a refused connection, counts as a falsy value. Other exceptions end the wait.
+
+        Raises:
+            AssertionError: The condition did not hold within `timeout_s`.
+        """
+        deadline = time.monotonic() + timeout_s
+        while True:
+            try:
+                if value := condition():
+                    return value
+                outcome = f"returned {value!r}"
+            except OSError as error:
+                outcome = f"raised {error!r}"
+            if time.monotonic() > deadline:
+                raise AssertionError(f"The condition did not hold within {timeout_s:g} s. Its last call {outcome}.")
+            time.sleep(POLL_INTERVAL_S)
+
+    def _environment(self, changes: Mapping[str, object]) -> dict[str, str]:
+        variables: dict[str, object] = {**os.environ, "PYTHONUNBUFFERED": "1"}
+        if sys.prefix != sys.base_prefix:  # `.venv/bin/pytest` does not activate its environment.
+            variables["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), *os.get_exec_path()])
+        if self._python_path:
+            folders = [*map(str, self._python_path), os.environ.get("PYTHONPATH")]
+            variables["PYTHONPATH"] = os.pathsep.join(filter(None, folders))
+        variables.update(changes)
+        return {name: str(value) for name, value in variables.items() if value is not None}
+
+    def _save_logs(self, server: Service) -> None:
+        self._stopped_servers |= _logs_of(server)
+
+    # ---- Methods that the plugin calls
+
+    def _logs(self) -> Sections:
+        sections: Sections = {}
+        for program in self._programs:
+            status = program.process.poll()
+            state = "running" if status is None else f"exit status {status}"
+            text = f"{program.logs(PROGRAM_LOG_LINES) or '(no output)'}\n(complete log: {program.log})"
+            sections[program] = (f"Captured log of {program} ({state})", text)
+        for server in running_services():
+            sections |= _logs_of(server)
+        return sections | self._stopped_servers
+
+    def _forget_stopped_servers(self) -> None:
+        self._stopped_servers.clear()
+
+    def _close(self) -> None:
+        self._cleanup.close()
+
+
+def _arguments(command: Sequence[object]) -> list[str]:
+    if len(command) == 1 and isinstance(command[0], (list, tuple)):
+        command = command[0]
+    words = [str(word) for word in command]
+    if not words:
+        raise LearnerError("The command is empty.", do='name a program, as in run("src/service.py")')
+    if words[0] in ("python", "python3"):
+        return [sys.executable, *words[1:]]
+    if words[0] == "-m" or words[0].endswith(".py"):
+        return [sys.executable, *words]
+    return words
+
+
+def _logs_of(server: Service) -> Sections:
+    return {
+        node: (f"Captured log of {node!r}", node.logs(SERVER_LOG_LINES) or "(no output)")
+        for node in server._everybody()
+    }

@@ -1,0 +1,174 @@
+"""Provide `Program`, a command under test: wait for its output or its port, and inject process faults."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import shlex
+import time
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import TypeVar
+
+import psutil
+
+from labsupport.compat.old_names import old_name
+from labsupport.errors import LearnerError
+from labsupport.processes import platforms
+from labsupport.processes.tree import ProcessTree
+from labsupport.services.network import ports
+
+__tracebackhide__ = True  # pytest then reports a failure at the test's own line.
+
+Value = TypeVar("Value")
+
+TIMEOUT_S = 120  # This only ends a test that hangs, so it is generous enough for a busy machine.
+POLL_INTERVAL_S = 0.05
+
+
+class Program:
+    """A command that `FaultLab.run` has started. A fault affects all of its processes, including workers and daemons.
+
+    A method that waits raises `AssertionError` after `timeout_s`, or as soon as the program has exited too early.
+
+    Attributes:
+        log: The file with the standard output and standard error of all runs.
+        process: The first process, with `pid`, `poll()`, `wait()` and `send_signal()` as in `subprocess.Popen`.
+    """
+
+    def __init__(
+        self,
+        command: Sequence[str],
+        environment: Mapping[str, str],
+        log: Path,
+        cwd: Path | None = None,
+        ready: int | str | None = None,
+    ) -> None:
+        self.log = log
+        self._command = command
+        self._environment = environment
+        self._cwd = (cwd or log.parent).absolute()
+        self._ready = ready
+        self._launch()
+
+    def __repr__(self) -> str:
+        return f"`{shlex.join([Path(self._command[0]).name, *self._command[1:]])}`"
+
+    @property
+    def pids(self) -> list[int]:
+        """The IDs of all of the program's processes. The list is empty once they have exited."""
+        return [member.pid for member in self.process.members()]
+
+    def logs(self, lines: int = 20) -> str:
+        """Return the last lines of the output, including that of earlier runs."""
+        try:
+            with self.log.open(encoding="utf-8", errors="replace") as file:
+                return "".join(deque(file, lines)).rstrip("\n")
+        except OSError as error:
+            return f"(the log cannot be read: {error})"
+
+    def expect(self, pattern: str, timeout_s: float = TIMEOUT_S) -> re.Match[str]:
+        """Wait for output that matches a regular expression, and return the match.
+
+        Only the output after the previous match and after the last restart counts.
+        """
+
+        def search() -> re.Match[str] | None:
+            with self.log.open(encoding="utf-8", errors="replace") as file:
+                file.seek(self._run_offset)
+                return re.compile(pattern).search(file.read(), self.position)
+
+        match = self._until(search, f"print {pattern!r}", timeout_s)
+        self.position: int = match.end()
+        return match
+
+    def wait_for_port(self, port: int, timeout_s: float = TIMEOUT_S) -> None:
+        """Wait until the program listens on a TCP port. Another program on that port does not count."""
+        self._until(lambda: self._listens_on(int(port)), f"listen on port {port}", timeout_s)
+
+    def wait(self, timeout_s: float = TIMEOUT_S) -> int:
+        """Wait until all processes have exited, and return the first one's status, which is -N after signal N."""
+        self._until(self.process.has_ended, "exit", timeout_s, must_run=False)
+        return self.process.wait()
+
+    def kill(self) -> None:
+        """Crash the program with SIGKILL, and wait until all processes have exited."""
+        self.process.kill()
+
+    def terminate(self, timeout_s: float = TIMEOUT_S) -> int:
+        """Send SIGTERM to all processes, even if they are paused, and return the result of `wait`."""
+        self.process.terminate()
+        return self.wait(timeout_s)
+
+    @old_name(use="terminate")
+    def stop(self) -> int:
+        """Send SIGTERM, and return the exit status."""
+        return self.terminate()
+
+    def pause(self) -> None:
+        """Suspend the program with SIGSTOP. Its connections stay open, but it does not respond."""
+        if not self.pids:
+            raise self._failure(f"cannot be paused, because it exited with status {self.process.wait()}")
+        self.process.pause()
+
+    def resume(self) -> None:
+        """Continue a paused program with SIGCONT."""
+        self.process.resume()
+
+    def restart(self, timeout_s: float = TIMEOUT_S) -> None:
+        """Kill the program if it is running, run the same command again, and wait for its `ready` condition."""
+        self.kill()
+        with self.log.open("a") as file:
+            file.write(f"\n--- restarted after exit status {self.process.poll()} ---\n")
+        self._launch()
+        self._wait_until_ready(timeout_s)
+
+    def _launch(self) -> None:
+        with self.log.open("ab") as file:
+            self._run_offset = file.tell()
+            self.position = 0
+            try:
+                self.process = ProcessTree(self._command, cwd=self._cwd, env=self._environment, output=file)
+            except OSError as error:
+                raise LearnerError(
+                    f"{self} could not be started in {self._cwd}.",
+                    cause=str(error),
+                    do="check that the folder exists and the program is installed, and pass each word of the command "
+                    'as a separate argument, as in run("gunicorn", "shop:app")',
+                ) from None
+
+    def _wait_until_ready(self, timeout_s: float) -> None:
+        if isinstance(self._ready, int):
+            self.wait_for_port(self._ready, timeout_s)
+        elif self._ready is not None:
+            self.expect(self._ready, timeout_s)
+            self.position = 0  # The test may want to read the same line, for example for a port number.
+
+    def _listens_on(self, port: int) -> bool:
+        for member in self.process.members():
+            try:
+                with contextlib.suppress(psutil.NoSuchProcess):
+                    sockets = member.net_connections("tcp")
+                    if any(each.status == psutil.CONN_LISTEN and each.laddr.port == port for each in sockets):
+                        return True
+            except psutil.AccessDenied:  # A process that has changed its user hides its sockets.
+                if platforms.thread_states(member.pid) & platforms.SLEEPING and not ports.is_free(port):
+                    return True
+        return False
+
+    def _until(self, find: Callable[[], Value | None], action: str, timeout_s: float, must_run: bool = True) -> Value:
+        deadline = time.monotonic() + timeout_s
+        while True:
+            # The first process of a daemon exits with status 0 while the others continue.
+            has_exited = self.process.has_ended() or bool(self.process.poll())
+            if found := find():
+                return found
+            if must_run and has_exited:
+                raise self._failure(f"exited with status {self.process.poll()} and did not {action}")
+            if time.monotonic() > deadline:
+                raise self._failure(f"did not {action} within {timeout_s:g} s")
+            time.sleep(POLL_INTERVAL_S)
+
+    def _failure(self, problem: str) -> AssertionError:
+        return AssertionError(f"{self} {problem}. Its log ends with:\n{self.logs() or '(no output)'}")

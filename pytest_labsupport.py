@@ -1,0 +1,53 @@
+"""Provide the pytest fixtures `fault_lab` and `session_fault_lab`, which docs/your-service.md describes.
+
+pytest loads this module in every project that has the course installed. It lies outside the package because importing
+`labsupport` sets environment variables, which must not happen before a test requests a fixture.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from labsupport.testing.fault_lab import FaultLab
+
+_LAB: pytest.StashKey[FaultLab] = pytest.StashKey()
+
+
+@pytest.fixture
+def fault_lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[FaultLab]:
+    """Start programs, servers and proxies that end with the test. A failing test shows their logs."""
+    yield from _open_lab(request, tmp_path_factory)
+
+
+@pytest.fixture(scope="session")
+def session_fault_lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[FaultLab]:
+    """Start programs, servers and proxies that several tests share, and that end after the last test."""
+    yield from _open_lab(request, tmp_path_factory)
+
+
+def _open_lab(request: pytest.FixtureRequest, folders: pytest.TempPathFactory) -> Iterator[FaultLab]:
+    from labsupport.testing.fault_lab import FaultLab
+
+    lab = FaultLab(request.config.rootpath, folders.mktemp("logs"), request.config.getini("pythonpath"))
+    request.node.stash[_LAB] = lab
+    yield lab
+    lab._close()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the logs to the report of a failed set-up, test or teardown that used one of the fixtures."""
+    report = yield
+    labs = [node.stash[_LAB] for node in (item, item.session) if _LAB in node.stash]
+    if report.failed and (_LAB in item.stash or "session_fault_lab" in getattr(item, "fixturenames", ())):
+        # Both labs observe every server, so each log is keyed by its source.
+        sections = {source: section for lab in labs for source, section in lab._logs().items()}
+        report.sections.extend(sections.values())
+    if report.when == "teardown":
+        for lab in labs:
+            lab._forget_stopped_servers()
+    return report
