@@ -386,7 +386,9 @@ def test_the_engineers_guide_runs_as_printed_and_detects_a_lost_write(fresh, dis
     (project / "tests/test_shop.py").write_text(test)
 
     def run(command, status=0):
-        return fresh.run(*shlex.split(command), cwd=project, status=status, PATH=os.environ["PATH"], PIP_COMPILE="0")
+        # Without XDG_RUNTIME_DIR, a killed gunicorn would leave its control socket in the home directory.
+        variables = {"PATH": os.environ["PATH"], "PIP_COMPILE": "0", "XDG_RUNTIME_DIR": str(dist.parent)}
+        return fresh.run(*shlex.split(command), cwd=project, status=status, **variables)
 
     run(install_command.replace("SOURCE", shlex.quote(str(*dist.glob("*.whl")))))
     assert "1 passed" in run(test_command)

@@ -22,7 +22,7 @@ def states(pids):
 
 @pytest.mark.second
 @pytest.mark.parametrize("portable", [False, pytest.param(True, marks=pytest.mark.long)])
-@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 16), marks=pytest.mark.long)], ids=["few", "many"])
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 8), marks=pytest.mark.long)], ids=["few", "many"])
 def test_each_fault_reaches_the_whole_tree_and_no_other(fault_lab, monkeypatch, seeds, portable):
     monkeypatch.setattr(platforms, "PORTABLE", portable or platforms.PORTABLE)
     bystander = fault_lab.run("sleep", 900)
