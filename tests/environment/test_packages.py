@@ -439,6 +439,8 @@ def test_the_lower_bound_of_an_extra_is_its_locked_version_with_which_the_tests_
     locked = {entry[:2] for entry in requirements.read_lock(requirements.FULL_LOCK)}
     for extra in requirements.extras().values():
         for wanted in map(Requirement, extra):
+            if wanted.name == "redis":  # Celery only narrows the range of this base dependency.
+                continue
             assert any((wanted.name, bound.version) in locked for bound in wanted.specifier), wanted
 
 
