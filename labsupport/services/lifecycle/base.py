@@ -43,6 +43,7 @@ from labsupport.services.lifecycle.polling import poll_until
 from labsupport.services.lifecycle.registry import Registry
 from labsupport.services.lifecycle.registry import start_all as start_all
 from labsupport.services.network import ports
+from labsupport.services.network.discovery.systems import service_sources
 from labsupport.services.probes import NotYet, connect, patient
 
 Value = TypeVar("Value")
@@ -53,6 +54,7 @@ ATTEMPTS = 5  # A service tries to start at most this many times. It retries onl
 
 _registry: Registry[Service] = Registry()
 atexit.register(_registry.stop_all)
+service_sources.append(_registry.running)
 
 
 def running_services() -> list[Service]:

@@ -6,9 +6,10 @@
         proxy.blackhole()               # Hold all data, and keep the connections open.
         proxy.heal()                    # Remove the faults, and deliver the held data.
 
-The proxy does not parse the application protocol, so it works with any client and server. It injects only faults that a
-program could observe on a real network (https://www.rfc-editor.org/rfc/rfc9293, sections 3.5 and 3.10.7). In
-particular, it never drops bytes from the middle of a stream.
+The proxy works with any protocol over TCP. It changes no data, except the server addresses that would lead a client
+around it (see `discovery`). It injects only faults that a program could observe on a real network
+(https://www.rfc-editor.org/rfc/rfc9293, sections 3.5 and 3.10.7). In particular, it never drops bytes from the middle
+of a stream.
 """
 
 from __future__ import annotations
@@ -16,13 +17,20 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import random
-from collections import Counter
+import re
+import sys
+import warnings
+from collections import Counter, deque
 from collections.abc import Callable, Coroutine
-from typing import Any
-from urllib.parse import urlsplit
+from typing import Any, NamedTuple
+from urllib.parse import parse_qs, urlsplit
 
 from labsupport.compat.old_names import old_name
 from labsupport.errors import LearnerError
+from labsupport.services.network.discovery import Address, Filter, systems
+from labsupport.services.network.discovery.kafka import KafkaFilter
+from labsupport.services.network.discovery.nats import NatsFilter
+from labsupport.services.network.discovery.redis import RedisFilter
 from labsupport.services.network.relay import HOST, Relay, Stream, TcpLink
 from labsupport.services.probes import host_and_port
 
@@ -70,8 +78,9 @@ class Rule:
 class _Stream(Stream):
     """One direction of a proxied connection. It applies the proxy's current `Rule`, which can change at any time."""
 
-    def __init__(self, proxy: Proxy, toward: str) -> None:
+    def __init__(self, proxy: Proxy, toward: str, filters: list[Filter]) -> None:
         self.proxy, self.toward = proxy, toward
+        self._filters = filters
         # Each queued chunk is stored with its arrival time.
         self._under_way = asyncio.Queue[tuple[float, bytes]](MAX_QUEUED_CHUNKS)
         self._line_free_at = 0.0
@@ -104,7 +113,27 @@ class _Stream(Stream):
         data = b"the first piece is still to come"
         while data:
             data = await self.source.read(CHUNK_BYTES)
-            await self._under_way.put((self.proxy.loop.time(), data))
+            came = self.proxy.loop.time()
+            try:
+                ready = self._filtered(data)
+            except OSError:  # No port could be opened for an advertised server, so the client must not learn of it.
+                self.link.reset()
+                return
+            for start in range(0, len(ready), CHUNK_BYTES):
+                await self._under_way.put((came, ready[start : start + CHUNK_BYTES]))
+        await self._under_way.put((came, b""))
+
+    def _filtered(self, data: bytes) -> bytes:
+        """Pass a chunk through the filters, and return the data to forward. An empty chunk ends the stream."""
+        has_ended = not data
+        for each in self._filters:
+            if self.toward == SERVER:
+                each.from_client(data)
+                continue
+            data = each.from_server(data)
+            if has_ended:
+                data += each.release()
+        return data
 
     async def _due(self, came: float, deviation: float) -> None:
         """Wait until the simulated faults allow a chunk of data to be forwarded.
@@ -142,21 +171,53 @@ class _Stream(Stream):
         return self.proxy.rules[self.toward]
 
 
+class _Target(NamedTuple):
+    """A server's URL, divided into its address and the text before and after that."""
+
+    scheme: str
+    prefix: str
+    address: Address
+    suffix: str
+
+
+def _parse_target(url: str) -> _Target:
+    """Parse a URL or "host:port". Raise `ValueError` unless it names exactly one server."""
+    absolute = url if "://" in url else f"//{url}"
+    parts = urlsplit(absolute)
+    host, port = host_and_port(absolute, DEFAULT_PORTS.get(parts.scheme, 0))
+    login, at_sign, _ = parts.netloc.rpartition("@")
+    start = url.index("://") + len("://") if "://" in url else 0
+    suffix = url[start + len(parts.netloc) :]
+    # A second address would remain in the proxy's URL. In PostgreSQL's URLs, parameters can override the address.
+    is_overridden = parts.scheme.startswith("postgres") and parse_qs(parts.query).keys() & {"host", "hostaddr", "port"}
+    if "," in host or re.search(r"[,;\s][\w+]+://", suffix) or is_overridden:
+        raise ValueError("the URL contains a second address")
+    return _Target(parts.scheme, url[:start] + login + at_sign, (host, port), suffix)
+
+
 _spawned: set[asyncio.Task] = set()  # An event loop keeps only weak references to its tasks.
 
 
 class Proxy(Relay):
-    """A TCP proxy that injects network faults between clients and one server.
+    """A TCP proxy that injects network faults between clients and a service.
 
     Each fault applies to all connections until it is changed. The operating system always accepts a new connection, but
     while traffic is blocked, the proxy does not connect it to the server.
 
+    Kafka and NATS advertise their nodes' addresses to clients. The proxy replaces these with ports of its own, so its
+    faults affect its clients' connections to the whole cluster. For Kafka's ``bootstrap.servers``, use the `url` of
+    ``Proxy(kafka.bootstrap_servers)``.
+
+    The clients of Redis Cluster, a Redis sentinel, a Cassandra ring, Spark and running Celery workers can bypass a
+    proxy. These targets cause a `RuntimeWarning` that names an alternative.
+
     Args:
-        target: The server's URL, including any credentials, or an object with such a `url`.
+        target: The server's URL, including any credentials, or an object with such a `url`, or "host:port". For several
+            nodes, pass "host:port,host:port".
 
     Attributes:
         url: The target's URL with the proxy's address in place of the server's.
-        port: The proxy's port on 127.0.0.1.
+        port: The proxy's port on 127.0.0.1, for the first node in `target`.
         bytes: The number of bytes forwarded to the "server" and to the "client".
 
     Raises:
@@ -175,14 +236,21 @@ class Proxy(Relay):
 
     def __init__(self, target: str | object) -> None:
         url = str(getattr(target, "url", target))
-        address = url if "://" in url else f"//{url}"
         try:
-            host, port = host_and_port(address, DEFAULT_PORTS.get(urlsplit(address).scheme, 0))
+            servers = [_parse_target(each.strip()) for each in ([url] if "://" in url else url.split(","))]
         except ValueError:
             raise LearnerError(
-                f"A proxy forwards to a single node, but {target!r} is not the address of one.",
-                do='pass a URL, such as nodes[0].url or "redis://127.0.0.1:6379", and use one proxy per node',
+                f"{target!r} is neither the URL of a single node nor a string of hosts with ports.",
+                do='pass a URL, such as nodes[0].url or "redis://127.0.0.1:6379", or "host:port,host:port"',
             ) from None
+        self._bypasses: set[str] = set()  # These are the known reasons why a client can bypass the proxy.
+        self._unreported: deque[str] = deque()
+        self._is_kafka = False
+        for server in servers:
+            for system, warning in systems.identify(server.scheme, server.address).items():
+                self._is_kafka |= system == "Kafka"
+                self._note_bypass(warning)
+        self._warn()  # Warn before the thread starts, because a warnings filter may raise an exception.
         super().__init__()
         self.rules = {SERVER: Rule(), CLIENT: Rule()}
         # This maps each half-open connection to the simulated state of its remote end. The state is "gone" until `heal`
@@ -192,8 +260,17 @@ class Proxy(Relay):
         self.counted: Counter[_Stream] = Counter()
         self.bytes = {SERVER: 0, CLIENT: 0}
         self.random = random.Random("jitter")  # A fixed seed gives every run the same sequence of delays.
-        self.port = self.listen(host, port, lambda: (_Stream(self, SERVER), _Stream(self, CLIENT)))
-        self.url = url.replace(urlsplit(address).netloc.rpartition("@")[2], f"{HOST}:{self.port}")
+        self._routes: dict[Address, Address] = {}  # This maps each server's address to the proxy's address for it.
+        ports = [self.call(self._reroute, server.address)[1] for server in servers]
+        self.port: int = ports[0]
+        self.url = ",".join(
+            f"{server.prefix}{HOST}:{port}{server.suffix}" for server, port in zip(servers, ports, strict=True)
+        )
+
+    def close(self) -> None:
+        """Close the proxy's ports and connections."""
+        super().close()
+        self._warn()
 
     @property
     def connections(self) -> int:
@@ -310,6 +387,39 @@ class Proxy(Relay):
 
     # ---- Internals
 
+    def _reroute(self, server: Address) -> Address:
+        """Return the proxy's address for a server, and start listening there at the first call."""
+        if server in self._routes.values():  # The server is configured to advertise this proxy.
+            return server
+        if server not in self._routes:
+            self._routes[server] = HOST, self.listen(*server, self._new_streams)
+        return self._routes[server]
+
+    def _new_streams(self) -> tuple[Stream, Stream]:
+        filters = [
+            KafkaFilter(self._reroute, self._note_bypass, expected=self._is_kafka),
+            NatsFilter(self._reroute, self._note_bypass),
+            RedisFilter(self._reroute, self._note_bypass),
+        ]
+        return _Stream(self, SERVER, filters), _Stream(self, CLIENT, filters)
+
+    def _note_bypass(self, reason: str) -> None:
+        """Queue a warning for the next fault or `close`. In the proxy's own thread, it could not fail a test."""
+        if reason and reason not in self._bypasses:
+            self._bypasses.add(reason)
+            self._unreported.append(reason)
+
+    def _warn(self) -> None:
+        """Issue the queued warnings, and attribute them to the code that called the proxy."""
+        level = 1
+        frame = sys._getframe()
+        while frame.f_back and frame.f_globals.get("__package__") == __package__:
+            frame = frame.f_back
+            level += 1
+        while self._unreported:
+            message = f"Clients can bypass this proxy and its faults: {self._unreported.popleft()}"
+            warnings.warn(message, RuntimeWarning, stacklevel=level)
+
     def _change(self, toward: str | None, also: Callable[[], None] = lambda: None, **what: Any) -> None:
         if toward not in (None, SERVER, CLIENT):
             raise LearnerError(
@@ -327,6 +437,7 @@ class Proxy(Relay):
         if self.closed:
             raise LearnerError("This proxy has been closed.", do="use it inside `with Proxy(...) as proxy:`")
         self.call(act)
+        self._warn()
 
     @old_name(use="loop.create_task")
     def spawn(self, work: Coroutine) -> None:

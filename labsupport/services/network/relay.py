@@ -32,6 +32,7 @@ import asyncio
 import contextlib
 import socket
 import struct
+import threading
 from collections.abc import Callable
 from typing import Any, TypeVar
 
@@ -208,7 +209,15 @@ class Relay(LoopThread):
                     link = TcpLink(self, *streams())
                     link.task = self.loop.create_task(self._relay(link, near, host, port))
 
-        self.call(lambda: self._listening.append(self.loop.create_task(serve())))
+        def start_serving() -> None:
+            task = self.loop.create_task(serve())
+            task.add_done_callback(lambda _: listener.close())  # The task may be cancelled before it starts.
+            self._listening.append(task)
+
+        if threading.current_thread() is self._thread:
+            start_serving()
+        else:
+            self.call(start_serving)
         return listener.getsockname()[1]
 
     def call(self, act: Callable, *args: Any) -> Any:
