@@ -205,8 +205,8 @@ class Proxy(Relay):
     while traffic is blocked, the proxy does not connect it to the server.
 
     Kafka and NATS advertise their nodes' addresses to clients. The proxy replaces these with ports of its own, so its
-    faults affect its clients' connections to the whole cluster. For Kafka's ``bootstrap.servers``, use the `url` of
-    ``Proxy(kafka.bootstrap_servers)``.
+    faults affect its clients' connections to the whole cluster. Give such a client one proxy, not one per node. For
+    Kafka's ``bootstrap.servers``, use the `url` of ``Proxy(kafka.bootstrap_servers)``.
 
     The clients of Redis Cluster, a Redis sentinel, a Cassandra ring, Spark and running Celery workers can bypass a
     proxy. These targets cause a `RuntimeWarning` that names an alternative.
