@@ -298,10 +298,7 @@ def test_invalid_arguments_raise_a_learner_error(echo, proxy):
         (lambda: Proxy("etcd"), "a single node"),
         (lambda: Proxy([echo.url]), "a single node"),
         (lambda: Proxy(f"127.0.0.1:{proxy.port},etcd"), "a single node"),
-        (lambda: Proxy(f"{echo.url},{proxy.url}"), "a single node"),
-        (lambda: Proxy(f"{echo.url};{proxy.url}"), "a single node"),
         (lambda: Proxy(f"postgresql://localhost,127.0.0.1:{proxy.port}/lab"), "a single node"),
-        (lambda: Proxy(f"postgresql://127.0.0.1:{proxy.port}/lab?port={proxy.port}"), "a single node"),
     ]:
         with pytest.raises(LearnerError, match=words):
             wrong()

@@ -16,7 +16,7 @@ import pytest
 from labsupport.services import Kafka
 from labsupport.services.network.discovery.kafka import KafkaFilter
 from labsupport.services.network.discovery.kafka_responses import LAYOUTS
-from labsupport.services.network.discovery.nats import GREETING, NatsFilter
+from labsupport.services.network.discovery.nats import GREETING, MAX_LINE_BYTES, NatsFilter
 from labsupport.services.network.discovery.redis import RedisFilter
 
 SIZES = {"bool": 1, "int8": 1, "int16": 2, "int32": 4, "int64": 8, "uuid": 16}
@@ -150,7 +150,7 @@ def test_only_the_addresses_change_in_every_version_of_a_response(definitions, n
     definition = definitions[f"{name}Response"]
     changed = 0
     for seed in range(25):
-        requests = request(18, 3, -1)
+        requests = sized(struct.pack(">hhih", 18, 3, -1, -1) + b"\0\4lab\0021\0")
         sent = expected = sized(b"\xff\xff\xff\xffversions")
         for version in versions(definition["validVersions"]):
             requests += request(0, 10, 1000 + version, acks=0) + request(definition["apiKey"], version, version)
@@ -234,6 +234,14 @@ def test_malformed_nats_data_is_forwarded_whole():
 # ---- Other protocols
 
 
+def test_an_endless_message_is_not_buffered():
+    warnings = []
+    assert KafkaFilter(reroute, warnings.append, expected=True).from_server(TLS_HELLO) == TLS_HELLO
+    line = b"MSG " + bytes(MAX_LINE_BYTES)
+    assert NatsFilter(reroute, warnings.append).from_server(info(unchanged) + line) == info(reroute) + line
+    assert len(warnings) == 2
+
+
 def test_a_redis_clients_query_for_addresses_is_noticed_in_any_chunks():
     for seed in range(50):
         warnings = set()
@@ -248,6 +256,7 @@ def test_other_protocols_are_neither_changed_nor_held_back():
     zookeeper = sized(bytes(45))
     thrift = sized(b"\x80\1\0\1\0\0\0\4find" + bytes(5))
     openings = [b"", postgresql, zookeeper, thrift, TLS_HELLO, b"AMQP\0\0\t\1", b"*1\r\n$4\r\nINFO\r\n", b"INFO {"]
+    openings += [sized(struct.pack(">hh", 18, version) + bytes(20)) for version in range(5)]  # 18 is ApiVersions.
     for opening in openings * 30:
         data = opening + rng.randbytes(rng.randrange(100))
         kafka = KafkaFilter(reroute, pytest.fail, expected=False)

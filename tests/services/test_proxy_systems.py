@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import random
 import socket
+import struct
 import warnings
 
 import nats
@@ -42,6 +43,51 @@ def test_each_of_several_hosts_gets_a_port_of_the_proxy():
                     proxy.reset()
                     with pytest.raises(ConnectionResetError):
                         client.recv(1)
+
+
+@pytest.mark.parametrize("url", ["redis://{0}/0;redis://{1}/1", "postgresql://{0}/lab?host=localhost"])
+def test_a_url_with_a_second_address_works_with_a_warning(url):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = f"127.0.0.1:{server.getsockname()[1]}"
+        with pytest.warns(RuntimeWarning, match="second address"), Proxy(url.format(address, address)) as proxy:
+            assert proxy.url == url.format(f"127.0.0.1:{proxy.port}", address)
+
+
+def test_only_the_first_connection_to_an_unknown_broker_needs_api_versions():
+    def request(api_key):
+        return struct.pack(">ihhih", 10, api_key, 0, api_key, -1)
+
+    def metadata(port):
+        return struct.pack(">iiiih9si", 27, 3, 1, 0, 9, b"127.0.0.1", port)
+
+    with socket.create_server(("127.0.0.1", 0)) as server, Proxy(f"127.0.0.1:{server.getsockname()[1]}") as proxy:
+        for requests in (request(18) + request(3), request(3)):
+            with socket.create_connection(("127.0.0.1", proxy.port), LIMIT_S) as client, client.makefile("rb") as reply:
+                client.sendall(requests)
+                with server.accept()[0] as connection:
+                    connection.recv(len(requests), socket.MSG_WAITALL)
+                    connection.sendall(metadata(server.getsockname()[1]))
+                assert reply.read() == metadata(proxy.port)
+
+
+@pytest.mark.second
+def test_a_proxy_per_node_causes_a_warning_but_a_proxy_per_client_does_not():
+    with (
+        Nats(nodes=3).start(external=False) as cluster,
+        Proxy(cluster.nodes[0]) as used,
+        Proxy(f"localhost:{cluster.nodes[0].port}") as of_another_client,
+        Proxy(cluster.nodes[1]) as of_another_node,
+    ):
+
+        async def connect():
+            client = await nats.connect(used.url, connect_timeout=LIMIT_S)
+            await client.flush(LIMIT_S)
+            await client.close()
+
+        asyncio.run(connect())
+        of_another_client.blackhole()
+        with pytest.warns(RuntimeWarning, match="different node"):
+            of_another_node.blackhole()
 
 
 def test_an_incomplete_kafka_response_arrives_before_the_end_of_the_stream():

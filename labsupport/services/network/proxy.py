@@ -54,6 +54,11 @@ DEFAULT_PORTS = {
     "redis": 6379,
     "zookeeper": 2181,
 }
+SECOND_ADDRESS = "the URL contains a second address, which stays unchanged. Pass a URL with one address."
+PROXY_PER_NODE = (
+    "another proxy targets a different node of this cluster, and a client that has both can reach every node through "
+    "either. Give each client one proxy, all with the same target. To make one node unreachable, call its .pause()."
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -178,23 +183,26 @@ class _Target(NamedTuple):
     prefix: str
     address: Address
     suffix: str
+    has_second_address: bool
 
 
 def _parse_target(url: str) -> _Target:
-    """Parse a URL or "host:port". Raise `ValueError` unless it names exactly one server."""
+    """Parse a URL or "host:port". Raise `ValueError` unless it starts with the address of one server."""
     absolute = url if "://" in url else f"//{url}"
     parts = urlsplit(absolute)
     host, port = host_and_port(absolute, DEFAULT_PORTS.get(parts.scheme, 0))
+    if "," in host:
+        raise ValueError("the URL contains several hosts")
     login, at_sign, _ = parts.netloc.rpartition("@")
     start = url.index("://") + len("://") if "://" in url else 0
     suffix = url[start + len(parts.netloc) :]
-    # A second address would remain in the proxy's URL. In PostgreSQL's URLs, parameters can override the address.
+    # Celery accepts a list of URLs for failover. In PostgreSQL's URLs, parameters can override the address.
     is_overridden = parts.scheme.startswith("postgres") and parse_qs(parts.query).keys() & {"host", "hostaddr", "port"}
-    if "," in host or re.search(r"[,;\s][\w+]+://", suffix) or is_overridden:
-        raise ValueError("the URL contains a second address")
-    return _Target(parts.scheme, url[:start] + login + at_sign, (host, port), suffix)
+    has_second_address = bool(is_overridden or re.search(r"[,;\s][\w+]+://", suffix))
+    return _Target(parts.scheme, url[:start] + login + at_sign, (host, port), suffix, has_second_address)
 
 
+_open_proxies: set[Proxy] = set()
 _spawned: set[asyncio.Task] = set()  # An event loop keeps only weak references to its tasks.
 
 
@@ -246,7 +254,10 @@ class Proxy(Relay):
         self._bypasses: set[str] = set()  # These are the known reasons why a client can bypass the proxy.
         self._unreported: deque[str] = deque()
         self._is_kafka = False
+        self._targets = {systems.canonical(*server.address) for server in servers}
         for server in servers:
+            if server.has_second_address:
+                self._note_bypass(SECOND_ADDRESS)
             for system, warning in systems.identify(server.scheme, server.address).items():
                 self._is_kafka |= system == "Kafka"
                 self._note_bypass(warning)
@@ -261,14 +272,16 @@ class Proxy(Relay):
         self.bytes = {SERVER: 0, CLIENT: 0}
         self.random = random.Random("jitter")  # A fixed seed gives every run the same sequence of delays.
         self._routes: dict[Address, Address] = {}  # This maps each server's address to the proxy's address for it.
-        ports = [self.call(self._reroute, server.address)[1] for server in servers]
+        ports = [self.call(self._route, server.address)[1] for server in servers]
         self.port: int = ports[0]
         self.url = ",".join(
             f"{server.prefix}{HOST}:{port}{server.suffix}" for server, port in zip(servers, ports, strict=True)
         )
+        _open_proxies.add(self)
 
     def close(self) -> None:
         """Close the proxy's ports and connections."""
+        _open_proxies.discard(self)
         super().close()
         self._warn()
 
@@ -387,7 +400,7 @@ class Proxy(Relay):
 
     # ---- Internals
 
-    def _reroute(self, server: Address) -> Address:
+    def _route(self, server: Address) -> Address:
         """Return the proxy's address for a server, and start listening there at the first call."""
         if server in self._routes.values():  # The server is configured to advertise this proxy.
             return server
@@ -395,9 +408,20 @@ class Proxy(Relay):
             self._routes[server] = HOST, self.listen(*server, self._new_streams)
         return self._routes[server]
 
+    def _reroute(self, advertised: Address) -> Address:
+        """Return the proxy's address for an advertised server, and notice if that leads around another node's proxy."""
+        for other in _open_proxies.copy():
+            if systems.canonical(*advertised) in other._targets and self._targets.isdisjoint(other._targets):
+                other._note_bypass(PROXY_PER_NODE)
+        return self._route(advertised)
+
+    def _reroute_broker(self, advertised: Address) -> Address:
+        self._is_kafka = True  # A client need not start its later connections with ApiVersions.
+        return self._reroute(advertised)
+
     def _new_streams(self) -> tuple[Stream, Stream]:
         filters = [
-            KafkaFilter(self._reroute, self._note_bypass, expected=self._is_kafka),
+            KafkaFilter(self._reroute_broker, self._note_bypass, expected=self._is_kafka),
             NatsFilter(self._reroute, self._note_bypass),
             RedisFilter(self._reroute, self._note_bypass),
         ]

@@ -16,8 +16,21 @@ API_VERSIONS = 18
 # A request starts with its size, API key, version, correlation ID and the length of its client ID.
 REQUEST_HEADER = struct.Struct(">IHHih")
 SIZE_BYTES = 4
-MAX_REQUEST_BYTES = 100 * 2**20  # This is the default of the broker's `socket.request.max.bytes`.
+MAX_MESSAGE_BYTES = 100 * 2**20  # This is the default of the broker's `socket.request.max.bytes`.
 REMEDY = "Call .pause() or .kill() on the brokers instead."
+
+
+def _check_api_versions(fields: Reader, version: int) -> None:
+    """Raise `ValueError` unless the rest of a request fits ApiVersions. Another protocol can have the same header."""
+    fields.string()  # ClientId
+    if version >= 3:
+        fields.flexible = True
+        fields.skip_tags()
+        is_valid = bool(fields.string() and fields.string())  # ClientSoftwareName, ClientSoftwareVersion
+    else:
+        is_valid = fields.offset == len(fields.data)
+    if not is_valid:
+        raise ValueError("the connection uses another protocol")
 
 
 class KafkaFilter(Filter):
@@ -42,13 +55,11 @@ class KafkaFilter(Filter):
             while request := self._next_request():
                 self._note(request)
         except ValueError:
-            self.active = False
-            if self._recognized:
-                self.warn(f"a Kafka connection is encrypted or malformed, so its addresses stay unchanged. {REMEDY}")
+            self._give_up()
 
     def from_server(self, data: bytes) -> bytes:
         if not self._recognized:
-            self.active = False  # A broker never sends first.
+            self._give_up()  # A broker never sends first.
         if not self.active:
             return self.release() + data
         self.held += data
@@ -56,7 +67,16 @@ class KafkaFilter(Filter):
         while len(self.held) >= (end := SIZE_BYTES + int.from_bytes(self.held[:SIZE_BYTES], "big")):
             response = self._rewritten(self.release(end)[SIZE_BYTES:])
             ready += [len(response).to_bytes(SIZE_BYTES, "big"), response]
+        if end > MAX_MESSAGE_BYTES:
+            self._give_up()
+            ready.append(self.release())
         return b"".join(ready)
+
+    def _give_up(self) -> None:
+        self.active = False
+        self._requests.clear()
+        if self._recognized:
+            self.warn(f"a Kafka message is encrypted, malformed or too large, so addresses stay unchanged. {REMEDY}")
 
     def _next_request(self) -> bytes:
         """Remove and return the first request if it is complete. Raise `ValueError` if it is not a Kafka request."""
@@ -64,13 +84,12 @@ class KafkaFilter(Filter):
             return b""
         size, api_key, version, _, client_id_length = REQUEST_HEADER.unpack_from(self._requests)
         end = SIZE_BYTES + size
-        if version > 255 or not REQUEST_HEADER.size + max(client_id_length, 0) <= end <= MAX_REQUEST_BYTES:
+        if version > 255 or not REQUEST_HEADER.size + max(client_id_length, 0) <= end <= MAX_MESSAGE_BYTES:
             raise ValueError("the header is invalid")
         if not self._recognized and api_key != API_VERSIONS:
             raise ValueError("the connection uses another protocol")
         if len(self._requests) < end:
             return b""
-        self._recognized = True
         request = bytes(self._requests[SIZE_BYTES:end])
         del self._requests[:end]
         return request
@@ -81,6 +100,9 @@ class KafkaFilter(Filter):
         api_key = fields.integer(2)
         version = fields.integer(2)
         correlation_id = fields.take(4)
+        if not self._recognized:
+            _check_api_versions(fields, version)
+            self._recognized = True
         layout = LAYOUTS.get(api_key)
         if layout is None or version < layout.first:
             return

@@ -13,6 +13,7 @@ from labsupport.services.probes import host_and_port
 
 GREETING = b'INFO {"server_id":'
 FIRST_LETTERS = b"IMHP+-"  # A server sends INFO, MSG, HMSG, PING, PONG, +OK and -ERR.
+MAX_LINE_BYTES = 2**20
 
 
 class NatsFilter(Filter):
@@ -56,6 +57,8 @@ class NatsFilter(Filter):
             raise ValueError("this is not a NATS message")
         end = self.held.find(b"\n") + 1
         if not end:
+            if len(self.held) > MAX_LINE_BYTES:
+                raise ValueError("the line is too long")
             return b""
         line = self._line_start + self.held[:end]
         if line.startswith((b"MSG", b"HMSG")):

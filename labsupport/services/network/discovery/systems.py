@@ -48,7 +48,7 @@ SYSTEMS = {
     # These clients can bypass the proxy.
     "Cassandra": Discovery(
         "a Cassandra driver connects directly to the other nodes of a ring. "
-        "Connect with open_session(proxy.url), which queries only this node, or call .pause() on the nodes instead.",
+        "The faults do affect every query of open_session(proxy.url). For other sessions, call .pause() on the nodes.",
         applies=lambda service, node: len(service._nodes) > 1,
     ),
     "CeleryWorkers": Discovery(
@@ -86,9 +86,10 @@ def _nodes_at(address: Address) -> Iterator[tuple[Any, Any]]:
         for service in source():
             for node in service._everybody():
                 with contextlib.suppress(ValueError):  # A Celery worker's URL is its broker's, which may lack a port.
-                    if _canonical(*host_and_port(node.url, service.default_port)) == _canonical(*address):
+                    if canonical(*host_and_port(node.url, service.default_port)) == canonical(*address):
                         yield service, node
 
 
-def _canonical(host: str, port: int) -> Address:
+def canonical(host: str, port: int) -> Address:
+    """Return an address in a form that is suitable for comparisons."""
     return "127.0.0.1" if host == "localhost" else host, port
