@@ -4,17 +4,19 @@
     curl -X PUT -d https://raft.github.io/ http://127.0.0.1:8080/raft
     curl -i http://127.0.0.1:8080/raft
 
-LAB_REDIS_URL holds the address of Redis. Start several instances on different ports: they share all their state.
+LAB_REDIS_URL holds the addresses of the primary and its replicas, separated by commas. Start several instances on
+different ports: they share all their state.
 
 Limits: links survive a crash of Redis only with `appendonly yes`, and a power failure only with `appendfsync always`.
-The program uses one server; `redis.Sentinel` would follow a failover, which can lose the latest links. Replace
-http.server with a web framework before you expose the service.
+A failover can lose the latest links, and the program trusts the first server that accepts writes; `redis.Sentinel`
+would find the elected one. Replace http.server with a web framework before you expose the service.
 """
 
 import argparse
 import os
 import re
 import signal
+import sys
 import threading
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -25,9 +27,39 @@ TIMEOUT_S = 2
 MAX_URL_BYTES = 2000
 
 
+def is_temporary(error: Exception) -> bool:
+    if isinstance(error, redis.AuthenticationError) or "CERTIFICATE_VERIFY_FAILED" in str(error):
+        return False  # redis-py counts these as connection errors.
+    if isinstance(error, (redis.ConnectionError, redis.TimeoutError, redis.ReadOnlyError, redis.OutOfMemoryError)):
+        return True
+    return bool(re.match("BUSY|MISCONF|NOREPLICAS|Link with MASTER", str(error)))
+
+
 class Links(BaseHTTPRequestHandler):
-    store: redis.Redis  # Threads can share this client, because each command borrows a connection from its pool.
+    servers: list[redis.Redis]  # Threads can share a client, because each command borrows a connection from its pool.
+    store: redis.Redis
+    failure: str | None = None
     timeout = 5  # An idle client must not hold up the shutdown.
+
+    @classmethod
+    def find_primary(cls) -> None:
+        """Switch to the first server that accepts writes. Record a permanent error, which stops the service."""
+        for server in cls.servers:
+            # An open connection stays with a demoted primary, even if the address now leads to its successor.
+            server.connection_pool.disconnect(inuse_connections=False)
+            try:
+                server.set(
+                    "link:/ probe", "", xx=True, get=True
+                )  # This stores nothing, because the key does not exist.
+                cls.store = server
+                return
+            except (redis.RedisError, TypeError, ValueError) as error:
+                if not is_temporary(error):
+                    cls.failure = f"Cannot use the server in LAB_REDIS_URL: {error}"
+
+    @property
+    def key(self) -> str:
+        return "link:" + self.path.partition("?")[0]
 
     def do_PUT(self) -> None:
         length = self.headers.get("Content-Length", "")
@@ -38,23 +70,30 @@ class Links(BaseHTTPRequestHandler):
             return self.reply(HTTPStatus.BAD_REQUEST, "Send an http or https URL without spaces.")
         try:
             # One atomic command claims the name, or returns the URL that has claimed it before.
-            existing = self.store.set(f"link:{self.path}", url, nx=True, get=True)
+            existing = self.store.set(self.key, url, nx=True, get=True)
         except redis.RedisError as error:
-            self.log_error("%s", error)
-            return self.reply(HTTPStatus.SERVICE_UNAVAILABLE, "The link may or may not be stored. Please retry.")
+            return self.fail(error, "The link may or may not be stored. Please retry.")
         if existing in (None, url):  # A retry finds the URL of its own first attempt.
             return self.reply(HTTPStatus.OK, "Stored.")
         return self.reply(HTTPStatus.CONFLICT, "This name is taken. Choose another one.")
 
     def do_GET(self) -> None:
         try:
-            url = self.store.get(f"link:{self.path}")
+            url = self.store.get(f"link:{self.path}") or self.store.get(self.key)  # Older keys can include a query.
         except redis.RedisError as error:
-            self.log_error("%s", error)
-            return self.reply(HTTPStatus.SERVICE_UNAVAILABLE, "The store is unavailable. Please retry.")
+            return self.fail(error, "The store is unavailable. Please retry.")
         if url is None:
             return self.reply(HTTPStatus.NOT_FOUND, "There is no such link.")
         return self.reply(HTTPStatus.FOUND, url.decode())
+
+    do_HEAD = do_GET
+
+    def fail(self, error: redis.RedisError, advice: str) -> None:
+        self.log_error("%s", error)
+        self.find_primary()
+        if is_temporary(error):
+            return self.reply(HTTPStatus.SERVICE_UNAVAILABLE, advice)
+        return self.reply(HTTPStatus.INTERNAL_SERVER_ERROR, "The store refused the request. The log has the cause.")
 
     def reply(self, status: HTTPStatus, text: str) -> None:
         self.send_response(status)
@@ -62,7 +101,8 @@ class Links(BaseHTTPRequestHandler):
         if status == HTTPStatus.FOUND:
             self.send_header("Location", text)
         self.end_headers()
-        self.wfile.write(f"{text}\n".encode())
+        if self.command != "HEAD":
+            self.wfile.write(f"{text}\n".encode())
 
 
 def main() -> None:
@@ -71,9 +111,15 @@ def main() -> None:
     args = parser.parse_args()
     if not os.environ.get("LAB_REDIS_URL"):
         parser.error("LAB_REDIS_URL is not set. Run `labsupport up redis`, and copy the line that it prints.")
-    primary_url = os.environ["LAB_REDIS_URL"].split(",")[0]
-    # The client discards a connection after an error or a timeout, and the next command opens a new one.
-    Links.store = redis.Redis.from_url(primary_url, socket_timeout=TIMEOUT_S, socket_connect_timeout=TIMEOUT_S)
+    timeouts = {"socket_timeout": TIMEOUT_S, "socket_connect_timeout": TIMEOUT_S}
+    try:
+        Links.servers = [redis.from_url(url.strip(), **timeouts) for url in os.environ["LAB_REDIS_URL"].split(",")]
+    except ValueError as error:
+        parser.error(f"LAB_REDIS_URL is malformed: {error}")
+    Links.store = Links.servers[0]
+    Links.find_primary()
+    if Links.failure:
+        sys.exit(Links.failure)
 
     stopping = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -86,8 +132,9 @@ def main() -> None:
         server.daemon_threads = False  # Closing the server then waits for the requests in flight.
         server.timeout = 0.2
         print(f"listening on port {server.server_port}", flush=True)
-        while not stopping.is_set():
+        while not stopping.is_set() and not Links.failure:
             server.handle_request()
+    sys.exit(Links.failure)
 
 
 if __name__ == "__main__":

@@ -13,17 +13,28 @@ between two runs of `labsupport up`, so delete schedule.sqlite then.
 import argparse
 import contextlib
 import os
+import re
 import signal
 import sqlite3
+import sys
 import threading
 import time
 
+from kazoo import exceptions
 from kazoo.client import KazooClient, KazooState
-from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
 SESSION_TIMEOUT_S = 4
 TICK_INTERVAL_S = 1
+DATABASE_OUTAGE = re.compile("locked|is full|unable to open|disk I/O")  # Other errors of SQLite are permanent.
+PERMANENT_ERRORS = (
+    exceptions.AuthFailedError,
+    exceptions.BadArgumentsError,
+    exceptions.NoAuthError,
+    exceptions.NoChildrenForEphemeralsError,
+    exceptions.SessionClosedRequireSaslError,
+    ValueError,
+)
 
 
 def record_tick(name: str, token: int) -> bool:
@@ -40,6 +51,7 @@ def campaign(client: KazooClient, name: str, stopping: threading.Event) -> None:
     """Wait to be elected, and then lead. Return as soon as the session is in doubt."""
     step_down = threading.Event()
     elected = threading.Event()
+    errors: list[Exception] = []
     lock = client.Lock("/scheduler", name)
 
     def on_state(state: str) -> None:
@@ -48,10 +60,12 @@ def campaign(client: KazooClient, name: str, stopping: threading.Event) -> None:
             step_down.set()
 
     def acquire() -> None:
-        with contextlib.suppress(KazooException):
+        try:
             if lock.acquire():
                 elected.set()
                 return
+        except Exception as error:  # The main thread raises it again, and decides whether to retry.
+            errors.append(error)
         step_down.set()
 
     client.add_listener(on_state)
@@ -70,6 +84,8 @@ def campaign(client: KazooClient, name: str, stopping: threading.Event) -> None:
             step_down.wait(timeout=TICK_INTERVAL_S)
     if elected.is_set():
         print("stepping down", flush=True)
+    if errors:
+        raise errors[0]
 
 
 def main() -> None:
@@ -79,15 +95,24 @@ def main() -> None:
     hosts = os.environ.get("LAB_ZOOKEEPER_URL", "").replace("zookeeper://", "")
     if not hosts:
         parser.error("LAB_ZOOKEEPER_URL is not set. Run `labsupport up zookeeper`, and copy the line that it prints.")
+    if "://" in hosts:
+        parser.error("LAB_ZOOKEEPER_URL is malformed: an address has the form zookeeper://host:port")
 
     stopping = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda *_: stopping.set())
     while not stopping.is_set():
-        client = KazooClient(hosts, timeout=SESSION_TIMEOUT_S)
+        try:
+            client = KazooClient(hosts, timeout=SESSION_TIMEOUT_S)
+        except ValueError as error:
+            parser.error(f"LAB_ZOOKEEPER_URL is malformed: {error}")
         try:
             campaign(client, args.name, stopping)
-        except (KazooTimeoutError, sqlite3.OperationalError) as error:
+        except PERMANENT_ERRORS as error:
+            sys.exit(f"Cannot join the election at the znode /scheduler: {error!r}")
+        except (exceptions.KazooException, KazooTimeoutError, sqlite3.Error) as error:
+            if isinstance(error, sqlite3.Error) and not DATABASE_OUTAGE.search(str(error)):
+                sys.exit(f"Cannot use schedule.sqlite: {error}")
             print(f"retrying after {error!r}", flush=True)
         finally:
             client.stop()  # Ending the session deletes the znode, so that the next candidate takes over at once.

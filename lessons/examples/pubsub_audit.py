@@ -23,58 +23,113 @@ from collections.abc import Awaitable, Callable
 
 import nats
 import nats.errors
-from nats.js import JetStreamContext, api
+from nats.aio.msg import Msg
+from nats.js import api
+from nats.js.errors import APIError, NotFoundError, ServiceUnavailableError
 
 SUBJECT = "audit.events"
 TIMEOUT_S = 2
-TEMPORARY_ERRORS = (nats.errors.Error, asyncio.TimeoutError, OSError)
+PULL_REQUEST = b'{"batch": 1, "expires": 1000000000}'  # The server waits up to a second for one event.
+DATABASE_OUTAGE = re.compile("locked|is full|unable to open|disk I/O")  # Other errors of SQLite are permanent.
+# nats-py raises its base class for most of these permanent errors, so only the text identifies them.
+REFUSAL = re.compile("violation|connect url|websocket|not enabled|push based|MaxRequest", re.IGNORECASE)
 
 
-async def publish(event_id: str, text: str, jetstream: JetStreamContext) -> None:
-    await jetstream.publish(SUBJECT, text.encode(), headers={"Nats-Msg-Id": event_id})
+def exit_if_permanent(error: Exception) -> None:
+    if isinstance(error, sqlite3.Error):
+        is_permanent = not DATABASE_OUTAGE.search(str(error))
+    elif isinstance(error, APIError) and error.code in (400, 500):
+        is_permanent = error.err_code not in (10002, 10005)  # The account is full, or too few servers are online.
+    else:
+        is_permanent = isinstance(error, ValueError) or bool(REFUSAL.search(str(error)))
+    if is_permanent:
+        sys.exit(f"Stopping after a permanent error: {error}")
+
+
+async def back_off(error: Exception) -> None:
+    exit_if_permanent(error)
+    print(f"retrying after {str(error) or type(error).__name__}", flush=True)
+    await asyncio.sleep(1)
+
+
+async def publish(event_id: str, text: str, client: nats.NATS, stream: str) -> None:
+    await client.jetstream().publish(SUBJECT, text.encode(), timeout=TIMEOUT_S, headers={"Nats-Msg-Id": event_id})
     print(f"published {event_id}")
 
 
-async def subscribe(name: str, stopping: asyncio.Event, jetstream: JetStreamContext) -> None:
-    subscription = await jetstream.pull_subscribe(SUBJECT, durable=name, config=api.ConsumerConfig(ack_wait=5))
-    with contextlib.closing(sqlite3.connect(f"{name}.sqlite")) as database:
+def store(database: sqlite3.Connection, message: Msg) -> None:
+    # A new stream reuses the sequence numbers, so an event without an ID also needs the server's timestamp.
+    position = f"#{message.metadata.sequence.stream}@{message.metadata.timestamp.timestamp()}"
+    event_id = (message.headers or {}).get("Nats-Msg-Id") or position
+    with database:  # The primary key detects a duplicate.
+        statement = "INSERT INTO events (id, body) VALUES (?, ?) ON CONFLICT DO NOTHING"
+        cursor = database.execute(statement, (event_id, message.data))
+    if cursor.rowcount:
+        print(f"stored {event_id}: {message.data.decode(errors='replace')}", flush=True)
+
+
+async def subscribe(name: str, stopping: asyncio.Event, client: nats.NATS, stream: str) -> None:
+    # This creates the consumer if it is missing. Its fetch() would mistake an event with a Status header for a status
+    # message of the server, so the loop below sends the pull requests itself.
+    await client.jetstream(timeout=TIMEOUT_S).pull_subscribe(SUBJECT, name, stream, api.ConsumerConfig(ack_wait=5))
+    inbox = await client.subscribe(client.new_inbox())
+    with contextlib.closing(sqlite3.connect(f"{name}.sqlite", timeout=1)) as database:
         database.execute("PRAGMA journal_mode = WAL")
         database.execute("CREATE TABLE IF NOT EXISTS events (id TEXT PRIMARY KEY, body BLOB)")
+        database.executescript("BEGIN IMMEDIATE; COMMIT")  # Take no event while the database is locked.
         while not stopping.is_set():
-            try:
-                (message,) = await subscription.fetch(1, timeout=1)
-            except asyncio.TimeoutError:
-                await subscription.consumer_info()  # This raises unless the silence means that there are no events.
-                continue
-            event_id = (message.headers or {}).get("Nats-Msg-Id") or f"#{message.metadata.sequence.stream}"
-            with database:  # The commit comes before the acknowledgement, and the primary key detects a duplicate.
-                cursor = database.execute("INSERT OR IGNORE INTO events VALUES (?, ?)", (event_id, message.data))
-            if cursor.rowcount:
-                print(f"stored {event_id}: {message.data.decode(errors='replace')}", flush=True)
-            await message.ack_sync(timeout=TIMEOUT_S)
+            await client.publish(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{name}", PULL_REQUEST, reply=inbox.subject)
+            message = await inbox.next_msg(timeout=1 + TIMEOUT_S)
+            if not message.reply:  # Only an event has a subject for its acknowledgement.
+                if message.headers["Status"] == api.StatusCode.REQUEST_TIMEOUT:
+                    continue
+                raise APIError.from_msg(message)
+            while not stopping.is_set():
+                try:
+                    store(database, message)
+                    await message.ack_sync(timeout=TIMEOUT_S)  # The commit comes before the acknowledgement.
+                    break
+                except sqlite3.Error as error:
+                    await message.in_progress()  # A redelivery would count toward the consumer's max_deliver.
+                    await back_off(error)
 
 
-async def report(error: Exception) -> None:
-    print(f"retrying after {str(error) or type(error).__name__}", flush=True)
-
-
-async def connect_and_run(urls: list[str], action: Callable[[JetStreamContext], Awaitable[None]]) -> None:
-    # The caller retries with a new connection, so the library's own attempts are kept short.
-    client = await nats.connect(
-        urls, error_cb=report, connect_timeout=TIMEOUT_S, max_reconnect_attempts=1, reconnect_time_wait=0
-    )
+async def ensure_stream(client: nats.NATS, replicas: int) -> str:
+    """Return the stream's name. Create it only if it is missing, because an operator may have changed its settings."""
+    jetstream = client.jetstream(timeout=TIMEOUT_S)
     try:
-        jetstream = client.jetstream(timeout=TIMEOUT_S)
+        return await jetstream.find_stream_name_by_subject(SUBJECT)
+    except ServiceUnavailableError:
+        await jetstream.account_info()  # This raises a more specific error if JetStream is not enabled.
+        raise
+    except NotFoundError:
         await jetstream.add_stream(
             name="AUDIT",
             subjects=[SUBJECT],
-            num_replicas=min(len(urls), 3),
+            num_replicas=replicas,
             max_bytes=20_000_000,
             discard=api.DiscardPolicy.NEW,  # The default would delete old events, whether or not they were stored.
         )
-        await action(jetstream)
-    finally:
-        await client.close()
+        return "AUDIT"
+
+
+async def connect_and_run(urls: list[str], action: Callable[[nats.NATS, str], Awaitable[None]]) -> None:
+    causes: list[Exception] = []
+
+    async def on_error(error: Exception) -> None:
+        causes.append(error)
+
+    client = nats.NATS()
+    try:
+        # The caller retries with a new connection, so the library's own attempts are kept short.
+        await client.connect(urls, on_error, connect_timeout=TIMEOUT_S, max_reconnect_attempts=1, reconnect_time_wait=0)
+        async with client:
+            await action(client, await ensure_stream(client, replicas=min(len(urls), 3)))
+    except nats.errors.Error as error:
+        # After a wrong password or a missing permission, the call itself only reports "no servers" or a timeout.
+        for cause in [*causes, client.last_error or error]:
+            exit_if_permanent(cause)
+        raise
 
 
 async def main() -> None:
@@ -89,6 +144,9 @@ async def main() -> None:
         parser.error("a name or an ID consists of up to 100 letters, digits, hyphens and underscores")
     if not os.environ.get("LAB_NATS_URL"):
         parser.error("LAB_NATS_URL is not set. Run `labsupport up nats`, and copy the line that it prints.")
+    urls = [url.strip() for url in os.environ["LAB_NATS_URL"].split(",")]
+    if not all(re.fullmatch(r"(nats://|tls://)?[^/\s]+/?|wss?://.+", url) for url in urls):
+        parser.error("LAB_NATS_URL is malformed: an address has the form nats://user:password@host:port")
 
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -100,13 +158,12 @@ async def main() -> None:
 
     while not stopping.is_set():
         try:
-            await connect_and_run(os.environ["LAB_NATS_URL"].split(","), action)
+            await connect_and_run(urls, action)
             return
         except nats.errors.MaxPayloadError:
             sys.exit("The event is larger than the server's max_payload. Publish a reference to the data instead.")
-        except TEMPORARY_ERRORS as error:
-            await report(error)
-            await asyncio.sleep(1)
+        except (nats.errors.Error, asyncio.TimeoutError, OSError, ValueError, sqlite3.Error) as error:
+            await back_off(error)
     if args.command == "publish":
         sys.exit("The event may or may not have been published. It is safe to run the same command again.")
 

@@ -8,18 +8,20 @@ jobs. Jobs with the same ID count as duplicates. A job that is malformed, or tha
 queue texts.dead.
 
 Limits: pika sends no heartbeats during a job, so a job of more than a few seconds belongs in another thread. The table
-of results grows forever.
+of results grows forever. An existing queue keeps its settings, and drops bad jobs if it has no dead-letter exchange.
 """
 
 import argparse
 import contextlib
 import itertools
 import os
+import re
 import signal
 import sqlite3
 import sys
 import threading
 import time
+from collections.abc import Callable
 
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
@@ -27,31 +29,44 @@ from pika.adapters.utils.connection_workflow import AMQPConnectorException
 
 QUEUE = "texts"
 DEAD_LETTER_QUEUE = "texts.dead"
+QUEUE_ARGUMENTS = {
+    "x-queue-type": "quorum",
+    "x-max-length": 100_000,
+    "x-overflow": "reject-publish",  # The default would drop the oldest jobs.
+    "x-delivery-limit": 20,
+    "x-dead-letter-exchange": "",
+    "x-dead-letter-routing-key": DEAD_LETTER_QUEUE,
+    "x-dead-letter-strategy": "at-least-once",
+}
 TIMEOUT_S = 5
-TEMPORARY_ERRORS = (pika.exceptions.AMQPError, AMQPConnectorException, OSError)
+DATABASE = "word_counts.sqlite"
+DATABASE_OUTAGE = re.compile("locked|is full|unable to open|disk I/O")  # Other errors of SQLite are permanent.
 
 
-def connect(url: str) -> pika.BlockingConnection:
+def is_temporary(error: Exception) -> bool:
+    # The broker's reply decides, because pika also raises ProbableAuthenticationError if a connection merely breaks.
+    if re.search("ACCESS_REFUSED|NOT_ALLOWED|PRECONDITION_FAILED", repr(error)):
+        return bool(re.search("timed out|connection limit", repr(error)))
+    return not isinstance(error, (ValueError, pika.exceptions.AuthenticationError))
+
+
+def parse_url(url: str) -> pika.URLParameters:
+    if not re.match("amqps?://", url):
+        raise ValueError("an address begins with amqp:// or amqps://")
     parameters = pika.URLParameters(url)
     if parameters.heartbeat is None:
         parameters.heartbeat = TIMEOUT_S  # Missing heartbeats reveal a connection that has gone silent.
     parameters.stack_timeout = TIMEOUT_S
     parameters.blocked_connection_timeout = TIMEOUT_S  # A broker that is low on memory or disk blocks publishers.
-    return pika.BlockingConnection(parameters)
+    return parameters
 
 
-def declare_queues(channel: BlockingChannel) -> None:
-    channel.queue_declare(DEAD_LETTER_QUEUE, durable=True, arguments={"x-queue-type": "quorum"})
-    arguments = {
-        "x-queue-type": "quorum",
-        "x-max-length": 100_000,
-        "x-overflow": "reject-publish",  # The default would drop the oldest jobs.
-        "x-delivery-limit": 20,
-        "x-dead-letter-exchange": "",
-        "x-dead-letter-routing-key": DEAD_LETTER_QUEUE,
-        "x-dead-letter-strategy": "at-least-once",
-    }
-    channel.queue_declare(QUEUE, durable=True, arguments=arguments)
+def ensure_queue(connection: pika.BlockingConnection, name: str, arguments: dict[str, object]) -> None:
+    """Create a queue only if it is missing, because a declaration fails if an operator has chosen other arguments."""
+    try:
+        connection.channel().queue_declare(name, passive=True)
+    except pika.exceptions.ChannelClosedByBroker:
+        connection.channel().queue_declare(name, durable=True, arguments=arguments)
 
 
 def submit(channel: BlockingChannel, job_id: str, text: str) -> None:
@@ -61,28 +76,50 @@ def submit(channel: BlockingChannel, job_id: str, text: str) -> None:
     print(f"submitted {job_id}")
 
 
-def count_words(job_id: str | None, body: bytes) -> None:
+def count_words(database: sqlite3.Connection, job_id: str | None, body: bytes) -> str:
     """Store a job's result, unless it is stored already. Raise ValueError if the job is malformed."""
     if not job_id:
         raise ValueError("the job has no ID")
     words = len(body.decode().split())
-    with contextlib.closing(sqlite3.connect("word_counts.sqlite", timeout=TIMEOUT_S)) as database, database:
-        database.execute("PRAGMA synchronous = EXTRA")  # The commit must survive a power failure.
-        database.execute("CREATE TABLE IF NOT EXISTS results (id TEXT PRIMARY KEY, words INTEGER)")
-        cursor = database.execute("INSERT OR IGNORE INTO results VALUES (?, ?)", (job_id, words))
-    print(f"{job_id} has {words} words" if cursor.rowcount else f"{job_id} is a duplicate", flush=True)
+    cursor = database.execute("INSERT INTO results (id, words) VALUES (?, ?) ON CONFLICT DO NOTHING", (job_id, words))
+    return f"{job_id} has {words} words" if cursor.rowcount else f"{job_id} is a duplicate"
+
+
+def try_a_write(database: sqlite3.Connection) -> str:
+    job_id = "x" * 10_000  # This needs more disk space than any real ID.
+    count_words(database, job_id, b"")
+    database.execute("DELETE FROM results WHERE id = ?", (job_id,))
+    return "waiting for jobs"
 
 
 def work(channel: BlockingChannel, stopping: threading.Event) -> None:
+    def commit(transaction: Callable[..., str], *arguments: object) -> str:
+        """Retry a transaction during an outage. Requeueing the job would count toward its delivery limit."""
+        while not stopping.is_set():
+            try:
+                with contextlib.closing(sqlite3.connect(DATABASE, timeout=0.5)) as database, database:
+                    database.execute("PRAGMA synchronous = EXTRA")  # The commit must survive a power failure.
+                    database.execute("CREATE TABLE IF NOT EXISTS results (id TEXT PRIMARY KEY, words INTEGER)")
+                    return transaction(database, *arguments)
+            except sqlite3.Error as error:
+                if not DATABASE_OUTAGE.search(str(error)):
+                    sys.exit(f"Cannot use {DATABASE}: {error}")
+                print(f"retrying after {error!r}", flush=True)
+                channel.connection.sleep(1)  # Unlike time.sleep, this sends heartbeats.
+        sys.exit(0)
+
+    # Each restart during an outage would also use up a delivery, so take no job until the database accepts writes.
+    print(commit(try_a_write), flush=True)
     channel.basic_qos(prefetch_count=1)
     for method, properties, body in channel.consume(QUEUE, inactivity_timeout=0.2):
         if method is not None:
             try:
-                count_words(properties.message_id, body)
+                outcome = commit(count_words, properties.message_id, body)
             except ValueError as error:
                 print(f"rejected a job: {error}", flush=True)
                 channel.basic_reject(method.delivery_tag, requeue=False)
             else:
+                print(outcome, flush=True)
                 channel.basic_ack(method.delivery_tag)
         if stopping.is_set():
             return
@@ -96,25 +133,31 @@ def main() -> None:
     producer.add_argument("job_id")
     producer.add_argument("text")
     args = parser.parse_args()
-    if args.command == "submit" and not 0 < len(args.job_id.encode()) <= 255:
+    if args.command == "submit" and not 0 < len(os.fsencode(args.job_id)) <= 255:
         parser.error("a job ID has 1 to 255 bytes")
     if not os.environ.get("LAB_RABBITMQ_URL"):
         parser.error("LAB_RABBITMQ_URL is not set. Run `labsupport up rabbitmq`, and copy the line that it prints.")
-    urls = itertools.cycle(os.environ["LAB_RABBITMQ_URL"].split(","))
+    try:
+        brokers = itertools.cycle([parse_url(url.strip()) for url in os.environ["LAB_RABBITMQ_URL"].split(",")])
+    except (ValueError, TypeError, SyntaxError, OSError) as error:
+        parser.error(f"LAB_RABBITMQ_URL is malformed: {error}")
 
     stopping = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda *_: stopping.set())
     while not stopping.is_set():
         try:
-            with connect(next(urls)) as connection:
+            with pika.BlockingConnection(next(brokers)) as connection:
+                ensure_queue(connection, DEAD_LETTER_QUEUE, {"x-queue-type": "quorum"})
+                ensure_queue(connection, QUEUE, QUEUE_ARGUMENTS)
                 channel = connection.channel()
-                declare_queues(channel)
                 if args.command == "submit":
                     submit(channel, args.job_id, args.text)
                     return
                 work(channel, stopping)
-        except (*TEMPORARY_ERRORS, sqlite3.OperationalError) as error:
+        except (pika.exceptions.AMQPError, AMQPConnectorException, OSError, ValueError) as error:
+            if not is_temporary(error):
+                sys.exit(f"Cannot {args.command}: {error!r}")
             print(f"retrying after {error!r}", flush=True)
             time.sleep(1)
     if args.command == "submit":

@@ -12,22 +12,36 @@ Limits: there is no TLS or authentication, the data is on one disk, and the tabl
 
 import argparse
 import contextlib
+import importlib
 import os
+import re
+import shutil
 import signal
 import sqlite3
 import sys
+import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 import grpc
+from grpc_tools import protoc
 
 # This compiles the file beside the program. A larger project would run protoc when it is built.
-messages, services = grpc.protos_and_services("inventory.proto")
+with tempfile.TemporaryDirectory() as folder:
+    source = shutil.copy(Path(__file__).resolve().with_name("inventory.proto"), folder)
+    if protoc.main(["protoc", f"-I{folder}", f"--python_out={folder}", f"--grpc_python_out={folder}", source]) != 0:
+        sys.exit("Cannot compile inventory.proto.")
+    sys.path.insert(0, folder)
+    messages = importlib.import_module("inventory_pb2")
+    services = importlib.import_module("inventory_pb2_grpc")
+    sys.path.remove(folder)
 
 ADDRESS = os.environ.get("INVENTORY_ADDRESS", "127.0.0.1:50051")
 DATABASE = "inventory.sqlite"
+DATABASE_OUTAGE = re.compile("locked|is full|unable to open|disk I/O")  # Other errors of SQLite are permanent.
 ATTEMPT_TIMEOUT_S = 2
 TOTAL_TIMEOUT_S = 60
 RETRYABLE = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.RESOURCE_EXHAUSTED)
@@ -37,8 +51,16 @@ class Inventory(services.InventoryServicer):
     def Adjust(self, request: Any, context: grpc.ServicerContext) -> Any:
         if not request.request_id or not request.item:
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, "the request ID and the item must not be empty")
+        try:
+            return self.apply(request, context)
+        except sqlite3.Error as error:
+            # The status code tells the client whether a retry can succeed.
+            code = grpc.StatusCode.UNAVAILABLE if DATABASE_OUTAGE.search(str(error)) else grpc.StatusCode.INTERNAL
+            return context.abort(code, f"{DATABASE}: {error}")
+
+    def apply(self, request: Any, context: grpc.ServicerContext) -> Any:
         # Calls run in different threads, so each has its own connection. The block commits before the reply is sent.
-        with contextlib.closing(sqlite3.connect(DATABASE)) as database, database:
+        with contextlib.closing(sqlite3.connect(f"file:{DATABASE}?mode=rw", uri=True, timeout=1)) as database, database:
             database.execute("BEGIN IMMEDIATE")  # Take the write lock before reading.
             query = "SELECT item, change, count FROM adjustments WHERE id = ?"
             if earlier := database.execute(query, (request.request_id,)).fetchone():
@@ -58,9 +80,17 @@ class Inventory(services.InventoryServicer):
 
 
 def serve(stopping: threading.Event) -> None:
-    with contextlib.closing(sqlite3.connect(DATABASE)) as database:
-        database.execute("PRAGMA journal_mode = WAL")
-        database.execute("CREATE TABLE IF NOT EXISTS adjustments (id TEXT PRIMARY KEY, item, change, count)")
+    while not stopping.is_set():
+        try:
+            with contextlib.closing(sqlite3.connect(DATABASE, timeout=1)) as database:
+                database.execute("PRAGMA journal_mode = WAL")
+                database.execute("CREATE TABLE IF NOT EXISTS adjustments (id TEXT PRIMARY KEY, item, change, count)")
+            break
+        except sqlite3.Error as error:
+            if not DATABASE_OUTAGE.search(str(error)):
+                sys.exit(f"Cannot use {DATABASE}: {error}")
+            print(f"retrying after {error!r}", flush=True)
+            time.sleep(1)
 
     # By default, a second server could listen on the same port and silently take half of the connections.
     server = grpc.server(ThreadPoolExecutor(8), options=[("grpc.so_reuseport", 0)], maximum_concurrent_rpcs=100)
@@ -80,18 +110,19 @@ def adjust(request: Any, stopping: threading.Event) -> None:
     deadline = time.monotonic() + TOTAL_TIMEOUT_S
     while time.monotonic() < deadline and not stopping.is_set():
         # A new channel replaces a connection that has gone silent. A long-lived client would use keepalive pings.
-        with grpc.insecure_channel(ADDRESS) as channel:
+        # By default, gRPC would send even a local call to the proxy in https_proxy.
+        with grpc.insecure_channel(ADDRESS, options=[("grpc.enable_http_proxy", 0)]) as channel:
             try:
                 stock = services.InventoryStub(channel).Adjust(request, timeout=ATTEMPT_TIMEOUT_S)
             except grpc.RpcError as error:
-                if error.code() not in RETRYABLE:
+                if error.code() not in RETRYABLE or "larger than max" in error.details():
                     sys.exit(f"{error.code().name}: {error.details()}")
-                print(f"retrying after {error.code().name}", flush=True)
+                print(f"retrying after {error.code().name}: {error.details()}", flush=True)
             else:
                 print(f"{stock.count} in stock")
                 return
         time.sleep(1)
-    sys.exit(f"{ADDRESS} did not respond, so the outcome is unknown. Run the same command again later.")
+    sys.exit(f"{ADDRESS} is unavailable, so the outcome is unknown. Run the same command again later.")
 
 
 def main() -> None:
@@ -99,10 +130,13 @@ def main() -> None:
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("serve")
     client = commands.add_parser("adjust")
-    client.add_argument("request_id")
-    client.add_argument("item")
+    client.add_argument("request_id", type=str.encode)  # This rejects a string that is not valid Unicode.
+    client.add_argument("item", type=str.encode)
     client.add_argument("change", type=int)
     args = parser.parse_args()
+    address = re.fullmatch(r"unix.*:.+|(?:dns:\S*/)?[^/\s]+:([0-9]+)", ADDRESS)
+    if not address or int(address[1] or 0) > 65535:
+        parser.error(f"INVENTORY_ADDRESS is malformed: {ADDRESS!r} does not have the form host:port")
 
     stopping = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

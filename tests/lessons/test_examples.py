@@ -26,7 +26,8 @@ def test_a_program_imports_only_its_client_library(program):
     nodes = list(ast.walk(ast.parse((EXAMPLES / program).read_text("utf-8"))))
     modules = [alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names]
     modules += [node.module for node in nodes if isinstance(node, ast.ImportFrom)]
-    assert {module.partition(".")[0] for module in modules} - sys.stdlib_module_names == {LIBRARY_OF[program]}
+    packages = {module.partition(".")[0].replace("grpc_tools", "grpc") for module in modules}
+    assert packages - sys.stdlib_module_names == {LIBRARY_OF[program]}
 
 
 @pytest.mark.parametrize("program", LIBRARY_OF)
