@@ -99,8 +99,11 @@ async def ensure_stream(client: nats.NATS, replicas: int) -> str:
     jetstream = client.jetstream(timeout=TIMEOUT_S)
     try:
         return await jetstream.find_stream_name_by_subject(SUBJECT)
-    except ServiceUnavailableError:
-        await jetstream.account_info()  # This raises a more specific error if JetStream is not enabled.
+    except ServiceUnavailableError as error:
+        if error.code is None:  # JetStream is not running. If the server is shutting down, it will disconnect soon.
+            await asyncio.sleep(5)
+            if client.is_connected:
+                sys.exit("JetStream is not enabled. Start the server with --jetstream.")
         raise
     except NotFoundError:
         await jetstream.add_stream(
@@ -114,22 +117,21 @@ async def ensure_stream(client: nats.NATS, replicas: int) -> str:
 
 
 async def connect_and_run(urls: list[str], action: Callable[[nats.NATS, str], Awaitable[None]]) -> None:
-    causes: list[Exception] = []
-
-    async def on_error(error: Exception) -> None:
-        causes.append(error)
+    async def report(error: Exception) -> None:
+        print(f"connection error: {error!r}", flush=True)
 
     client = nats.NATS()
     try:
-        # The caller retries with a new connection, so the library's own attempts are kept short.
-        await client.connect(urls, on_error, connect_timeout=TIMEOUT_S, max_reconnect_attempts=1, reconnect_time_wait=0)
-        async with client:
-            await action(client, await ensure_stream(client, replicas=min(len(urls), 3)))
+        # The caller reconnects. The library would also try servers that it has discovered, without the URL's password.
+        options = {"allow_reconnect": False, "max_reconnect_attempts": 1, "reconnect_time_wait": 0}
+        await client.connect(urls, error_cb=report, connect_timeout=TIMEOUT_S, **options)
+        await action(client, await ensure_stream(client, replicas=min(len(urls), 3)))
     except nats.errors.Error as error:
-        # After a wrong password or a missing permission, the call itself only reports "no servers" or a timeout.
-        for cause in [*causes, client.last_error or error]:
-            exit_if_permanent(cause)
+        exit_if_permanent(client.last_error or error)  # A call that the server refuses only times out.
         raise
+    finally:
+        with contextlib.suppress(Exception):  # Closing a broken connection can fail, which must not hide the cause.
+            await client.close()
 
 
 async def main() -> None:

@@ -60,6 +60,7 @@ class Inventory(services.InventoryServicer):
 
     def apply(self, request: Any, context: grpc.ServicerContext) -> Any:
         # Calls run in different threads, so each has its own connection. The block commits before the reply is sent.
+        # With mode=rw, a missing file is an outage and not a new, empty database.
         with contextlib.closing(sqlite3.connect(f"file:{DATABASE}?mode=rw", uri=True, timeout=1)) as database, database:
             database.execute("BEGIN IMMEDIATE")  # Take the write lock before reading.
             query = "SELECT item, change, count FROM adjustments WHERE id = ?"

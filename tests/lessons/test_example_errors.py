@@ -294,6 +294,23 @@ def test_audit_exits_if_the_configuration_of_the_server_refuses_it(start, nats_s
         server.process.wait()
 
 
+@pytest.mark.long
+def test_audit_takes_no_error_of_a_rolling_restart_for_permanent(start):
+    with Nats(nodes=3).start(external=False) as cluster:
+        urls = ",".join(node.url for node in cluster.nodes)
+        subscribers = [start(AUDIT, urls, "subscribe", name) for name in ("ann", "bob", "carol")]
+        for number, node in enumerate([*cluster.nodes, *cluster.nodes]):
+            publisher = start(AUDIT, urls, "publish", f"event-{number}", "text")
+            if number < 4:
+                node.terminate()
+            else:
+                node.kill()
+            node.restart()
+            publisher.expect("published")
+            for subscriber in subscribers:
+                subscriber.expect(f"stored event-{number}")
+
+
 @pytest.mark.second
 def test_queue_uses_up_no_delivery_during_a_database_outage(start, amqp_url):
     with pika.BlockingConnection(pika.URLParameters(amqp_url)) as connection:
