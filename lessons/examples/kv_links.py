@@ -5,7 +5,7 @@
     curl -i http://127.0.0.1:8080/raft
 
 LAB_REDIS_URL holds the addresses of the primary and its replicas, separated by commas. Start several instances on
-different ports: they share all their state.
+different ports: they share all their state. A query is ignored unless a request has claimed the name with that query.
 
 Limits: links survive a crash of Redis only with `appendonly yes`, and a power failure only with `appendfsync always`.
 A failover can lose the latest links, and the program trusts the first server that accepts writes; `redis.Sentinel`
@@ -35,31 +35,25 @@ def is_temporary(error: Exception) -> bool:
     return bool(re.match("BUSY|MISCONF|NOREPLICAS|Link with MASTER", str(error)))
 
 
+def connect(url: str) -> redis.Redis:
+    return redis.from_url(url.strip(), socket_timeout=TIMEOUT_S, socket_connect_timeout=TIMEOUT_S)
+
+
+def find_primary() -> redis.Redis | None:
+    """Return a new client of the first server that accepts writes. Open connections stay with a demoted primary."""
+    for url in os.environ["LAB_REDIS_URL"].split(","):
+        try:
+            client = connect(url)
+            client.set("link:/ probe", "", xx=True)  # This stores nothing, because the key does not exist.
+            return client
+        except (redis.RedisError, TypeError, ValueError) as error:
+            print(f"skipping a server: {error}", flush=True)
+    return None
+
+
 class Links(BaseHTTPRequestHandler):
-    servers: list[redis.Redis]  # Threads can share a client, because each command borrows a connection from its pool.
-    store: redis.Redis
-    failure: str | None = None
+    store: redis.Redis  # Threads can share this client, because each command borrows a connection from its pool.
     timeout = 5  # An idle client must not hold up the shutdown.
-
-    @classmethod
-    def find_primary(cls) -> None:
-        """Switch to the first server that accepts writes. Record a permanent error, which stops the service."""
-        for server in cls.servers:
-            # An open connection stays with a demoted primary, even if the address now leads to its successor.
-            server.connection_pool.disconnect(inuse_connections=False)
-            try:
-                server.set(
-                    "link:/ probe", "", xx=True, get=True
-                )  # This stores nothing, because the key does not exist.
-                cls.store = server
-                return
-            except (redis.RedisError, TypeError, ValueError) as error:
-                if not is_temporary(error):
-                    cls.failure = f"Cannot use the server in LAB_REDIS_URL: {error}"
-
-    @property
-    def key(self) -> str:
-        return "link:" + self.path.partition("?")[0]
 
     def do_PUT(self) -> None:
         length = self.headers.get("Content-Length", "")
@@ -70,7 +64,7 @@ class Links(BaseHTTPRequestHandler):
             return self.reply(HTTPStatus.BAD_REQUEST, "Send an http or https URL without spaces.")
         try:
             # One atomic command claims the name, or returns the URL that has claimed it before.
-            existing = self.store.set(self.key, url, nx=True, get=True)
+            existing = self.store.set(f"link:{self.path}", url, nx=True, get=True)
         except redis.RedisError as error:
             return self.fail(error, "The link may or may not be stored. Please retry.")
         if existing in (None, url):  # A retry finds the URL of its own first attempt.
@@ -78,8 +72,9 @@ class Links(BaseHTTPRequestHandler):
         return self.reply(HTTPStatus.CONFLICT, "This name is taken. Choose another one.")
 
     def do_GET(self) -> None:
+        without_query = self.path.partition("?")[0]
         try:
-            url = self.store.get(f"link:{self.path}") or self.store.get(self.key)  # Older keys can include a query.
+            url = self.store.get(f"link:{self.path}") or self.store.get(f"link:{without_query}")
         except redis.RedisError as error:
             return self.fail(error, "The store is unavailable. Please retry.")
         if url is None:
@@ -90,8 +85,8 @@ class Links(BaseHTTPRequestHandler):
 
     def fail(self, error: redis.RedisError, advice: str) -> None:
         self.log_error("%s", error)
-        self.find_primary()
         if is_temporary(error):
+            Links.store = find_primary() or Links.store
             return self.reply(HTTPStatus.SERVICE_UNAVAILABLE, advice)
         return self.reply(HTTPStatus.INTERNAL_SERVER_ERROR, "The store refused the request. The log has the cause.")
 
@@ -111,15 +106,14 @@ def main() -> None:
     args = parser.parse_args()
     if not os.environ.get("LAB_REDIS_URL"):
         parser.error("LAB_REDIS_URL is not set. Run `labsupport up redis`, and copy the line that it prints.")
-    timeouts = {"socket_timeout": TIMEOUT_S, "socket_connect_timeout": TIMEOUT_S}
     try:
-        Links.servers = [redis.from_url(url.strip(), **timeouts) for url in os.environ["LAB_REDIS_URL"].split(",")]
-    except ValueError as error:
+        Links.store = connect(os.environ["LAB_REDIS_URL"].split(",")[0])
+        Links.store.get("link:/")  # Detect a wrong password before the first request.
+    except (TypeError, ValueError) as error:
         parser.error(f"LAB_REDIS_URL is malformed: {error}")
-    Links.store = Links.servers[0]
-    Links.find_primary()
-    if Links.failure:
-        sys.exit(Links.failure)
+    except redis.RedisError as error:
+        if not is_temporary(error):
+            sys.exit(f"Cannot use the server in LAB_REDIS_URL: {error}")
 
     stopping = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -132,9 +126,8 @@ def main() -> None:
         server.daemon_threads = False  # Closing the server then waits for the requests in flight.
         server.timeout = 0.2
         print(f"listening on port {server.server_port}", flush=True)
-        while not stopping.is_set() and not Links.failure:
+        while not stopping.is_set():
             server.handle_request()
-    sys.exit(Links.failure)
 
 
 if __name__ == "__main__":

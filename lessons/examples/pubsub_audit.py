@@ -25,21 +25,25 @@ import nats
 import nats.errors
 from nats.aio.msg import Msg
 from nats.js import api
-from nats.js.errors import APIError, NotFoundError, ServiceUnavailableError
+from nats.js.errors import APIError, BadRequestError, NotFoundError, ServiceUnavailableError
 
 SUBJECT = "audit.events"
 TIMEOUT_S = 2
+ACCOUNT_FULL = 10002
+TOO_FEW_SERVERS = 10005
 PULL_REQUEST = b'{"batch": 1, "expires": 1000000000}'  # The server waits up to a second for one event.
 DATABASE_OUTAGE = re.compile("locked|is full|unable to open|disk I/O")  # Other errors of SQLite are permanent.
 # nats-py raises its base class for most of these permanent errors, so only the text identifies them.
-REFUSAL = re.compile("violation|connect url|websocket|not enabled|push based|MaxRequest", re.IGNORECASE)
+REFUSAL = re.compile(
+    "violation|connect url|mixing of|not enabled|push based|MaxRequest|insufficient storage", re.IGNORECASE
+)
 
 
 def exit_if_permanent(error: Exception) -> None:
     if isinstance(error, sqlite3.Error):
         is_permanent = not DATABASE_OUTAGE.search(str(error))
-    elif isinstance(error, APIError) and error.code in (400, 500):
-        is_permanent = error.err_code not in (10002, 10005)  # The account is full, or too few servers are online.
+    elif isinstance(error, BadRequestError):
+        is_permanent = error.err_code not in (ACCOUNT_FULL, TOO_FEW_SERVERS)
     else:
         is_permanent = isinstance(error, ValueError) or bool(REFUSAL.search(str(error)))
     if is_permanent:
@@ -62,7 +66,7 @@ def store(database: sqlite3.Connection, message: Msg) -> None:
     position = f"#{message.metadata.sequence.stream}@{message.metadata.timestamp.timestamp()}"
     event_id = (message.headers or {}).get("Nats-Msg-Id") or position
     with database:  # The primary key detects a duplicate.
-        statement = "INSERT INTO events (id, body) VALUES (?, ?) ON CONFLICT DO NOTHING"
+        statement = "INSERT INTO events (id, body) VALUES (?, ?) ON CONFLICT (id) DO NOTHING"
         cursor = database.execute(statement, (event_id, message.data))
     if cursor.rowcount:
         print(f"stored {event_id}: {message.data.decode(errors='replace')}", flush=True)
@@ -100,11 +104,7 @@ async def ensure_stream(client: nats.NATS, replicas: int) -> str:
     try:
         return await jetstream.find_stream_name_by_subject(SUBJECT)
     except ServiceUnavailableError as error:
-        if error.code is None:  # JetStream is not running. If the server is shutting down, it will disconnect soon.
-            await asyncio.sleep(5)
-            if client.is_connected:
-                sys.exit("JetStream is not enabled. Start the server with --jetstream.")
-        raise
+        raise ConnectionError(error.description or "no response from JetStream. Is it enabled?") from error
     except NotFoundError:
         await jetstream.add_stream(
             name="AUDIT",
@@ -147,7 +147,7 @@ async def main() -> None:
     if not os.environ.get("LAB_NATS_URL"):
         parser.error("LAB_NATS_URL is not set. Run `labsupport up nats`, and copy the line that it prints.")
     urls = [url.strip() for url in os.environ["LAB_NATS_URL"].split(",")]
-    if not all(re.fullmatch(r"(nats://|tls://)?[^/\s]+/?|wss?://.+", url) for url in urls):
+    if not all(re.fullmatch(r"(nats|tls|ws|wss)://.+|[^/]+/?", url) for url in urls):
         parser.error("LAB_NATS_URL is malformed: an address has the form nats://user:password@host:port")
 
     stopping = asyncio.Event()

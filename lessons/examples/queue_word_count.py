@@ -21,7 +21,6 @@ import sqlite3
 import sys
 import threading
 import time
-from collections.abc import Callable
 
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
@@ -51,7 +50,7 @@ def is_temporary(error: Exception) -> bool:
 
 
 def parse_url(url: str) -> pika.URLParameters:
-    if not re.match("amqps?://", url):
+    if "://" not in url:  # pika would silently connect to localhost.
         raise ValueError("an address begins with amqp:// or amqps://")
     parameters = pika.URLParameters(url)
     if parameters.heartbeat is None:
@@ -76,45 +75,43 @@ def submit(channel: BlockingChannel, job_id: str, text: str) -> None:
     print(f"submitted {job_id}")
 
 
-def count_words(database: sqlite3.Connection, job_id: str | None, body: bytes) -> str:
+def count_words(job_id: str | None, body: bytes, dry_run: bool) -> str:
     """Store a job's result, unless it is stored already. Raise ValueError if the job is malformed."""
     if not job_id:
         raise ValueError("the job has no ID")
     words = len(body.decode().split())
-    cursor = database.execute("INSERT INTO results (id, words) VALUES (?, ?) ON CONFLICT DO NOTHING", (job_id, words))
+    with contextlib.closing(sqlite3.connect(DATABASE, timeout=0.5)) as database:
+        database.execute("PRAGMA synchronous = EXTRA")  # The commit must survive a power failure.
+        database.execute("CREATE TABLE IF NOT EXISTS results (id TEXT PRIMARY KEY, words INTEGER)")
+        database.execute("BEGIN EXCLUSIVE")
+        statement = "INSERT INTO results (id, words) VALUES (?, ?) ON CONFLICT (id) DO NOTHING"
+        cursor = database.execute(statement, (job_id, words))
+        database.execute("ROLLBACK" if dry_run else "COMMIT")
     return f"{job_id} has {words} words" if cursor.rowcount else f"{job_id} is a duplicate"
 
 
-def try_a_write(database: sqlite3.Connection) -> str:
-    job_id = "x" * 10_000  # This needs more disk space than any real ID.
-    count_words(database, job_id, b"")
-    database.execute("DELETE FROM results WHERE id = ?", (job_id,))
-    return "waiting for jobs"
-
-
 def work(channel: BlockingChannel, stopping: threading.Event) -> None:
-    def commit(transaction: Callable[..., str], *arguments: object) -> str:
-        """Retry a transaction during an outage. Requeueing the job would count toward its delivery limit."""
-        while not stopping.is_set():
+    def run_job(job_id: str | None, body: bytes, dry_run: bool = False) -> str:
+        """Retry while the database is down. Requeueing the job would count toward its delivery limit."""
+        while True:
             try:
-                with contextlib.closing(sqlite3.connect(DATABASE, timeout=0.5)) as database, database:
-                    database.execute("PRAGMA synchronous = EXTRA")  # The commit must survive a power failure.
-                    database.execute("CREATE TABLE IF NOT EXISTS results (id TEXT PRIMARY KEY, words INTEGER)")
-                    return transaction(database, *arguments)
+                return count_words(job_id, body, dry_run)
             except sqlite3.Error as error:
                 if not DATABASE_OUTAGE.search(str(error)):
                     sys.exit(f"Cannot use {DATABASE}: {error}")
+                if stopping.is_set():
+                    sys.exit(0)
                 print(f"retrying after {error!r}", flush=True)
                 channel.connection.sleep(1)  # Unlike time.sleep, this sends heartbeats.
-        sys.exit(0)
 
     # Each restart during an outage would also use up a delivery, so take no job until the database accepts writes.
-    print(commit(try_a_write), flush=True)
+    run_job("a dry run", b"", dry_run=True)
+    print("waiting for jobs", flush=True)
     channel.basic_qos(prefetch_count=1)
     for method, properties, body in channel.consume(QUEUE, inactivity_timeout=0.2):
         if method is not None:
             try:
-                outcome = commit(count_words, properties.message_id, body)
+                outcome = run_job(properties.message_id, body)
             except ValueError as error:
                 print(f"rejected a job: {error}", flush=True)
                 channel.basic_reject(method.delivery_tag, requeue=False)
@@ -137,8 +134,9 @@ def main() -> None:
         parser.error("a job ID has 1 to 255 bytes")
     if not os.environ.get("LAB_RABBITMQ_URL"):
         parser.error("LAB_RABBITMQ_URL is not set. Run `labsupport up rabbitmq`, and copy the line that it prints.")
+    urls = os.environ["LAB_RABBITMQ_URL"].strip(", ").split(",")
     try:
-        brokers = itertools.cycle([parse_url(url.strip()) for url in os.environ["LAB_RABBITMQ_URL"].split(",")])
+        brokers = itertools.cycle([parse_url(url.strip()) for url in urls])
     except (ValueError, TypeError, SyntaxError, OSError) as error:
         parser.error(f"LAB_RABBITMQ_URL is malformed: {error}")
 

@@ -40,6 +40,7 @@ with tempfile.TemporaryDirectory() as folder:
     sys.path.remove(folder)
 
 ADDRESS = os.environ.get("INVENTORY_ADDRESS", "127.0.0.1:50051")
+LOCAL_HOST = re.compile(r"(^|[/:])(localhost|127\.[0-9.]+|0\.0\.0\.0|\[::1?\])(:|$)")
 DATABASE = "inventory.sqlite"
 DATABASE_OUTAGE = re.compile("locked|is full|unable to open|disk I/O")  # Other errors of SQLite are permanent.
 ATTEMPT_TIMEOUT_S = 2
@@ -108,11 +109,12 @@ def serve(stopping: threading.Event) -> None:
 
 
 def adjust(request: Any, stopping: threading.Event) -> None:
+    # By default, gRPC would send even a local call to the proxy in https_proxy.
+    options = [("grpc.enable_http_proxy", 0)] if LOCAL_HOST.search(ADDRESS) else []
     deadline = time.monotonic() + TOTAL_TIMEOUT_S
     while time.monotonic() < deadline and not stopping.is_set():
         # A new channel replaces a connection that has gone silent. A long-lived client would use keepalive pings.
-        # By default, gRPC would send even a local call to the proxy in https_proxy.
-        with grpc.insecure_channel(ADDRESS, options=[("grpc.enable_http_proxy", 0)]) as channel:
+        with grpc.insecure_channel(ADDRESS, options=options) as channel:
             try:
                 stock = services.InventoryStub(channel).Adjust(request, timeout=ATTEMPT_TIMEOUT_S)
             except grpc.RpcError as error:
@@ -135,8 +137,7 @@ def main() -> None:
     client.add_argument("item", type=str.encode)
     client.add_argument("change", type=int)
     args = parser.parse_args()
-    address = re.fullmatch(r"unix.*:.+|(?:dns:\S*/)?[^/\s]+:([0-9]+)", ADDRESS)
-    if not address or int(address[1] or 0) > 65535:
+    if ADDRESS.startswith(("http://", "https://")):
         parser.error(f"INVENTORY_ADDRESS is malformed: {ADDRESS!r} does not have the form host:port")
 
     stopping = threading.Event()

@@ -167,14 +167,13 @@ def unwritable(file, example):
         (AUDIT, "nats://", "publish a b"),
         (LINKS, "redis://", "0"),
         (QUEUE, "amqp://", "work"),
-        (RPC, "", "adjust a b 1"),
         (SCHEDULER, "zookeeper://", "ann"),
     ],
 )
 def test_a_malformed_address_is_permanent(start, program, scheme, arguments):
     with socket.create_server(("127.0.0.1", 0)) as own:
         port = own.getsockname()[1]
-        for address in (f"{scheme}127.0.0.1:{port}x", f"{scheme}127.0.0.1:{port + 65536}", f"http://127.0.0.1:{port}"):
+        for address in (f"{scheme}127.0.0.1:{port}x", f"{scheme}127.0.0.1:{port + 65536}", f"ftp://127.0.0.1:{port}"):
             start(program, address, *arguments.split()).fails_with("malformed|invalid connect url")
 
 
@@ -185,6 +184,20 @@ def test_rpc_works_in_an_accented_folder_and_ignores_an_http_proxy(start, tmp_pa
     with socket.create_server(("127.0.0.1", 0)) as silent:
         proxy = f"http://127.0.0.1:{silent.getsockname()[1]}"
         start(RPC, address, "adjust", "é", "vélo", "5", https_proxy=proxy, no_proxy="").expect("5 in stock")
+
+
+@pytest.mark.long
+def test_rpc_accepts_the_address_forms_of_grpc_and_uses_the_proxy_for_a_remote_host(start):
+    port = start(RPC, "127.0.0.1:0", "serve").port()
+    for prefix in ("ipv4:///", "dns:///"):
+        start(RPC, f"{prefix}127.0.0.1:{port}", "adjust", "a", "b", "1").expect("1 in stock")
+    start(RPC, f"http://127.0.0.1:{port}", "adjust", "a", "b", "1").fails_with("host:port")
+    with socket.create_server(("127.0.0.1", 0)) as proxy:
+        proxy.settimeout(LIMIT_S)
+        variables = {"grpc_proxy": f"http://127.0.0.1:{proxy.getsockname()[1]}", "no_grpc_proxy": "localhost"}
+        start(RPC, "inventory.invalid", "adjust", "a", "b", "1", **variables)
+        with proxy.accept()[0] as connection:
+            assert connection.recv(100).startswith(b"CONNECT inventory.invalid")
 
 
 @pytest.mark.long
@@ -273,7 +286,7 @@ def test_audit_waits_for_a_full_stream_but_not_for_one_that_can_never_accept_the
 @pytest.mark.parametrize(
     ("settings", "cause"),
     [
-        ("", "not enabled"),
+        ("", "Is it enabled"),
         ("jetstream {store_dir: data, max_file: 1MB}", "insufficient storage"),
         ("jetstream {store_dir: data}, max_payload: 2010", "maximum payload"),  # Only the header exceeds the limit.
         (
@@ -283,12 +296,16 @@ def test_audit_waits_for_a_full_stream_but_not_for_one_that_can_never_accept_the
         ),
     ],
 )
-def test_audit_exits_if_the_configuration_of_the_server_refuses_it(start, nats_server, settings, cause):
+def test_audit_names_the_cause_if_the_configuration_of_the_server_refuses_it(start, nats_server, settings, cause):
     Path("nats.conf").write_text(settings + "\n")
     server = Example([nats_server.program.path, "-c", "nats.conf", "-a", "127.0.0.1", "-p", "-1"], dict(os.environ))
     try:
         address = server.expect(r"client connections on (\S+).*is ready")[1]
-        start(AUDIT, f"nats://a:b@{address}", "publish", "first", "x" * 2000).fails_with(cause)
+        publisher = start(AUDIT, f"nats://a:b@{address}", "publish", "first", "x" * 2000)
+        if settings:
+            publisher.fails_with(cause)
+        else:  # A server without JetStream responds like one that is shutting down, so the program retries.
+            publisher.expect(cause)
     finally:
         server.process.kill()
         server.process.wait()
@@ -311,6 +328,20 @@ def test_audit_takes_no_error_of_a_rolling_restart_for_permanent(start):
                 subscriber.expect(f"stored event-{number}")
 
 
+@pytest.mark.long
+def test_audit_waits_while_the_only_replica_of_its_stream_is_offline(start):
+    with Nats(nodes=3).start(external=False) as cluster:
+        start(AUDIT, cluster.nodes[0].url, "publish", "first", "text").expect("published")
+        jetstream(cluster.nodes[0], "add_consumer", "AUDIT", durable_name="archive")
+        leader = jetstream(cluster.nodes[0], "stream_info", "AUDIT").cluster.leader
+        (host,) = [node for node in cluster.nodes if node.name == leader]
+        host.terminate()
+        subscriber = start(AUDIT, ",".join(node.url for node in cluster.nodes), "subscribe", "archive")
+        subscriber.expect("retrying after [^\n]*code=500[^\n]*offline")
+        host.restart()
+        subscriber.expect("stored first")
+
+
 @pytest.mark.second
 def test_queue_uses_up_no_delivery_during_a_database_outage(start, amqp_url):
     with pika.BlockingConnection(pika.URLParameters(amqp_url)) as connection:
@@ -319,7 +350,7 @@ def test_queue_uses_up_no_delivery_during_a_database_outage(start, amqp_url):
     file = "word_counts.sqlite"
     sql(file, "CREATE TABLE results (id TEXT PRIMARY KEY, words INTEGER)")
     sql(file, "INSERT INTO results VALUES ('released', 2)")
-    start(QUEUE, amqp_url, "submit", "restarted", "one two").expect("submitted")
+    start(QUEUE, amqp_url + ",", "submit", "restarted", "one two").expect("submitted")
     with unavailable(file):
         worker = start(QUEUE, amqp_url, "work")
         worker.expect("unable to open")
@@ -362,9 +393,9 @@ def test_links_ignore_a_query_answer_head_and_follow_a_failover(start):
     with Redis().start(external=False) as first, Redis().start(external=False) as second:
         port = start(LINKS, f"{first.url},{second.url}", "0").port()
         with redis.from_url(first.url) as old, redis.from_url(second.url) as new:
-            old.set("link:/released?page=2", URL)
+            assert "200 OK" in request(port, "PUT", "/released?page=1", URL + "/other")
+            assert "200 OK" in request(port, "PUT", "/released?page=2", URL)
             assert "200 OK" in request(port, "PUT", "/raft", URL)
-            assert "409 Conflict" in request(port, "PUT", "/raft?utm_source=x", URL + "/other")
             for path in ("/raft?utm_source=x", "/released?page=2"):
                 assert f"Location: {URL}\n" in request(port, "GET", path)
             assert request(port, "HEAD", "/raft").endswith(f"Location: {URL}\n\n")
@@ -382,13 +413,18 @@ def test_links_exit_without_access_but_outlast_a_full_store_and_a_bad_key(start)
             store.config_set(setting, 1)
             service = start(LINKS, server.url, "0")
             port = service.port()
+            with socket.create_connection(("127.0.0.1", port), LIMIT_S) as connection:
+                connection.sendall(f"PUT /raft HTTP/1.0\r\nContent-Length: {len(URL)}\r\n\r\n{URL}".encode())
+                assert b"503 Service" in connection.recv(1000, socket.MSG_WAITALL)
             store.config_set(setting, 0)
         store.lpush("link:/list", "item")
         assert "500 Internal" in request(port, "GET", "/list")
         assert "200 OK" in request(port, "PUT", "/raft", URL)
         store.execute_command("ACL", "SETUSER", store.acl_whoami(), "-set")
         assert "500 Internal" in request(port, "PUT", "/paxos", URL)
-        service.fails_with("Cannot use.*permissions")
+        service.expect("permissions")
+        for reader in (service, start(LINKS, server.url + ",", "0")):
+            assert "302 Found" in request(reader.port(), "GET", "/raft")
 
 
 @pytest.mark.long
