@@ -4,17 +4,19 @@
     curl -X PUT -d https://raft.github.io/ http://127.0.0.1:8080/raft
     curl -i http://127.0.0.1:8080/raft
 
-LAB_REDIS_URL holds the address of Redis. Start several instances on different ports: they share all their state.
+LAB_REDIS_URL holds the addresses of the primary and its replicas, separated by commas. Start several instances on
+different ports: they share all their state. A query is ignored unless a request has claimed the name with that query.
 
 Limits: links survive a crash of Redis only with `appendonly yes`, and a power failure only with `appendfsync always`.
-The program uses one server; `redis.Sentinel` would follow a failover, which can lose the latest links. Replace
-http.server with a web framework before you expose the service.
+A failover can lose the latest links, and the program trusts the first server that accepts writes; `redis.Sentinel`
+would find the elected one. Replace http.server with a web framework before you expose the service.
 """
 
 import argparse
 import os
 import re
 import signal
+import sys
 import threading
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -23,6 +25,30 @@ import redis
 
 TIMEOUT_S = 2
 MAX_URL_BYTES = 2000
+
+
+def is_temporary(error: Exception) -> bool:
+    if isinstance(error, redis.AuthenticationError) or "CERTIFICATE_VERIFY_FAILED" in str(error):
+        return False  # redis-py counts these as connection errors.
+    if isinstance(error, (redis.ConnectionError, redis.TimeoutError, redis.ReadOnlyError, redis.OutOfMemoryError)):
+        return True
+    return bool(re.match("BUSY|MISCONF|NOREPLICAS|Link with MASTER", str(error)))
+
+
+def connect(url: str) -> redis.Redis:
+    return redis.from_url(url.strip(), socket_timeout=TIMEOUT_S, socket_connect_timeout=TIMEOUT_S)
+
+
+def find_primary() -> redis.Redis | None:
+    """Return a new client of the first server that accepts writes. Open connections stay with a demoted primary."""
+    for url in os.environ["LAB_REDIS_URL"].split(","):
+        try:
+            client = connect(url)
+            client.set("link:/ probe", "", xx=True)  # This stores nothing, because the key does not exist.
+            return client
+        except (redis.RedisError, TypeError, ValueError) as error:
+            print(f"skipping a server: {error}", flush=True)
+    return None
 
 
 class Links(BaseHTTPRequestHandler):
@@ -40,21 +66,29 @@ class Links(BaseHTTPRequestHandler):
             # One atomic command claims the name, or returns the URL that has claimed it before.
             existing = self.store.set(f"link:{self.path}", url, nx=True, get=True)
         except redis.RedisError as error:
-            self.log_error("%s", error)
-            return self.reply(HTTPStatus.SERVICE_UNAVAILABLE, "The link may or may not be stored. Please retry.")
+            return self.fail(error, "The link may or may not be stored. Please retry.")
         if existing in (None, url):  # A retry finds the URL of its own first attempt.
             return self.reply(HTTPStatus.OK, "Stored.")
         return self.reply(HTTPStatus.CONFLICT, "This name is taken. Choose another one.")
 
     def do_GET(self) -> None:
+        without_query = self.path.partition("?")[0]
         try:
-            url = self.store.get(f"link:{self.path}")
+            url = self.store.get(f"link:{self.path}") or self.store.get(f"link:{without_query}")
         except redis.RedisError as error:
-            self.log_error("%s", error)
-            return self.reply(HTTPStatus.SERVICE_UNAVAILABLE, "The store is unavailable. Please retry.")
+            return self.fail(error, "The store is unavailable. Please retry.")
         if url is None:
             return self.reply(HTTPStatus.NOT_FOUND, "There is no such link.")
         return self.reply(HTTPStatus.FOUND, url.decode())
+
+    do_HEAD = do_GET
+
+    def fail(self, error: redis.RedisError, advice: str) -> None:
+        self.log_error("%s", error)
+        if is_temporary(error):
+            Links.store = find_primary() or Links.store
+            return self.reply(HTTPStatus.SERVICE_UNAVAILABLE, advice)
+        return self.reply(HTTPStatus.INTERNAL_SERVER_ERROR, "The store refused the request. The log has the cause.")
 
     def reply(self, status: HTTPStatus, text: str) -> None:
         self.send_response(status)
@@ -62,7 +96,8 @@ class Links(BaseHTTPRequestHandler):
         if status == HTTPStatus.FOUND:
             self.send_header("Location", text)
         self.end_headers()
-        self.wfile.write(f"{text}\n".encode())
+        if self.command != "HEAD":
+            self.wfile.write(f"{text}\n".encode())
 
 
 def main() -> None:
@@ -71,9 +106,14 @@ def main() -> None:
     args = parser.parse_args()
     if not os.environ.get("LAB_REDIS_URL"):
         parser.error("LAB_REDIS_URL is not set. Run `labsupport up redis`, and copy the line that it prints.")
-    primary_url = os.environ["LAB_REDIS_URL"].split(",")[0]
-    # The client discards a connection after an error or a timeout, and the next command opens a new one.
-    Links.store = redis.Redis.from_url(primary_url, socket_timeout=TIMEOUT_S, socket_connect_timeout=TIMEOUT_S)
+    try:
+        Links.store = connect(os.environ["LAB_REDIS_URL"].split(",")[0])
+        Links.store.get("link:/")  # Detect a wrong password before the first request.
+    except (TypeError, ValueError) as error:
+        parser.error(f"LAB_REDIS_URL is malformed: {error}")
+    except redis.RedisError as error:
+        if not is_temporary(error):
+            sys.exit(f"Cannot use the server in LAB_REDIS_URL: {error}")
 
     stopping = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
