@@ -8,6 +8,7 @@ labsupport`` needs only the standard library. The file must stay valid for unsup
 import importlib
 import os
 import sys
+import warnings
 from typing import Any
 
 from labsupport.compat import moved_modules as _moved_modules
@@ -141,8 +142,22 @@ def _disable_grpc_fork_handlers() -> None:
     os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "false")
 
 
+def _hide_pika_deprecation() -> None:
+    """Keep pika 1.5 from warning in every cell that opens a `BlockingConnection`, which works in all of pika 1.x.
+
+    A project's own modules still get the warning. Excluding pika 1.5 instead would downgrade that project's client.
+    """
+    if sys.warnoptions:
+        return
+    message = "BlockingConnection is deprecated"
+    warnings.filterwarnings("ignore", message, DeprecationWarning, "__main__")
+    if "ipykernel" in sys.modules:  # A lesson's worker scripts print into the notebook too.
+        os.environ.setdefault("PYTHONWARNINGS", f"ignore:{message}:DeprecationWarning:__main__")
+
+
 _moved_modules.install()
 _disable_grpc_fork_handlers()
+_hide_pika_deprecation()
 _proxies.bypass_for_loopback(system_settings="ipykernel" in sys.modules)
 _find_user_packages()
 _show_pictures()

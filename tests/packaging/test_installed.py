@@ -363,6 +363,11 @@ def test_fresh_environment_keeps_its_older_packages_beside_the_wheel(fresh, dist
     pip_install(fresh, *dist.glob("*.whl"), cwd=tmp_path)
     fresh.run("labsupport", "init", "work", cwd=tmp_path)
     assert_lessons_pass(fresh, tmp_path / "work", "00")
+    # pip has chosen the newest pika, which warns before it rejects the empty list of brokers.
+    connect = "import pika; pika.BlockingConnection([])"
+    cell = f"import ipykernel, labsupport, subprocess; subprocess.run(['python', '-c', {connect!r}]); {connect}"
+    printed = fresh.run("python", "-c", cell, cwd=tmp_path, status=1)
+    assert printed.count("ValueError:") == 2 and "DeprecationWarning" not in printed
     # Celery depends on click, of which the lock has a newer version.
     fresh.run("python", "-c", "from labsupport import environment; environment.add('celery')", cwd=tmp_path)
 
