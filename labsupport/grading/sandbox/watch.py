@@ -70,7 +70,11 @@ def deleted_files(pids: Iterable[int]) -> dict[int, int]:
     blocks: dict[int, int] = {}
     for pid in pids:
         with contextlib.suppress(OSError), os.scandir(f"/proc/{pid}/fd") as descriptors:
-            blocks |= {one.st_ino: one.st_blocks for one in map(os.DirEntry.stat, descriptors) if not one.st_nlink}
+            for descriptor in descriptors:
+                with contextlib.suppress(FileNotFoundError):  # One that was just closed must not hide the others.
+                    status = descriptor.stat()
+                    if not status.st_nlink:
+                        blocks[status.st_ino] = status.st_blocks
     return blocks
 
 
