@@ -14,6 +14,7 @@ import secrets
 import signal
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -41,6 +42,7 @@ class ProcessTree:
         self.args = list(args)
         self.returncode: int | None = None
         self._has_ended = False
+        self._poll_lock = threading.Lock()  # One thread may inject a fault while another one waits.
         self._marker = secrets.token_hex(8)
         marked = orphans.env(dict(env))
         marked[reaper.MARKER] += f":{self._marker}"
@@ -69,9 +71,10 @@ class ProcessTree:
 
     def poll(self) -> int | None:
         """Return the exit status of the first process, or None if it is still running."""
-        if self.returncode is None and (status := self._reports.read(64)) is not None:
-            self.returncode = int(status or -signal.SIGKILL)  # A supervisor that was killed reports nothing.
-            self._reports.close()
+        with self._poll_lock:
+            if self.returncode is None and (status := self._reports.read(64)) is not None:
+                self.returncode = int(status or -signal.SIGKILL)  # A supervisor that was killed reports nothing.
+                self._reports.close()
         return self.returncode
 
     def wait(self, timeout: float | None = None) -> int:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import inspect
 import os
+import re
 import sys
 import tempfile
 import time
@@ -69,9 +71,12 @@ class FaultLab:
             LearnerError: The command cannot be started.
             AssertionError: The program exited or timed out before it was ready.
         """
+        folder = self._root / cwd
+        arguments = _arguments(command, folder)
+        _validate_ready(ready)
         descriptor, log = tempfile.mkstemp(prefix=f"{len(self._programs)}-", suffix=".log", dir=self._log_folder)
         os.close(descriptor)
-        program = Program(_arguments(command), self._environment(env or {}), Path(log), self._root / cwd, ready)
+        program = Program(arguments, self._environment(env or {}), Path(log), folder, ready)
         self._cleanup.callback(program.kill)
         self._programs.append(program)
         program._wait_until_ready(timeout_s)
@@ -109,7 +114,14 @@ class FaultLab:
         deadline = time.monotonic() + timeout_s
         while True:
             try:
-                if value := condition():
+                value = condition()
+                if inspect.iscoroutine(value):  # It is truthy, so the wait would succeed without testing anything.
+                    value.close()
+                    raise LearnerError(
+                        "wait_until cannot await an async condition.",
+                        do="pass an ordinary function, such as lambda: asyncio.run(condition())",
+                    )
+                if value:
                     return value
                 outcome = f"returned {value!r}"
             except OSError as error:
@@ -126,7 +138,7 @@ class FaultLab:
             folders = [*map(str, self._python_path), os.environ.get("PYTHONPATH")]
             variables["PYTHONPATH"] = os.pathsep.join(filter(None, folders))
         variables.update(changes)
-        return {name: str(value) for name, value in variables.items() if value is not None}
+        return {name: _as_string(value) for name, value in variables.items() if value is not None}
 
     def _save_logs(self, server: Service) -> None:
         self._stopped_servers |= _logs_of(server)
@@ -151,15 +163,38 @@ class FaultLab:
         self._cleanup.close()
 
 
-def _arguments(command: Sequence[object]) -> list[str]:
+def _validate_ready(ready: object) -> None:
+    if ready is None or isinstance(ready, re.Pattern) or (type(ready) is int and 0 < ready < 65536):
+        return
+    if not isinstance(ready, str):
+        raise LearnerError(
+            f"ready={ready!r} is neither a port number nor a regular expression.",
+            do="pass a port from free_port() or a string, or call wait_until() for any other condition",
+        )
+    try:
+        re.compile(ready)
+    except re.error as error:
+        raise LearnerError(
+            f"ready={ready!r} is not a regular expression.", cause=str(error), do="wrap literal text in re.escape()"
+        ) from None
+
+
+def _as_string(value: object) -> str:
+    if isinstance(value, (Service, Proxy)):
+        raise LearnerError(f"A program cannot receive a {type(value).__name__} object.", do="pass its url attribute")
+    return os.fsdecode(value) if isinstance(value, (bytes, os.PathLike)) else str(value)
+
+
+def _arguments(command: Sequence[object], folder: Path) -> list[str]:
     if len(command) == 1 and isinstance(command[0], (list, tuple)):
         command = command[0]
-    words = [str(word) for word in command]
+    words = [_as_string(word) for word in command]
     if not words:
         raise LearnerError("The command is empty.", do='name a program, as in run("src/service.py")')
     if words[0] in ("python", "python3"):
         return [sys.executable, *words[1:]]
-    if words[0] == "-m" or words[0].endswith(".py"):
+    # Python would start even without the script, so a mistake such as run("python app.py") could go unnoticed.
+    if words[0] == "-m" or (words[0].endswith(".py") and (folder / words[0]).is_file()):
         return [sys.executable, *words]
     return words
 

@@ -17,6 +17,7 @@ from labsupport.compat.old_names import old_name
 from labsupport.errors import LearnerError
 from labsupport.processes import platforms
 from labsupport.processes.tree import ProcessTree
+from labsupport.services.lifecycle.display import without_password
 from labsupport.services.network import ports
 
 __tracebackhide__ = True  # pytest then reports a failure at the test's own line.
@@ -53,7 +54,8 @@ class Program:
         self._launch()
 
     def __repr__(self) -> str:
-        return f"`{shlex.join([Path(self._command[0]).name, *self._command[1:]])}`"
+        program, *arguments = map(without_password, self._command)
+        return f"`{shlex.join([Path(program).name if Path(program).is_absolute() else program, *arguments])}`"
 
     @property
     def pids(self) -> list[int]:
@@ -75,12 +77,13 @@ class Program:
         """
 
         def search() -> re.Match[str] | None:
-            with self.log.open(encoding="utf-8", errors="replace") as file:
-                file.seek(self._run_offset)
-                return re.compile(pattern).search(file.read(), self.position)
+            # Offsets alone are unreliable, because on Linux `echo > /dev/stderr` truncates the log.
+            output = self.log.read_text("utf-8", "replace").removeprefix(self._earlier_runs)
+            return re.compile(pattern).search(output, self.position if output.startswith(self._consumed) else 0)
 
         match = self._until(search, f"print {pattern!r}", timeout_s)
         self.position: int = match.end()
+        self._consumed: str = match.string[: match.end()]
         return match
 
     def wait_for_port(self, port: int, timeout_s: float = TIMEOUT_S) -> None:
@@ -126,15 +129,16 @@ class Program:
 
     def _launch(self) -> None:
         with self.log.open("ab") as file:
-            self._run_offset = file.tell()
+            self._earlier_runs = self.log.read_text("utf-8", "replace")
+            self._consumed = ""
             self.position = 0
             try:
                 self.process = ProcessTree(self._command, cwd=self._cwd, env=self._environment, output=file)
             except OSError as error:
                 raise LearnerError(
                     f"{self} could not be started in {self._cwd}.",
-                    cause=str(error),
-                    do="check that the folder exists and the program is installed, and pass each word of the command "
+                    cause=without_password(str(error)),
+                    do="check that the folder and the program exist, and pass each word of the command "
                     'as a separate argument, as in run("gunicorn", "shop:app")',
                 ) from None
 

@@ -19,8 +19,8 @@ TEMPLATE_OF = {
     ".github/workflows/classroom.yml": "classroom.yml",
     ".gitignore": "gitignore.txt",
 }
-# The files of a .dist-info directory that come from the wheel. Installers add others, some with local paths.
 PYTEST_PLUGIN = "pytest_labsupport.py"
+# The files of a .dist-info directory that come from the wheel. Installers add others, some with local paths.
 WHEEL_METADATA = ("METADATA", "WHEEL", "entry_points.txt", "LICENSE")
 
 

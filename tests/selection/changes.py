@@ -37,6 +37,9 @@ MANUAL_TESTS = {TESTS / "test_manual.py", TESTS / "test_tidy.py"}
 TESTED_IN = {
     "labsupport/browser/": "publish/site",
     "labsupport/compat/": "releases",
+    "labsupport/processes/supervisor.py": "testing",
+    "labsupport/processes/tree.py": "testing",
+    "labsupport/testing/": "lessons/test_examples.py",
     "lessons/examples/": "lessons/test_examples.py",
     "pytest_labsupport.py": "testing",
     "docs/api": "test_public_api.py",

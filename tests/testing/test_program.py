@@ -1,5 +1,6 @@
 """A test can run any command and wait for it, and a fault reaches every process that the command has started."""
 
+import asyncio
 import os
 import random
 import signal
@@ -117,6 +118,32 @@ def test_bad_arguments_are_explained(fault_lab):
         fault_lab.run()
     with pytest.raises(LearnerError, match="pass an instance"):
         fault_lab.start(Redis)
+    for command in ("python src/app.py", "src/missing.py"):
+        with pytest.raises(LearnerError, match=f"{command}.* could not be started"):
+            fault_lab.run(command)
+    for ready in (True, 0, 70000, "listening (", lambda: True):
+        with pytest.raises(LearnerError, match="regular expression"):
+            fault_lab.run("true", ready=ready)
+    with pytest.raises(LearnerError, match="its url"):
+        fault_lab.run("true", env={"REDIS_URL": Redis()})
+    with pytest.raises(LearnerError, match="async condition"):
+        fault_lab.wait_until(lambda: asyncio.sleep(0, result=False))
+
+
+@pytest.mark.parametrize("command", [["false", "redis://me:secret@db"], ["false redis://me:secret@db"]])
+def test_an_error_omits_the_password_in_a_command(fault_lab, command):
+    with pytest.raises((AssertionError, LearnerError), match="me:…@db") as error:
+        fault_lab.run(command, ready="up")
+    assert "secret" not in str(error.value)
+
+
+def test_output_is_found_after_the_program_has_reopened_its_log(fault_lab):
+    program = fault_lab.run("sh", "-c", "echo up > /dev/stderr; kill -STOP $$; echo ok > /dev/stderr", ready="up")
+    program.restart()
+    program.expect("up")
+    until(lambda: states(program.pids) == {"T"})
+    program.resume()
+    assert program.expect("up|ok")[0] == "ok"
 
 
 def test_wait_until_returns_the_value_or_reports_the_last_attempt(fault_lab, tmp_path):
