@@ -10,10 +10,11 @@ from labsupport.environment import ROOT
 from labsupport.grading.reports import pages
 
 
-def test_a_grading_process_imports_no_notebook_library():
-    program = "import sys, labsupport.grading.execution.worker; print(*sys.modules)"
+@pytest.mark.parametrize(("module", "needed"), [("execution.worker", set()), ("sandbox.zygote", {"IPython"})])
+def test_a_grading_process_imports_only_the_notebook_libraries_that_it_needs(module, needed):
+    program = f"import sys, labsupport.grading.{module}; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True).split()
-    assert not {"IPython", "nbformat", "nbclient"}.intersection(loaded)
+    assert {"IPython", "nbformat", "nbclient"}.intersection(loaded) == needed
 
 
 @pytest.mark.parametrize("size", [0, 20, 100, 100_000])

@@ -1,4 +1,4 @@
-"""Use testbook to run the cells that an exercise needs, and serialize the objects that those cells define.
+"""Run the cells that an exercise needs, and serialize the objects that those cells define.
 
 `define` is a driver for `labsupport.checks.child`, so all of this runs in the sandbox. The cells run in an IPython
 shell in the same process instead of in a Jupyter kernel. Starting and stopping a kernel would take longer than the rest
@@ -11,18 +11,12 @@ not work, and no exercise uses them.
 from __future__ import annotations
 
 import base64
-import contextlib
 import gc
 import sys
 from collections.abc import Sequence
 from typing import Any
 
-import nbformat
 from IPython.core.interactiveshell import InteractiveShell
-from nbclient import NotebookClient
-from nbclient.exceptions import CellExecutionError
-from testbook.client import TestbookNotebookClient
-from testbook.exceptions import TestbookRuntimeError
 from traitlets.config import Config
 
 from labsupport.checks.answer import Answer
@@ -54,25 +48,6 @@ class Shell(InteractiveShell):
         return result.error_before_exec or result.error_in_exec
 
 
-class _ShellClient(NotebookClient):
-    """A notebook client that executes cells in this process's IPython shell instead of in a kernel."""
-
-    tell: Any
-
-    def execute_cell(self, cell: Any, cell_index: int, **_: Any) -> Any:
-        if error := Shell.instance().run(cell.metadata.name, cell.source):
-            frames = learner_frames(error)
-            if isinstance(error, SyntaxError) and error.text:
-                frames.append(Frame(error.filename or "", error.lineno or 0, "the text", error.text.strip()))
-            self.tell.send(Failed(type(error).__name__, str(error), frames))
-            raise CellExecutionError(str(error), type(error).__name__, str(error))
-        return cell
-
-
-class RunningNotebook(TestbookNotebookClient, _ShellClient):
-    """A testbook notebook whose cells run in this process's IPython shell."""
-
-
 def define(_: Any, tell: Any, asked: Sequence[Sequence[Any]]) -> list[dict[str, str]]:
     """Run the notebook cells of the exercises in `asked`, and serialize the objects that each check needs.
 
@@ -86,16 +61,20 @@ def define(_: Any, tell: Any, asked: Sequence[Sequence[Any]]) -> list[dict[str, 
             unavailable under "lacking".
     """
     sys.modules["__main__"] = Shell.instance().user_module
-    notebook = RunningNotebook(nbformat.from_dict({"cells": [], "metadata": {}}))
-    notebook.tell = tell
     found = []
     for cells, takes in asked:
-        for cell in cells:
-            notebook.cells.append(_cell(*cell))
-            with contextlib.suppress(TestbookRuntimeError):
-                TestbookNotebookClient.execute_cell(notebook, len(notebook.cells) - 1)
+        for name, source in cells:
+            if error := Shell.instance().run(name, source):
+                tell.send(_failure(error))
         found.append(_packed(takes))
     return found
+
+
+def _failure(error: BaseException) -> Failed:
+    frames = learner_frames(error)
+    if isinstance(error, SyntaxError) and error.text:
+        frames.append(Frame(error.filename or "", error.lineno or 0, "the text", error.text.strip()))
+    return Failed(type(error).__name__, str(error), frames)
 
 
 def _packed(takes: Sequence[str]) -> dict[str, str]:
@@ -121,9 +100,3 @@ def warm() -> None:
     define(None, None, [[[["warm", "def warm(): pass"]], ["warm"]]])
     gc.freeze()  # `reset` collects garbage, and would scan every imported module.
     Shell.instance().reset(new_session=False)
-
-
-def _cell(name: str, source: str) -> Any:
-    """Return a code cell, built without nbformat's constructor, whose validation takes longer than running the cell."""
-    fixed: dict[str, Any] = {"cell_type": "code", "execution_count": None, "outputs": []}
-    return nbformat.from_dict({**fixed, "id": "part", "metadata": {"name": name}, "source": source})
