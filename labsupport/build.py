@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Mapping
+import os
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from labsupport import formats, locations
-from labsupport.files import is_visible
+from labsupport.files import HIDDEN_PREFIXES, is_visible
 
 
 def describe() -> str:
@@ -32,12 +33,24 @@ def code_files() -> dict[str, Path]:
     """Return the course's files that can affect a verdict, by the paths that they have in a Git checkout."""
     package = locations.PACKAGE
     course = locations.COURSE
-    sources = [path for path in package.rglob("*.py") if not path.is_relative_to(package / "course_files")]
-    sources += package.glob("environment/*.txt")  # The locks decide the versions of the libraries that checks use.
+    # The locks decide the versions of the libraries that checks use.
+    files = {path.relative_to(package.parent).as_posix(): path for path in package.glob("environment/*.txt")}
     interfaces = [path for path in (course / "lessons" / "idl").glob("*") if path.suffix in (".proto", ".thrift")]
-    files = {path.relative_to(package.parent).as_posix(): path for path in sources}
     files |= {path.relative_to(course).as_posix(): path for path in (*interfaces, *course.glob("pyproject.toml"))}
-    return {name: path for name, path in files.items() if is_visible(Path(name))}
+    return dict(_modules(package, package.name)) | {
+        name: path for name, path in files.items() if is_visible(Path(name))
+    }
+
+
+def _modules(folder: Path, prefix: str) -> Iterator[tuple[str, Path]]:
+    """Yield the name and the path of each module below a folder of the package, without entering its caches."""
+    for entry in list(os.scandir(folder)):
+        if entry.name.startswith(HIDDEN_PREFIXES) or entry.name == "course_files":
+            continue
+        if entry.is_dir(follow_symlinks=False):
+            yield from _modules(folder / entry.name, f"{prefix}/{entry.name}")
+        elif entry.name.endswith(".py"):
+            yield f"{prefix}/{entry.name}", folder / entry.name
 
 
 def digest(files: Mapping[str, Path]) -> str:

@@ -13,6 +13,8 @@ import zlib
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+HIDDEN_PREFIXES = (".", "__pycache__")
+
 
 def write_atomically(path: Path, content: str | bytes, *, durable: bool = True) -> None:
     """Create or replace a file, so that a crash leaves either its old or its new content.
@@ -102,4 +104,4 @@ def locked(path: Path, *, on_busy: Callable[[], object] = lambda: None) -> Itera
 
 def is_visible(name: Path) -> bool:
     """Return False for the relative path of a cache or a hidden file, such as Python and editors leave."""
-    return not any(part.startswith((".", "__pycache__")) for part in name.parts)
+    return not any(part.startswith(HIDDEN_PREFIXES) for part in name.parts)

@@ -28,7 +28,6 @@ import sysconfig
 import urllib.parse
 import venv
 from collections.abc import Callable, Iterator, Sequence
-from importlib import metadata
 from pathlib import Path
 
 from labsupport import locations
@@ -200,7 +199,7 @@ def needed_requirements() -> list[str]:
 
 def _is_editable_install() -> bool:
     """Return whether the user has installed this checkout into the running Python, as requirements.txt does."""
-    for distribution in metadata.distributions(name="labsupport"):
+    for distribution in requirements.distributions(name="labsupport"):
         origin = json.loads(distribution.read_text("direct_url.json") or "{}")
         folder = urllib.parse.unquote(urllib.parse.urlsplit(origin.get("url", "")).path)
         if origin.get("dir_info", {}).get("editable") and Path(folder).resolve() == ROOT:
@@ -211,7 +210,7 @@ def _is_editable_install() -> bool:
 def _require_dependencies(remedy: str) -> None:
     """Raise `SetupError` if a course that the user installed lacks one of its direct dependencies."""
     names = [requirements.name_of(line) for line in requirements.dependencies() if ";" not in line]
-    missing = [name for name in names if not any(metadata.distributions(name=name))]
+    missing = [name for name in names if not any(requirements.distributions(name=name))]
     if missing:
         raise SetupError(
             f"The course needs packages that are not installed: {', '.join(missing)}.",

@@ -8,11 +8,14 @@ from __future__ import annotations
 import ast
 import contextlib
 import re
-from importlib import metadata
+from collections.abc import Iterable
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from labsupport import locations
+
+if TYPE_CHECKING:
+    from importlib.metadata import Distribution
 
 BASE_LOCK = locations.PACKAGE / "environment" / "base.txt"
 FULL_LOCK = locations.PACKAGE / "environment" / "everything.txt"  # This lock also includes all extras.
@@ -65,8 +68,17 @@ def name_of(requirement: str) -> str:
     return re.sub(r"[-_.]+", "-", re.split(r"[^\w.-]", requirement)[0]).lower()
 
 
+def distributions(name: str | None = None) -> Iterable[Distribution]:
+    """Return the installed packages, or those with one name."""
+    from importlib import metadata  # The import is slow, and most processes never look at a package.
+
+    return metadata.distributions(name=name)
+
+
 def installed_version(requirement: str) -> str | None:
     """Return the version of a requirement's package in the running Python, or None if it is not installed."""
+    from importlib import metadata
+
     try:
         return metadata.version(name_of(requirement))
     except (metadata.PackageNotFoundError, KeyError):  # An interrupted installation can leave empty metadata.
@@ -97,7 +109,7 @@ def installed_pins() -> list[str]:
     from packaging.version import InvalidVersion, Version
 
     versions: dict[str, Version] = {}
-    for distribution in metadata.distributions():
+    for distribution in distributions():
         with contextlib.suppress(InvalidVersion, KeyError, TypeError):  # The metadata can be empty or malformed.
             versions.setdefault(name_of(distribution.name), Version(distribution.version))
     return [f"{name}=={version}" for name, version in versions.items()]

@@ -208,6 +208,8 @@ def _write_copying(made: Any) -> None:
         exec("\n ".join(lines), space)
     made._pack = space["_pack"]
     made._unpack = space["_unpack"]
+    for method in (made._pack, made._unpack):
+        method.__module__ = __name__  # Otherwise cloudpickle searches every imported module for the function.
 
 
 def _odd(kind: type[Message], name: str, declared: type | None, value: Any) -> Any:

@@ -7,9 +7,10 @@ positions. A notebook without a check call is taken as it stands after the last 
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from labsupport import statements
@@ -21,6 +22,7 @@ from labsupport.grading.assembly.slicing import Position, Program
 CHECK_COMMAND = re.compile(r"^!.{0,40}labsupport check ([\d.]+) (\S+\.py)", re.MULTILINE)
 NODE_CODE = re.compile(r"\bon_\w|\.rpc\b")
 PYTHON_FILE = re.compile(r"""["']([^"'\n]{1,200}\.py)["']""")
+COURSE_IMPORT = re.compile(r"(?<=^from labsupport import )\w+(?:, \w+)+$", re.MULTILINE)
 
 
 class Part(NamedTuple):
@@ -173,6 +175,12 @@ class Submission:
         parts = [Part(self._display_name(index), source) for index, source in pieces]
         if is_renamed:
             parts.append(Part("check", f"[{', '.join(exercise.takes)}] = [{arguments}]"))
+        if not any(statement.binds_anything for statement in self.program.statements.values()):
+            texts = [*exercise.takes, *files.values(), *(part.source for part in parts)]
+            words = collections.Counter(re.findall(r"\w+", "\n".join(texts)))
+            for number, (index, source) in enumerate(pieces):
+                if self.is_unchanged(self.cells[index]):
+                    parts[number] = Part(parts[number].name, _without_unused_imports(source, words))
         own = [source for index, source in pieces if self._is_own(index, written)]
         return Attempt(tuple(parts), files, "\n\n".join(source.strip("\n") for source in own))
 
@@ -217,3 +225,15 @@ class Submission:
         if name.isascii() and name.replace("-", "").isalnum() and len(name) <= 64:
             return name
         return f"code cell {index - self.submitted.start + 1}"
+
+
+def _without_unused_imports(source: str, words: Mapping[str, int]) -> str:
+    """Shorten a lesson's imports from `labsupport` to the names that occur again, even in a string or a comment.
+
+    Each name loads its own modules, and those of servers and views take longer than running most answers.
+    """
+
+    def used(names: re.Match[str]) -> str:
+        return ", ".join(name for name in names[0].split(", ") if words[name] > 1) or names[0]
+
+    return source if words["exec"] else COURSE_IMPORT.sub(used, source)  # `exec` may run a file that uses any name.

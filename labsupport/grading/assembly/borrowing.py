@@ -12,7 +12,6 @@ import re
 
 from labsupport.grading.assembly import similarity
 from labsupport.grading.assembly.assemble import Assembled
-from labsupport.lessons.l10_raft import raft
 
 PART_OF = {
     "10.1": "Elections",
@@ -74,5 +73,7 @@ def _used_class(source: str, part: str) -> str:
 
 @functools.cache
 def _supplied_runs(part: str) -> frozenset[int]:
+    from labsupport.lessons.l10_raft import raft  # Only lessons 10 and 17 pay for this import.
+
     names = [part] if part else ["Server", *PART_OF.values()]
     return frozenset().union(*(similarity.runs(inspect.getsource(getattr(raft, name))) for name in names))

@@ -95,7 +95,7 @@ def parse(data: bytes) -> Document:
     refuse_if_too_large(len(data))
     if not data.strip():
         raise Unreadable("the file is empty")
-    if CONFLICT.search(data):
+    if b"<<<<<<< " in data and CONFLICT.search(data):
         raise Unreadable("the file contains Git merge conflict markers")
     text, odd = _decoded(data)
     try:
@@ -189,17 +189,14 @@ def _cell(raw: Any) -> Cell | None:
         return None
     metadata = _dictionary(raw.get("metadata"))
     tags = metadata.get("tags")
-    cell = Cell(
-        id=_text(raw.get("id")),
-        grade_id=_text(_dictionary(metadata.get("nbgrader")).get("grade_id")),
-        tags=frozenset(tag for tag in tags if isinstance(tag, str)) if isinstance(tags, list) else frozenset(),
-        source="",
-    )
+    cell_id = _text(raw.get("id"))
+    grade_id = _text(_dictionary(metadata.get("nbgrader")).get("grade_id"))
+    tags = frozenset(tag for tag in tags if isinstance(tag, str)) if isinstance(tags, list) else frozenset()
     kind = raw.get("cell_type")
     if kind == "code":
-        return dataclasses.replace(cell, source=_lines(raw.get("source")), saved_verdicts=_verdicts(raw.get("outputs")))
-    if kind in ("markdown", "raw") and (EXERCISE_CELL.fullmatch(cell.name) or "exercise" in cell.tags):
-        return dataclasses.replace(cell, skipped=f"is a {'Markdown' if kind == 'markdown' else 'raw'} cell")
+        return Cell(cell_id, grade_id, tags, _lines(raw.get("source")), saved_verdicts=_verdicts(raw.get("outputs")))
+    if kind in ("markdown", "raw") and (EXERCISE_CELL.fullmatch(grade_id or cell_id) or "exercise" in tags):
+        return Cell(cell_id, grade_id, tags, "", skipped=f"is a {'Markdown' if kind == 'markdown' else 'raw'} cell")
     return None
 
 

@@ -10,12 +10,15 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from labsupport.checks.run import Decided
 from labsupport.errors import ServiceError
 from labsupport.grading.execution.pace import every
 from labsupport.node.verdict import Outcome
-from labsupport.services import Service
+
+if TYPE_CHECKING:
+    from labsupport.services import Service
 
 # A server is killed if its memory and its files together exceed this size. Kafka, the largest server, normally needs
 # about a third of it.

@@ -5,20 +5,17 @@ from __future__ import annotations
 import argparse
 import asyncio
 import contextlib
-import gc
 import threading
 import webbrowser
 
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.server import Server
-
-# A large term has millions of objects. With Python's default, the garbage collector scans them every few decisions.
-ALLOCATIONS_PER_COLLECTION = 100_000
+from labsupport.processes import garbage
 
 
+@garbage.rarely_collected()
 def main(arguments: argparse.Namespace) -> int:
     """Serve a results folder until Ctrl-C."""
-    gc.set_threshold(ALLOCATIONS_PER_COLLECTION)
     desk = Desk(arguments.out)
     with desk.current():
         print(f"Learners in {desk.out}: {len(desk.owners)}. Press Ctrl-C to stop the review.")

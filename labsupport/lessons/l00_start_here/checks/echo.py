@@ -162,6 +162,8 @@ class Echoes(Trial):
         response_fields = response.fields
 
         def require(holds: object, misconception: str, sentence: str) -> None:
+            if holds:
+                return
             expected = brief({**request_fields, "type": "echo_ok"})
             actual = brief(response_fields)
             if actual == expected:  # Two equal values would not help the learner, so the verdict omits them.
