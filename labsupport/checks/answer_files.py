@@ -29,11 +29,11 @@ PRODUCTION_VERSION = re.compile(r"(?:^|/)solutions/production/\d\d(?:\.\d+)?\.py
 
 def is_module(path: str) -> bool:
     """Return whether a submitted file may be one of the learner's own modules."""
-    if PRODUCTION_VERSION.search(path):
+    if not PYTHON_EXTENSION.search(path) or PRODUCTION_VERSION.search(path):
         return False
     # The course's own solutions/ has no other Python files, so any file in a folder of that name is the learner's.
     folders = set(PurePosixPath(path).parts[:-1]) - {"solutions"}
-    return bool(PYTHON_EXTENSION.search(path)) and not COURSE_FOLDERS & folders
+    return not COURSE_FOLDERS & folders
 
 
 def as_python_file(path: str) -> str:
@@ -95,7 +95,8 @@ def read_needed(code: str, paths: Collection[str], read: Callable[[str], str | N
     while unread:
         text, importer = unread.pop()
         wanted = [(place, path, start) for place, path in data_files.items() if place in text]
-        for name in sorted((imported_names(text) & importable.keys()) - seen):
+        unseen = {name for name in importable.keys() - seen if name and name in text}
+        for name in sorted(imported_names(text) & unseen) if unseen else ():
             seen.add(name)
             root = _nearest(importable[name], start, importer, text)
             if root == start or name not in sys.stdlib_module_names:

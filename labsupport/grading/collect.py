@@ -200,7 +200,7 @@ class Files:
         The key has the file's digest instead of its path, so a results folder can be moved.
         """
         digest = self._digests.get(request.path)
-        return records.dumps([dataclasses.replace(request, path=digest), self._version]) if digest else ""
+        return records.dumps([records.replace(request, path=digest), self._version]) if digest else ""
 
     def _position(self, request: FileRequest) -> tuple[str, int]:
         return request.path, self._positions.get((request.path, request.member), 0)
@@ -263,7 +263,7 @@ def candidates(
                     distinct.setdefault(one.digest, one)
             not_graded = max(0, len(distinct) - MAX_VERSIONS)
             versions = list(distinct.values())[:MAX_VERSIONS]
-            found[owner, lesson] = [dataclasses.replace(one, not_graded=not_graded) for one in versions]
+            found[owner, lesson] = [records.replace(one, not_graded=not_graded) for one in versions]
     return found
 
 

@@ -6,6 +6,7 @@ General-purpose parsers guess the order of day and month, and fill in missing pa
 from __future__ import annotations
 
 import datetime
+import functools
 import re
 import zoneinfo
 
@@ -84,6 +85,7 @@ def _time(clock: re.Match[str]) -> datetime.timedelta:
     return datetime.timedelta(hours=hour, minutes=minute, seconds=second)
 
 
+@functools.lru_cache(maxsize=1024)  # A class submits on few different days.
 def _day(text: str, order: str) -> datetime.datetime:
     """Return the day that `text` names. All languages that can read the text must agree."""
     if SHORT_YEAR.match(text) and not order:

@@ -16,14 +16,14 @@ import os
 import secrets
 import shlex
 import sys
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from labsupport import environment, locations, services
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.grading import collect, migration
+from labsupport.grading import collect, migration, records
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.execution.orders import Runner, Settings
 from labsupport.grading.execution.pool import Pool
@@ -144,9 +144,9 @@ def _split(
     others = []
     for one in notebooks:
         if answers := [answer for answer in one.exercises if answer.exercise in exercises]:
-            selected.append(dataclasses.replace(one, exercises=answers))
+            selected.append(records.replace(one, exercises=answers))
         if answers := [answer for answer in one.exercises if answer.exercise not in exercises]:
-            others.append(dataclasses.replace(one, exercises=answers))
+            others.append(records.replace(one, exercises=answers))
     return selected, others
 
 
@@ -186,9 +186,6 @@ def _named(names: Sequence[str], owners: Collection[Owner]) -> set[Owner]:
 @garbage.rarely_collected()
 def main(arguments: argparse.Namespace) -> int:
     """Run the ``grade`` command. Return 0 if all marks are final, or 1 if the instructor must review something."""
-    from rich.console import Console
-    from rich.progress import MofNCompleteColumn, Progress
-
     for kind in services.kinds():
         # Unset the variable that selects an external server, because submitted code must never reach such a server.
         os.environ.pop(kind.pin.variable, None)
@@ -199,12 +196,8 @@ def main(arguments: argparse.Namespace) -> int:
             print("Warning: --results and --tls-ca have no effect without --broker.", file=sys.stderr)
         _confirm_missing_protections(allowed=getattr(arguments, "allow_unsandboxed", False))
     print("Press Ctrl-C to stop. Running the same command again resumes the grading.", file=sys.stderr)
-    columns = (*Progress.get_default_columns(), MofNCompleteColumn())
-    with Progress(*columns, console=Console(file=sys.stderr)) as bar:
-        task = bar.add_task("grading exercises", total=None)
-        found = grade(
-            arguments.places, arguments.out, options, lambda done, of: bar.update(task, completed=done, total=of)
-        )
+    with _progress_display() as progress:
+        found = grade(arguments.places, arguments.out, options, progress)
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")  # The terminal's encoding may lack the letters of a name.
     if arguments.json:
@@ -214,6 +207,22 @@ def main(arguments: argparse.Namespace) -> int:
     else:
         _show(found, arguments.out)
     return int(found.needs_review)
+
+
+@contextlib.contextmanager
+def _progress_display() -> Iterator[Callable[[int, int], None]]:
+    """Yield a function that updates a progress bar. Without a terminal, print only the final count."""
+    if not sys.stderr.isatty():
+        counts: list[str] = []
+        yield lambda done, total: counts.append(f"{done}/{total}")
+        print("grading exercises", *counts[-1:], file=sys.stderr)
+        return
+    from rich.console import Console
+    from rich.progress import MofNCompleteColumn, Progress
+
+    with Progress(*Progress.get_default_columns(), MofNCompleteColumn(), console=Console(file=sys.stderr)) as bar:
+        task = bar.add_task("grading exercises", total=None)
+        yield lambda done, total: bar.update(task, completed=done, total=total)
 
 
 def _confirm_missing_protections(allowed: bool) -> None:

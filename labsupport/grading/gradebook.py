@@ -14,7 +14,7 @@ import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from labsupport.checks.exercise import Exercise
-from labsupport.grading import totals
+from labsupport.grading import records, totals
 from labsupport.grading.assembly import similarity
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.collect import MAX_VERSIONS, Notebook, Refused
@@ -159,9 +159,9 @@ class Gradebook:
                 for one in (one for one in folder.submissions if isinstance(one, Notebook)):
                     decided = () if owner in regardless else self._decided(assignment, one, folder)
                     wanted = assignment.ids.difference(decided)
-                    found.append(
-                        dataclasses.replace(one, exercises=[each for each in one.exercises if each.exercise in wanted])
-                    )
+                    answers = [each for each in one.exercises if each.exercise in wanted]
+                    is_whole = len(answers) == len(one.exercises)
+                    found.append(one if is_whole else dataclasses.replace(one, exercises=answers))
         return found
 
     def _decided(self, assignment: Assignment, one: Notebook, folder: Folder) -> list[str]:
@@ -216,7 +216,7 @@ class Gradebook:
             (
                 one.owner.name,
                 self.verdicts.lessons[one.lesson],
-                {each.id: own.runs for each, own in _answers(part, one)},
+                {each.id: own.checksums for each, own in _answers(part, one)},
             )
             for part, one in self._counted.values()
         )
@@ -348,7 +348,7 @@ class Gradebook:
                 text = REOPENED if points else LAPSED
                 reopened.append(text.format(line=line, points=points, name=assignment.name, selector=selector))
         was_excused = any(isinstance(one, Carried) and one.is_excused for one in folder.submissions)
-        return dataclasses.replace(
+        return records.replace(
             paper,
             lesson=assignment,
             files=tuple(dict.fromkeys(files)),
@@ -395,7 +395,7 @@ class Gradebook:
         # learner also submitted a notebook that has every exercise.
         if not all(paper.waived for _, paper in papers):
             papers = [(one, paper.without_waivers()) for one, paper in papers]
-        ranked = sorted(papers, key=_rank)
+        ranked = sorted(papers, key=_rank) if len(papers) > 1 else papers
         distinct: dict[str, tuple[Notebook, Paper]] = {}
         for one, paper in ranked:
             distinct.setdefault(one.digest, (one, paper))
@@ -434,7 +434,7 @@ class Gradebook:
         rivals = [
             one for one in rivals if one is paper or dataclasses.replace(one, late_percent=0).points > paper.points
         ]
-        return dataclasses.replace(
+        return records.replace(
             paper,
             files=tuple(dict.fromkeys(files)),
             review=reasons,

@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import weakref
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, TypeVar
@@ -19,6 +20,7 @@ from labsupport.grading import records
 
 T = TypeVar("T")
 FILE_NAME = "journal.jsonl"
+READ_BUFFER_BYTES = 1 << 18
 FORMAT = "format"
 SEED = "seed"
 FIRST_FORMAT = "migrated from format"
@@ -37,13 +39,15 @@ class Journal:
         self._decoded: dict[str, Any] = {}
         if FORMAT not in self._undecoded:
             self.put(FORMAT, formats.RESULTS.current)
+        self._reader = os.open(self._path, os.O_RDONLY)
+        weakref.finalize(self, os.close, self._reader)
 
     def get(self, key: str, kind: type[T]) -> T | None:
         """Return the record with this key, or None if it is absent or damaged. The caller then redoes the work."""
         if key in self._undecoded:
-            with self._path.open("rb") as file, contextlib.suppress(ValueError):
-                file.seek(self._undecoded.pop(key))
-                _, value = json.loads(file.readline())
+            offset, length = self._undecoded.pop(key)
+            with contextlib.suppress(ValueError):
+                _, value = json.loads(os.pread(self._reader, length, offset).decode())
                 self._decoded[key] = records.from_json(kind, value)
         return self._decoded.get(key)
 
@@ -76,8 +80,8 @@ def is_entry(line: object) -> bool:
     return isinstance(line, list) and len(line) == 2 and isinstance(line[0], str)
 
 
-def _index(path: Path) -> dict[str, int]:
-    """Return the offset of each key's last line, without parsing the values.
+def _index(path: Path) -> dict[str, tuple[int, int]]:
+    """Return the offset and the length of each key's last line, without parsing the values.
 
     An incomplete last line, which a killed grader may have left, is removed. Otherwise the next line would be appended
     to it and be damaged too.
@@ -87,13 +91,13 @@ def _index(path: Path) -> dict[str, int]:
     offsets = {}
     offset = 0
     decoder = json.JSONDecoder()
-    with path.open("rb") as file:
+    with path.open("rb", buffering=READ_BUFFER_BYTES) as file:
         for line in file:
             if not line.endswith(b"\n"):
                 os.truncate(path, offset)
             elif line.startswith(b'["'):
                 with contextlib.suppress(ValueError):
                     key, _ = decoder.raw_decode(line.decode(), 1)
-                    offsets[key] = offset
+                    offsets[key] = offset, len(line)
             offset += len(line)
     return offsets

@@ -87,7 +87,7 @@ class Mark:
             return self.earned
         return _plain(min(self.earned, self.change.mark) if self.change.is_limit else self.change.mark)
 
-    @property
+    @functools.cached_property
     def points(self) -> float:
         return _plain(max(0.0, self.awarded + self.change.points))
 
@@ -184,7 +184,7 @@ class Paper:
         """Return whether an exercise's mark needs the instructor's decision."""
         return bool(self.open) and bool(self.review or self.reopened or self.parts or (mark.open and not mark.change))
 
-    @property
+    @functools.cached_property
     def adjustment(self) -> float:
         """The points that the instructor has added or deducted."""
         whole = sum(paper.change.points for paper in (self, *self.parts))
@@ -236,7 +236,9 @@ class Paper:
         return _plain(self.points * self.lesson.points / self.of) if self.of else self.points
 
     def without_waivers(self) -> Paper:
-        """Return a copy of this lesson result in which every exercise counts, even one that the notebook lacked."""
+        """Return this lesson result with every exercise counting, even one that the notebook lacked."""
+        if not self.waived and self.excused == self.change.excused:
+            return self
         marks = tuple(dataclasses.replace(one, is_waived=False) for one in self.marks)
         return dataclasses.replace(self, marks=marks, excused=self.change.excused)
 
@@ -261,7 +263,7 @@ def _given(change: Adjustment) -> dict[str, Any]:
 
 def _plain(points: float) -> float:
     """Round to two decimals, and return an int for a whole number."""
-    exact = round(points, 2)
+    exact = round(points, 2) if points % 1 else points  # Rounding to decimals is slow.
     return int(exact) if exact == int(exact) else exact
 
 
@@ -330,7 +332,11 @@ class Learner:
 
     def paper(self, number: str) -> Paper | None:
         """Return this learner's result for the lesson with this number, or None."""
-        return next((paper for paper in self.papers if paper.lesson.name == number), None)
+        return self._papers_by_name.get(number)
+
+    @functools.cached_property
+    def _papers_by_name(self) -> dict[str, Paper]:
+        return {paper.lesson.name: paper for paper in self.papers}
 
 
 class Export(NamedTuple):

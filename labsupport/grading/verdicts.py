@@ -6,6 +6,7 @@ Nothing here runs a check; `grading.judging` does that.
 from __future__ import annotations
 
 import dataclasses
+import functools
 import hashlib
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
@@ -30,6 +31,7 @@ SET_SEED_FAILURES = '; to decide all such marks, set seed_failures = "pass" or "
 SECRET_SEEDS = 2**52  # A seed from this number on is too large to guess, and JavaScript still reads it exactly.
 
 
+@functools.lru_cache
 def seed_of(lesson: str, seed: int) -> int:
     """Return the seed of one lesson's checks. Its feedback shows it, so it must not reveal the term's secret `seed`."""
     if seed < SECRET_SEEDS:
@@ -79,8 +81,9 @@ class Verdicts:
         """
         exercise = answer.exercise
         seed = self.seed_for(exercise)
-        unanswered = Judgment(Verdict(exercise, answer.outcome, answer.missing, seed=seed), review=answer.too_new)
-        judgment = self.stored(notebook, exercise) or unanswered
+        judgment = self.stored(notebook, exercise)
+        if judgment is None:
+            judgment = Judgment(Verdict(exercise, answer.outcome, answer.missing, seed=seed), review=answer.too_new)
         verdict = apply_exemption(judgment.verdict, answer)
         if verdict.outcome is Outcome.FAIL and judgment.is_suspect:
             verdict = Verdict(exercise, Outcome.UNKNOWN, self._why_suspect(judgment, seed), seed=seed)

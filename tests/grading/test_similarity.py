@@ -57,10 +57,12 @@ def owner(key, nodes):
     return (best or first)[1]'''
 
 
+def checksums(source):
+    return similarity.packed(similarity.runs(source))
+
+
 def found(pristine=SMALL, exercise="99.5", **answers):
-    return similarity.groups(
-        (learner, pristine, {exercise: similarity.runs(source)}) for learner, source in answers.items()
-    )
+    return similarity.groups((learner, pristine, {exercise: checksums(source)}) for learner, source in answers.items())
 
 
 def test_a_copy_with_other_names_and_comments_is_found():
@@ -89,7 +91,7 @@ def test_the_reference_solution_does_not_count_as_copying():
     for lesson in catalogue.lessons():
         pristine = Pristine.of(lesson)
         solved = pristine.assemble(read((release.SOLUTIONS / f"{lesson.notebook}.ipynb").read_bytes())[0])
-        runs = {one.exercise: similarity.runs(one.code) for one in solved}
+        runs = {one.exercise: checksums(one.code) for one in solved}
         assert similarity.groups([("ann", pristine, runs), ("bob", pristine, runs)]) == ()
 
 
@@ -144,7 +146,7 @@ def test_the_references_are_assembled_again_only_after_they_change(tmp_path, mon
     solved = tmp_path / "solved.ipynb"
     solved.write_bytes(catalogue.solved_notebook(lesson).read_bytes())
     monkeypatch.setattr(catalogue, "solved_notebook", lambda _: solved)
-    code = {"00.1": similarity.runs(RING), "00.2": similarity.runs(Pristine.of(lesson).references["00.2"].code)}
+    code = {"00.1": checksums(RING), "00.2": checksums(Pristine.of(lesson).references["00.2"].code)}
 
     def assembles() -> bool:
         pristine = Pristine.of(lesson)

@@ -13,14 +13,13 @@ import itertools
 import pathlib
 from collections.abc import Collection, Mapping, Sequence
 
-from labsupport import statements
+from labsupport import locations, statements
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LabBug
 from labsupport.grading.assembly.attempts import Attempt, Part, Submission
 from labsupport.grading.assembly.notebooks import Cell, read
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
-from labsupport.publish import release
 
 # To identify a submitted notebook, the grader scores how well it matches each lesson. The score rises by this much for
 # each exercise cell or check cell that the notebook shares with the lesson.
@@ -49,7 +48,7 @@ class Assembled:
         is_waived: Whether the notebook comes from a release that lacked the exercise. See `assembly.editions`.
         excused: The ID of a misconception that is not penalized, because the exercise's description in this notebook
             did not rule it out. See `later_requirements`.
-        runs: Checksums of the token sequences in `code`, which are used to find similar answers.
+        checksums: Those of the token sequences in `code`, to find similar answers. See `similarity.packed`.
         takes: The names of the objects that the exercise asks for.
         checked_file: The Python file that holds the answer according to the notebook, until that file has been found.
         python: The version of Python that the notebook states, such as "3.13", or an empty string.
@@ -67,7 +66,7 @@ class Assembled:
     review: str = ""
     saved_pass: bool = False
     is_waived: bool = False
-    runs: tuple[int, ...] = ()
+    checksums: bytes = b""
     excused: str = ""
     takes: tuple[str, ...] = ()
     checked_file: str = ""
@@ -85,7 +84,7 @@ class Pristine:
     checks: Mapping[str, Cell]
 
     @classmethod
-    def of(cls, lesson: Lesson, folder: pathlib.Path = release.LESSONS) -> Pristine:
+    def of(cls, lesson: Lesson, folder: pathlib.Path = locations.COURSE / "lessons") -> Pristine:
         """Read a lesson's notebook from `folder`."""
         cells, _ = read((folder / f"{lesson.notebook}.ipynb").read_bytes())
         return cls.of_cells(lesson, cells)

@@ -18,6 +18,7 @@ import json
 import keyword
 import pathlib
 import re
+import struct
 import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
@@ -60,16 +61,16 @@ class Group:
 
 
 def groups(
-    notebooks: Iterable[tuple[str, Pristine, Mapping[str, Iterable[int]]]], journal: Journal | None = None
+    notebooks: Iterable[tuple[str, Pristine, Mapping[str, bytes]]], journal: Journal | None = None
 ) -> tuple[Group, ...]:
     """Return the clusters of similar answers in a class.
 
     Args:
-        notebooks: For each notebook, the learner's name, the lesson, and each answer's token checksums (see `runs`) by
+        notebooks: For each notebook, the learner's name, the lesson, and each answer's `packed` token checksums by
             exercise ID.
         journal: Stores the reference solutions' checksums, because assembling a lesson's solutions is slow.
     """
-    answers: dict[str, dict[str, Iterable[int]]] = {}
+    answers: dict[str, dict[str, bytes]] = {}
     lessons: dict[str, Pristine] = {}
     for learner, pristine, written in notebooks:
         for exercise, found in written.items():
@@ -80,11 +81,11 @@ def groups(
     return tuple(one for exercise in compared for one in _alike(exercise, answers[exercise], given[exercise]))
 
 
-def _alike(exercise: str, answers: Mapping[str, Iterable[int]], given: frozenset[int]) -> list[Group]:
+def _alike(exercise: str, answers: Mapping[str, bytes], given: frozenset[int]) -> list[Group]:
     """Group the learners whose answers to one exercise are similar, either directly or through other answers."""
     authors: dict[frozenset[int], list[str]] = {}
     for learner, found in sorted(answers.items()):
-        if len(own := frozenset(found) - given) >= MIN_OWN_RUNS:
+        if len(own := frozenset(unpacked(found)) - given) >= MIN_OWN_RUNS:
             authors.setdefault(own, []).append(learner)
     distinct = sorted(authors, key=len, reverse=True)
     groups = []
@@ -134,6 +135,16 @@ def runs(source: str, most: int = MAX_SOURCE_LENGTH) -> frozenset[int]:
     """Return a checksum of each sequence of `RUN` consecutive tokens in the first `most` characters."""
     tokens = list(_tokens(source[:most]))
     return frozenset(zlib.crc32(" ".join(tokens[at : at + RUN]).encode()) for at in range(len(tokens) - RUN + 1))
+
+
+def packed(checksums: frozenset[int]) -> bytes:
+    """Return checksums as four bytes each. As integers, they would be most of the objects in a term."""
+    return struct.pack(f"<{len(checksums)}I", *sorted(checksums))
+
+
+def unpacked(data: bytes) -> tuple[int, ...]:
+    """Return the checksums that `packed` has encoded."""
+    return struct.unpack_from(f"<{len(data) // 4}I", data)
 
 
 def _tokens(source: str) -> Iterator[str]:

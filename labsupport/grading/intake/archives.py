@@ -11,6 +11,7 @@ from typing import IO
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Unreadable, refuse_if_too_large
 
 SUFFIXES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
+SKIPPED = {"__MACOSX", ".ipynb_checkpoints", ".git", ".venv", "site-packages", "Thumbs.db", "desktop.ini"}
 ZIP_MAGIC = b"PK\x03\x04"
 COMPRESSED_MAGICS = (b"\x1f\x8b", b"BZh", b"\xfd7zXZ\x00")
 TAR_MAGIC = b"ustar"

@@ -14,6 +14,7 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import NamedTuple, TypeVar
 
 from labsupport.errors import LearnerError
+from labsupport.grading import records
 from labsupport.grading.intake.instructor import CHANGES
 from labsupport.grading.intake.lms_names import LmsName, System
 from labsupport.grading.intake.names import Match, NameIndex, letters, resemble
@@ -135,9 +136,9 @@ def identify(
         lms = file.lms
         if lms and lms.system is System.CANVAS and result.learner and result.match is None and source not in targets:
             # Canvas gives a group's file the group's name and the user ID of one member.
-            lms = dataclasses.replace(lms, is_group=not resemble(result.learner.name, lms.name))
+            lms = records.replace(lms, is_group=not resemble(result.learner.name, lms.name))
         is_settled = source in targets or (result.learner and result.match is None)
-        return dataclasses.replace(
+        return records.replace(
             file,
             owner=shown[owners[source]],
             submitted_as=source.owner.name,
@@ -156,7 +157,7 @@ def told_apart(owners: Iterable[Owner]) -> dict[Owner, Owner]:
     everybody = dict.fromkeys(owners)
     times = collections.Counter(one.name for one in everybody)
     return {
-        one: dataclasses.replace(one, name=f"{one.name} ({one.id})") if one.id and times[one.name] > 1 else one
+        one: records.replace(one, name=f"{one.name} ({one.id})") if one.id and times[one.name] > 1 else one
         for one in everybody
     }
 
@@ -208,7 +209,7 @@ def _without_replaced(entries: Sequence[Entry], results: Mapping[_Source, _Resul
     successors = {one.replaced: one.learner.key for one in results.values() if one.learner and one.replaced}
     successors = {old: new for old, new in successors.items() if old not in authors}
     return [
-        dataclasses.replace(entry, replaces=tuple(old for old, new in successors.items() if new == entry.key))
+        records.replace(entry, replaces=tuple(old for old, new in successors.items() if new == entry.key))
         for entry in entries
         if entry.key not in successors
     ]
@@ -241,8 +242,8 @@ def _look_up_in_term(
         # A revised list that corrects a username still means the same learner.
         is_replaced = not roster.counterpart(found.learner) and not old.counterpart(current.learner)
         if is_replaced and any(map(roster.counterpart, old.entries)):
-            found = dataclasses.replace(current, replaced=found.learner.key)
-    return dataclasses.replace(found, entries=list(filter(None, map(everybody.counterpart, found.entries))))
+            found = records.replace(current, replaced=found.learner.key)
+    return records.replace(found, entries=list(filter(None, map(everybody.counterpart, found.entries))))
 
 
 def _look_up(owner: Owner, lms: LmsName | None, roster: Roster) -> _Result:
@@ -250,10 +251,10 @@ def _look_up(owner: Owner, lms: LmsName | None, roster: Roster) -> _Result:
     is_canvas = lms is not None and lms.system is System.CANVAS
     if lms and is_canvas and lms.is_anonymous:
         return _Result(doubt=ANONYMOUS)
-    match, entries = _by_name(owner.name, lms, roster)
     numbered = roster.with_id(owner.id) if owner.id else None
     if numbered and resemble(numbered.name, owner.name):
         return _Result([numbered])
+    match, entries = _by_name(owner.name, lms, roster)
     if match > Match.ACCENTS and (members := roster.members(owner.name)):
         return _Result(members, is_group=True)
     if numbered and is_canvas and (roster.is_canvas or not entries):

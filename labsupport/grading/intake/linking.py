@@ -74,6 +74,8 @@ class Work(NamedTuple):
         return any(place.partition("/")[0].removesuffix(".py") in names for place in places)
 
     def answering(self, answers: Sequence[Assembled]) -> Work:
+        if tuple(answers) == self.parsed.exercises:
+            return self
         return self._replace(parsed=dataclasses.replace(self.parsed, exercises=tuple(answers)))
 
 

@@ -8,6 +8,7 @@ wins, and the cost of a lookup does not depend on the size of the class.
 from __future__ import annotations
 
 import enum
+import functools
 import itertools
 import re
 import unicodedata
@@ -103,6 +104,7 @@ class NameIndex(Generic[T]):
         return list(dict.fromkeys(value for key in keys for value in self._values.get(key, ())))
 
 
+@functools.lru_cache(maxsize=10_000)  # Each download of a term repeats the same names.
 def resemble(one: str, other: str) -> bool:
     """Return whether two names may be spellings of the same name."""
     index = NameIndex[str]()
@@ -142,6 +144,8 @@ def printable(text: str) -> str:
 
     The text is also normalized, because macOS stores "é" as two characters and an LMS stores it as one.
     """
+    if text.isascii() and text.isprintable():
+        return text
     return "".join(
         letter if letter.isprintable() or letter in JOINERS else "?" for letter in unicodedata.normalize("NFC", text)
     )

@@ -38,9 +38,8 @@ from labsupport.grading.assembly import (
 from labsupport.grading.assembly.assemble import CHECK_CALL_SCORE, EXERCISE_CELL_SCORE, Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Unreadable, refuse_if_too_large
 from labsupport.grading.intake import archives
-from labsupport.grading.intake.archives import Archive
+from labsupport.grading.intake.archives import SKIPPED, Archive
 from labsupport.grading.intake.contents import OUT_OF_MEMORY, FileContents, FileRequest, ParsedNotebook, Refusal
-from labsupport.grading.intake.submissions import SKIPPED
 from labsupport.lessons import catalogue
 
 MAX_ARCHIVE_DEPTH = 3  # Archives may be nested this deeply.
@@ -277,7 +276,9 @@ def _parsed(
     name: str, data: bytes, pristine: Pristine, answers: Sequence[Assembled], warnings: Sequence[str] = ()
 ) -> ParsedNotebook:
     """Build the record of a submitted file, with its digest and the checksums that the similarity search needs."""
-    exercises = tuple(dataclasses.replace(one, runs=tuple(sorted(similarity.runs(one.code)))) for one in answers)
+    exercises = tuple(
+        dataclasses.replace(one, checksums=similarity.packed(similarity.runs(one.code))) for one in answers
+    )
     digest = hashlib.sha256(data).hexdigest()
     lesson = pristine.lesson
     return ParsedNotebook(name, digest, lesson.number, tuple(warnings), exercises, is_project=bool(lesson.project_file))

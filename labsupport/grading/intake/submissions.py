@@ -21,17 +21,18 @@ import datetime
 import os
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import NamedTuple
 
 from labsupport.errors import LearnerError
+from labsupport.grading import records
 from labsupport.grading.assembly import projects
 from labsupport.grading.intake import archives, lms_names
+from labsupport.grading.intake.archives import SKIPPED
 from labsupport.grading.intake.lms_names import LmsName, System
 from labsupport.grading.intake.names import Match, NameIndex, printable
 from labsupport.grading.intake.roster import NO_ROSTER, Entry, Roster
 
-SKIPPED = {"__MACOSX", ".ipynb_checkpoints", ".git", ".venv", "site-packages", "Thumbs.db", "desktop.ini"}
 UNSUPPORTED_ARCHIVES = (".7z", ".rar")
 # A file counts as a submission if it is a notebook or has one of these extensions. Any other file next to the learners'
 # folders, such as the class list, is assumed to be the instructor's.
@@ -168,6 +169,9 @@ class HandIn:
     id: str = dataclasses.field(default="", compare=False)
     work: str = dataclasses.field(default="", compare=False)
 
+    def __hash__(self) -> int:
+        return hash((self.path, self.member, self.owner.name))  # These fields already tell a term's files apart.
+
     @property
     def export(self) -> str:
         """A key for the download that contains this file. Files submitted to one assignment have the same key."""
@@ -176,7 +180,7 @@ class HandIn:
     @property
     def name(self) -> str:
         """The file's own name, for messages."""
-        return printable(PurePosixPath(self.member or self.path).name)
+        return printable(_file_name(self.member or self.path))
 
     @property
     def system(self) -> System | None:
@@ -278,6 +282,11 @@ def _possible_names(parts: Sequence[str], lessons: Collection[str]) -> list[str]
     return [CONTENT_SUFFIX.sub("", name) for name in clear or people]
 
 
+def _file_name(path: str) -> str:
+    """Return the last part of a path, as `PurePosixPath.name` does at several times the cost."""
+    return next((part for part in reversed(path.split("/")) if part not in ("", ".")), "")
+
+
 def may_hold_notebooks(name: str) -> bool:
     """Return whether a file is named like a notebook or an archive."""
     return ".ipynb" in name.lower() or name.lower().endswith((*archives.SUFFIXES, *UNSUPPORTED_ARCHIVES))
@@ -285,7 +294,7 @@ def may_hold_notebooks(name: str) -> bool:
 
 def _may_hold_answers(path: str) -> bool:
     """Return whether a file is named like a notebook, an archive or a project file."""
-    return may_hold_notebooks(PurePosixPath(path).name) or projects.lesson_of(path) is not None
+    return may_hold_notebooks(_file_name(path)) or projects.lesson_of(path) is not None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -461,7 +470,7 @@ def _with_answers(files: Iterable[_File]) -> list[_File]:
 
 
 def _owned(template: HandIn, files: Iterable[_File]) -> list[HandIn]:
-    return [dataclasses.replace(template, path=file.path, member=file.member, below=file.parts) for file in files]
+    return [records.replace(template, path=file.path, member=file.member, below=file.parts) for file in files]
 
 
 def _of_lms(lms: LmsName, files: Iterable[_File], download: str, place: str) -> list[HandIn]:

@@ -5,15 +5,22 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
+import marshal
+import operator
 from collections.abc import Callable, Iterable
 from pathlib import Path
+from typing import Any
 
 from labsupport.files import write_atomically
+from labsupport.grading.intake.instructor import NO_CHANGE
 from labsupport.grading.results import Learner, Paper
+from labsupport.node.verdict import Verdict
 
 FILE_NAME = "record/reports.json"
 # These fields of a `Paper` are hashed separately, or appear only on the class page.
-NESTED = ("lesson", "marks", "parts", "files", "submissions")
+NESTED = ("lesson", "marks", "parts", "files", "submissions", "change")
+_PAPER_FIELDS = operator.attrgetter(*sorted(Paper.__dataclass_fields__.keys() - NESTED))
+_VERDICT_FIELDS = operator.attrgetter(*sorted(Verdict.__dataclass_fields__.keys() - {"outcome", "cause", "trace"}))
 
 
 class Stamps:
@@ -61,17 +68,18 @@ class Stamps:
                     assignment.rules.lms_deducts,
                     assignment.points,
                 ),
-                [getattr(paper, name) for name in paper.__dataclass_fields__ if name not in NESTED],
+                _PAPER_FIELDS(paper),
                 [(file.reply, file.name) for file in paper.files],
-                [
-                    (one.verdict, one.points, one.problems, one.code, one.change, one.review, one.is_waived)
-                    for one in paper.marks
-                ],
+                [None if change is NO_CHANGE else change for change in paper.changes],
+                [(one.points, one.problems, one.review, one.is_waived) for one in paper.marks],
+                [(one.verdict.outcome.value, one.verdict.cause, one.verdict.trace) for one in paper.marks],
                 list(map(self._of_paper, paper.parts)),
             ]
-            self._papers[id(paper)] = paper, _hash(inputs)  # Holding the paper keeps its ID from being reused.
+            texts = [(one.code, _VERDICT_FIELDS(one.verdict)) for one in paper.marks]
+            self._papers[id(paper)] = paper, _hash(inputs, texts)  # Holding the paper keeps its ID from being reused.
         return self._papers[id(paper)][1]
 
 
-def _hash(value: object) -> str:
-    return hashlib.sha256(repr(value).encode()).hexdigest()[:20]
+def _hash(value: object, plain: Any = None) -> str:
+    """Hash any value together with plain data, for whose long strings `repr` would be slow."""
+    return hashlib.sha256(marshal.dumps((repr(value), plain), 2)).hexdigest()[:20]

@@ -63,7 +63,7 @@ def write_csv(path: Path, rows: Iterable[Sequence[Any]]) -> None:
 
 def as_text(cell: Any) -> Any:
     """Escape a cell's value for a spreadsheet: insert an apostrophe wherever a formula could otherwise start."""
-    return FORMULA_START.sub(r"\1'", cell) if isinstance(cell, str) else cell
+    return FORMULA_START.sub(r"\1'", cell) if isinstance(cell, str) and FORMULA_START.search(cell) else cell
 
 
 def grades_table(results: Results) -> list[list[Any]]:

@@ -315,7 +315,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_accepted: 
         return _Step(new, tuple(holds), cause)
     if old.waiting and not why:
         cause = "you accepted it" if is_accepted else "the mark in the LMS no longer differs"
-    return _Step(dataclasses.replace(new, exported=(*(one for one in old.exported if one != score), score)), (), cause)
+    return _Step(records.replace(new, exported=(*(one for one in old.exported if one != score), score)), (), cause)
 
 
 def _stacked(paper: Paper, score: Score) -> Hold:

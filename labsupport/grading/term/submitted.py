@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
 
 from labsupport.checks.exercise import Lesson
-from labsupport.grading import collect, dates
+from labsupport.grading import collect, dates, records
 from labsupport.grading.collect import Notebook, Refused
 from labsupport.grading.intake import identities, mixups, submissions
 from labsupport.grading.intake.lms_names import System
@@ -60,8 +60,8 @@ def read(
         roster = own_lists[0] if own_lists else lists.current
         for file in submissions.find([downloads.place(download)], files.list_archives, names, roster):
             if submitter:
-                file = dataclasses.replace(file, owner=Owner(submitter), late=False, reply="", lms=None, doubt="")
-            found.append(dataclasses.replace(file, source=download.id))
+                file = records.replace(file, owner=Owner(submitter), late=False, reply="", lms=None, doubt="")
+            found.append(records.replace(file, source=download.id))
             earlier[file.export] = own_lists
     found, expected, warnings = identities.identify(found, lists.current, lists.everybody, assigned, earlier)
     by_source = collections.defaultdict(list)
@@ -69,7 +69,7 @@ def read(
         by_source[file.source].append(file)
     identified = {file.id: file for file in by_source.pop("", ())}
     everything: list[Submission] = [
-        dataclasses.replace(one, hand_in=identified[one.hand_in.id]) for one in carried if one.hand_in.id in identified
+        records.replace(one, hand_in=identified[one.hand_in.id]) for one in carried if one.hand_in.id in identified
     ]
     for own in by_source.values():
         notebooks, refused = collect.parse(own, files)
@@ -79,8 +79,8 @@ def read(
 
 def changed(one: S, **fields: Any) -> S:
     """Return a copy of a submission with other values in its `HandIn`."""
-    hand_in = dataclasses.replace(one.hand_in, **fields)
-    copy: Any = one._replace(hand_in=hand_in) if isinstance(one, Refused) else dataclasses.replace(one, hand_in=hand_in)
+    hand_in = records.replace(one.hand_in, **fields)
+    copy: Any = one._replace(hand_in=hand_in) if isinstance(one, Refused) else records.replace(one, hand_in=hand_in)
     return copy
 
 
@@ -107,7 +107,7 @@ def with_doubts(
         file = one.hand_in
         batch = batch_of.get(file.source, "")
         if batch == "sections":  # Two copies of one section's folder are the same place.
-            file = dataclasses.replace(file, place=file.place.removeprefix(outer[file.source]))
+            file = records.replace(file, place=file.place.removeprefix(outer[file.source]))
         contents = (one.lesson, one.digest) if isinstance(one, Notebook) else ()
         batches[batch].append(mixups.Work(file, one.name, *contents))
     names = [lesson.notebook for lesson in lessons]
