@@ -34,10 +34,11 @@ class HoldReason(enum.Enum):
 
 
 class Hold(NamedTuple):
-    """One reason why a mark waits, and its explanation with the values."""
+    """One reason why a mark waits, its explanation with the values, and any LMS mark that it would replace."""
 
     reason: HoldReason
     message: str
+    lms_mark: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -158,6 +159,11 @@ class Paper:
     def held(self) -> str:
         """The reasons why the mark waits, in words, or an empty string."""
         return "; ".join(hold.message for hold in self.holds)
+
+    @property
+    def lms_conflict(self) -> str:
+        """The mark in the LMS that this waiting mark would replace, or an empty string."""
+        return "".join(hold.lms_mark for hold in self.holds)
 
     @property
     def changes(self) -> list[Adjustment]:

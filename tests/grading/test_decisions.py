@@ -136,3 +136,13 @@ def test_a_line_accepts_one_waiting_mark_once(grade):
     assert [hold.reason for hold in paper.holds] == [HoldReason.LOWERED, HoldReason.OVERWRITES]
     assert grade(lines="bob,00,,,,,,,,4").canvas() == {"2": "4.00"}
     assert grade(listed=f"{CANVAS}bob,2,b,4.5").canvas() == {}
+
+
+@pytest.mark.parametrize("line", ["bob,00,,,,,,,,4", "bob,00,-1"])
+@pytest.mark.parametrize("seen", ["", "1"])
+def test_a_line_does_not_overwrite_a_mark_that_reached_the_lms_later(grade, line, seen):
+    grade({BOB_LATE: RIGHT})
+    assert grade(None, "--late-percent", "20", listed=f"{CANVAS}bob,2,b,{seen}").canvas() == {}
+    assert grade(lines=line, listed=f"{CANVAS}bob,2,b,4.5").canvas() == {}
+    assert grade().canvas() == {}
+    assert "2" in grade(None, "--accept").canvas()

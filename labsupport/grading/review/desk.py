@@ -190,7 +190,7 @@ class Desk:
         self.has_unexported = True
 
     def _rebind(self, bound: Bindings) -> None:
-        if self.term.ledger.rebind(self.out, bound, accepted=()):
+        if self.term.ledger.rebind(self.out, bound, accepted={}):
             self._record_state = _states(self._inputs)
 
     def _bind_lateness(self, lines: Mapping[Key, Cells]) -> None:

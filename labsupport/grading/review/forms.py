@@ -202,7 +202,7 @@ def accept_all(desk: Desk, form: Form) -> Saved:
     edits = _Edits(desk)
     for item in held:
         assert item.paper is not None
-        edits.put(item.key(item.assignment.name), {"accept": f"{item.paper.exported_points:g}"}, again=True)
+        edits.put(edits.key(item, item.assignment.name), {"accept": f"{item.paper.exported_points:g}"}, again=True)
     return Saved("The waiting marks were accepted.", undo=edits.save())
 
 

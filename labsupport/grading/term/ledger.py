@@ -75,6 +75,7 @@ class Row:
         is_stacked: Whether it is held back because the answers earn more than when the instructor added points.
         counted: The work of the versions that counted.
         accepted: The value in the column accept of changes.csv, once it has been used.
+        lms_conflict: The mark in the LMS that the instructor was shown. A line of changes.csv can replace no other.
     """
 
     shown: str = NO_MARK
@@ -89,6 +90,7 @@ class Row:
     is_stacked: bool = False
     counted: tuple[str, ...] = ()
     accepted: float | None = None
+    lms_conflict: str = ""
 
 
 @dataclasses.dataclass
@@ -137,24 +139,25 @@ class Ledger:
         return dataclasses.replace(self, rows=rows, history=())
 
     def rebind(
-        self, out: Path, bound: Mapping[str, tuple[str, ...] | None], accepted: Collection[tuple[str, str]]
+        self, out: Path, bound: Mapping[str, tuple[str, ...] | None], accepted: Mapping[tuple[str, str], str]
     ) -> bool:
-        """Bind decisions to work, or with None release them, and forget used consents. Return whether any changed.
+        """Bind decisions to work, or with None release them, and renew consents. Return whether any changed.
 
         Nothing else is written, because the rest of this object may depend on a class list that is not stored yet.
+
+        Args:
+            accepted: The `Row.lms_conflict` of each mark that was just accepted, by learner and assignment.
         """
         decisions = {key: work for key, work in bound.items() if self.decisions.get(key) != work}
-        used = [
-            (name, each) for name, each in accepted if self.rows.get(name, {}).get(each, Row()).accepted is not None
-        ]
-        if not decisions and not used:
+        if not decisions and not accepted:
             return False
         stored = json.loads((out / FILE_NAME).read_bytes())
         self.decisions = {key: work for key, work in {**self.decisions, **decisions}.items() if work is not None}
         stored["decisions"] = self.decisions
-        for name, assignment in used:
-            self.rows[name][assignment] = dataclasses.replace(self.rows[name][assignment], accepted=None)
-            stored["rows"].get(name, {}).get(assignment, {}).pop("accepted", None)
+        for (name, assignment), lms_mark in accepted.items():
+            rows = self.rows.setdefault(name, {})
+            rows[assignment] = dataclasses.replace(rows.get(assignment, Row()), accepted=None, lms_conflict=lms_mark)
+            stored["rows"].get(name, {}).get(assignment, {}).update(accepted=None, lms_conflict=lms_mark)
         write_atomically(out / FILE_NAME, json.dumps(stored))
         return True
 
@@ -269,8 +272,12 @@ class _Step(NamedTuple):
     why: str
 
 
-def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_accepted: bool) -> _Step:
-    """Compare a mark with its previous row, and decide whether it may be exported."""
+def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bool) -> _Step:
+    """Compare a mark with its previous row, and decide whether it may be exported.
+
+    Args:
+        is_forced: Whether ``--accept`` or the policy accepts the mark, whatever this run finds in the LMS.
+    """
     score = Score(paper.exported_points, paper.lesson.points)
     new = Row(
         shown="undecided" if paper.open else "excused" if paper.excused else str(score),
@@ -295,6 +302,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_accepted: 
     if not paper.is_final:
         new = dataclasses.replace(new, is_stacked=is_stacked)
         return _Step(new, (), next(iter(paper.open), why or "the gradebook export shows EX"))
+    is_accepted = is_forced
     if paper.change.accepted == score.points != old.accepted:
         is_accepted = True
         new = dataclasses.replace(new, accepted=score.points)
@@ -306,10 +314,12 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_accepted: 
     if is_stacked:
         holds.append(_stacked(paper, score))
     if lms and lms.text not in old.overwritten and not _is_ours(lms, paper, old, score):
-        if is_accepted or (is_decided and old.waiting):
+        if is_forced or ((is_accepted or is_decided) and lms.text == old.lms_conflict):
             new = dataclasses.replace(new, overwritten=(*old.overwritten, lms.text))
         else:
             holds.append(_overwrites(paper, score, lms))
+            new = dataclasses.replace(new, lms_conflict=lms.text)
+            is_accepted = False
     if holds and not is_accepted:
         new = dataclasses.replace(new, shown=f"{score} (waiting)", waiting=cause, is_stacked=is_stacked)
         return _Step(new, tuple(holds), cause)
@@ -333,7 +343,7 @@ def _overwrites(paper: Paper, score: Score, lms: LmsMark) -> Hold:
         if difference < 0 and lms.system == "Canvas" and _is_late(paper) and not paper.lesson.rules.lms_deducts:
             message += "; if Canvas has deducted for lateness, set lms_deducts = true in term.toml"
         message += f"; to keep it, add {round(difference, 2):g} points in changes.csv"
-    return Hold(HoldReason.OVERWRITES, message)
+    return Hold(HoldReason.OVERWRITES, message, lms.text)
 
 
 def _is_ours(lms: LmsMark, paper: Paper, old: Row, score: Score) -> bool:

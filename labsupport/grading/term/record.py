@@ -137,12 +137,13 @@ class Term:
                     pairs = zip(changes.identities(key, ["mark"]), versions, strict=True)
                     decisions |= {identity: bound for identity, bound in pairs if identity in identities}
         accepting = {key for key, own in columns.items() if "accept" in own}
-        accepted = [
-            (owner.name, scope)
+        conflicts = {(name, paper.lesson.name): paper.lms_conflict for name, paper in shown.values()}
+        accepted = {
+            (owner.name, scope): conflicts.get((owner.name, scope), "")
             for scope in {scope for _, scope in accepting}
             for owner in self.changes.owners
             if any((name, scope) in accepting for name in (owner.name, *self.changes.spellings(owner, scope)))
-        ]
+        }
         return self.ledger.rebind(self._out, decisions, accepted)
 
     def add(self, places: Sequence[str]) -> None:

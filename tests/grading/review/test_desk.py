@@ -16,6 +16,7 @@ from labsupport.grading.review import desk, forms, items, views
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNJUDGED, notebook
 from tests.grading.review.serving import fields
+from tests.grading.test_decisions import BOB, CANVAS
 
 FILES = {f"ada/{FIRST}": UNJUDGED, f"bo/{FIRST}": PARTLY, f"cy/{FIRST}": PARTLY}
 
@@ -292,3 +293,25 @@ def test_an_edit_keeps_the_rest_of_the_instructors_table(tmp_path, encoding):
     stored = str(list(openpyxl.load_workbook(path).active.values)) if encoding == "xlsx" else path.read_text("utf-8")
     assert all(kept in stored for kept in ("My title", "# a remark", "a note"))
     assert "\n=" not in stored and ";=" not in stored
+
+
+@pytest.mark.parametrize("accepts_all", [False, True])
+def test_accept_covers_only_the_lms_mark_that_the_review_showed(grade, tmp_path, accepts_all):
+    listed = f"{CANVAS}bob,2,b,"
+    review = Review(grade({BOB: RIGHT}, listed=f"{listed}1").out)
+
+    def accept():
+        with review.desk.current():
+            assert items.queue(review.desk)
+        if accepts_all:
+            review.post("accept", {"stamp": forms.waiting(review.desk)[1]})
+        else:
+            review.decide("bob", {"accept": "on"})
+        assert not items.queue(review.desk)
+
+    accept()
+    assert grade(listed=f"{listed}2").canvas() == {}
+    accept()
+    (tmp_path / "class.csv").write_text(f"{listed}3.5")  # No grading run records this mark.
+    accept()
+    assert grade().canvas() == {"2": "5.00"}
