@@ -153,6 +153,8 @@ class _ForSymtable(ast.NodeTransformer):
     rejects `await` outside a function, which a cell may contain.
     """
 
+    REWRITTEN = (ast.Await, ast.AsyncFor, ast.AsyncWith, ast.comprehension)
+
     def generic_visit(self, node: ast.AST) -> ast.AST:
         node = super().generic_visit(node)
         if isinstance(node, ast.Await):
@@ -172,7 +174,10 @@ def analyze(node: ast.stmt) -> Statement:
     binds: set[str] = set()
     uses_now: set[str] = set()
     uses_later: set[str] = set()
-    table = symtable.symtable(ast.unparse(_ForSymtable().visit(copy.deepcopy(node))), "cell", "exec")
+    parts = list(ast.walk(node))
+    needs_rewriting = any(isinstance(part, _ForSymtable.REWRITTEN) for part in parts)  # Copying a tree is slow.
+    portable = _ForSymtable().visit(copy.deepcopy(node)) if needs_rewriting else node
+    table = symtable.symtable(ast.unparse(portable), "cell", "exec")
     _collect(table, binds, uses_now, uses_later)
     # A name that a statement both assigns and reads, such as a loop variable, usually needs no earlier definition. An
     # update such as `total += 1` is the exception.
@@ -181,7 +186,7 @@ def analyze(node: ast.stmt) -> Statement:
     # An `if` without `else` may skip its assignments, so the earlier values of the assigned names are needed too.
     if isinstance(node, ast.If) and not node.orelse:
         uses_now |= binds
-    for part in ast.walk(node):
+    for part in parts:
         name = getattr(part, "name", None) or getattr(part, "attr", None)
         if isinstance(part, (ast.FunctionDef, ast.AsyncFunctionDef, ast.Attribute)) and str(name).startswith("on_"):
             # A handler such as `on_request_vote` needs its message class, `RequestVote`, even if the code never names

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
+import functools
 import gzip
 import os
 import signal
@@ -10,6 +12,7 @@ import signal
 import pytest
 
 from labsupport.grading import records
+from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.execution import reading
 from labsupport.grading.execution.orders import Code, Judgment, Order, Reply
@@ -28,6 +31,7 @@ VERDICT = Verdict("00.1", Outcome.FAIL, "late", evidence=("a",), trace={"events"
         Order(files=(FileRequest("a.zip", "a", "b/a"),)),
         Order(exercises={"00.1": Code((Part("cell", "x = 1"),), {"a.py": ""})}, seed=7, timeout_s=1.5, alone=True),
         Reply((FileContents(refused=(Refusal("a", "empty"),)), FileContents(members=("a",)))),
+        Assembled("00.1", checksums=bytes(range(256))),
         Reply(judgments={"00.1": Judgment(VERDICT, starved=True)}),
     ],
 )
@@ -41,6 +45,25 @@ def test_a_record_equals_itself_after_a_round_trip(record):
 def test_json_of_the_wrong_shape_raises_malformed(text):
     with pytest.raises(records.Malformed):
         records.loads(Order, text)
+
+
+def test_lone_surrogates_are_replaced_throughout_a_verdict():
+    def verdict(text):
+        return Verdict("00.1", Outcome.FAIL, text, situations=((text, "failed"),), trace={text: [[text]]})
+
+    assert records.loads(Verdict, records.dumps(verdict("é\ud800"))) == verdict("é?")
+
+
+def test_a_replaced_record_gets_no_stale_property_and_no_unknown_field():
+    @dataclasses.dataclass(frozen=True)
+    class Square:
+        side: int
+        area = functools.cached_property(lambda self: self.side**2)
+
+    square = records.replace(Square(1), side=2)
+    assert (square, square.area, records.replace(square, side=3).area) == (Square(2), 4, 9)
+    with pytest.raises(TypeError):
+        records.replace(Square(1), height=2)
 
 
 @pytest.mark.parametrize(("name", "packed"), [("class.zip", zipped), ("class.tar.gz", tarred)])

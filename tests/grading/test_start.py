@@ -1,5 +1,7 @@
 """The grader's start avoids needless work, and its cache of templates cannot break a run."""
 
+import dataclasses
+import random
 import subprocess
 import sys
 
@@ -7,7 +9,11 @@ import jinja2
 import pytest
 
 from labsupport.environment import ROOT
-from labsupport.grading.reports import pages
+from labsupport.grading.assembly import notebooks
+from labsupport.grading.intake import reader
+from labsupport.grading.reports import pages, stamps
+from labsupport.lessons import catalogue
+from tests.grading import downloads
 
 
 @pytest.mark.parametrize(("module", "needed"), [("execution.worker", set()), ("sandbox.zygote", {"IPython"})])
@@ -30,3 +36,41 @@ def test_a_damaged_outdated_or_unusable_template_cache_changes_nothing(size, tmp
     assert rendered("first", tmp_path) == "first"
     assert rendered("second", tmp_path) == "second"
     assert rendered("third", file) == "third"
+
+
+@pytest.mark.parametrize(
+    ("added", "is_imported"), [("", False), ("Etcd", True), ("eval('Etcd')", True), ("%run -i a.py", True)]
+)
+def test_a_name_in_a_lessons_import_is_loaded_only_if_the_answer_may_use_it(added, is_imported):
+    pristine = reader.pristine_of(downloads.MODULES[0])
+    cells, _ = notebooks.read(catalogue.solved_notebook(pristine.lesson).read_bytes())
+    cells = [
+        dataclasses.replace(one, source=f"{one.source}\n{added}") if "exercise" in one.tags else one for one in cells
+    ]
+    lines = [line for part in pristine.assemble(cells)[1].parts for line in part.source.splitlines()]
+    assert any("Etcd" in line for line in lines if line.startswith("from labsupport")) == is_imported
+
+
+@pytest.mark.parametrize(
+    "seed", [pytest.param(seed, marks=pytest.mark.long if seed else pytest.mark.second) for seed in range(3)]
+)
+def test_the_reports_that_a_run_keeps_equal_those_that_it_would_write(grade, monkeypatch, seed):
+    def reports(run):
+        return run.feedback() | {path: path.read_bytes() for path in run.out.glob("[lg]*/*")}
+
+    rng = random.Random(seed)
+    ann = f"ann_1_9_{downloads.FIRST}"
+    out = grade({ann: downloads.PARTLY, f"bob_LATE_2_9_{downloads.FIRST}": downloads.PARTLY}).out
+    changes = [
+        lambda: grade({ann: downloads.RIGHT}),
+        lambda: grade(None, "--late-percent", "20", "--accept"),
+        lambda: grade(None, "--accept", lines="bob,00.1,,,see the notes"),
+        lambda: grade(None, "--accept", lines="bob,00,,,well done"),
+        lambda: grade(listed="learner,id\nAnn,1\nBob,2\nCy,3\n"),
+        lambda: monkeypatch.setattr(downloads, "SUMMARY", "another reason") or grade(None, "--learner", "bob"),
+        lambda: min(out.glob("learners/*")).write_text("damaged") and grade(),
+    ]
+    for change in rng.sample(changes, len(changes)):
+        kept = reports(change())
+        (out / stamps.FILE_NAME).unlink()
+        assert reports(grade()) == kept

@@ -6,7 +6,6 @@ Standard input carries a `StartRequest` on one line, followed by the serialized 
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import dataclasses
 import functools
@@ -164,6 +163,8 @@ def main(report: int) -> int:
         given = load(request.kind, data, request.name, request.takes, request.number)
         value = driver(given, tell, **request.args)
         if inspect.iscoroutine(value):
+            import asyncio  # The check's own process imports this module too, and rarely needs asyncio.
+
             value = asyncio.run(value)
         tell.send(Result(value))
     # Catch BaseException, so that SystemExit and KeyboardInterrupt are also reported to the check.

@@ -214,7 +214,12 @@ def _verdicts(outputs: Any) -> tuple[tuple[str, str], ...]:
 
 def _lines(value: Any) -> str:
     """Return a notebook's multi-line field as one string. nbformat may store such a field as a list of lines."""
-    return _text("".join(line for line in value if isinstance(line, str)) if isinstance(value, list) else value)
+    if not isinstance(value, list):
+        return _text(value)
+    try:
+        return _text("".join(value))
+    except TypeError:
+        return _text("".join(line for line in value if isinstance(line, str)))
 
 
 def _dictionary(value: Any) -> dict[str, Any]:

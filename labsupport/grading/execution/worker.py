@@ -31,7 +31,7 @@ from labsupport.grading.execution.pace import is_scarce, watched, work
 from labsupport.grading.execution.reading import SandboxedReader
 from labsupport.grading.execution.server_pool import Servers
 from labsupport.grading.sandbox import isolation
-from labsupport.grading.sandbox.sandbox import Sandbox, Zygote
+from labsupport.grading.sandbox.sandbox import WARM_FOR_CLASS, Sandbox, Zygote
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.processes import garbage
 
@@ -79,18 +79,21 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
             shown=sorted(self._shown),
         )
         self._reader = SandboxedReader(self.zygote)
+        self._preloaded: list[str] = []
 
     def _prepare(self, exercise_ids: Collection[str]) -> None:
         """Load the checks of these exercises, here and in the zygote, when they are first needed."""
         new = {id_: self._lessons[id_].modules() for id_ in exercise_ids if id_ not in self._made}
-        if not new:
-            return
+        modules = list(WARM_FOR_CLASS) if self._made else []
         self._made |= new
         if not all(map(self._shown.issuperset, new.values())):  # A running zygote cannot be shown more paths.
             self._shown.update(*new.values())
             self.zygote.__exit__()
             self._start_zygote()
-        modules = [self._exercises[id_].module for id_ in self._made]
+        modules += [self._exercises[id_].module for id_ in self._made]
+        if modules == self._preloaded:
+            return
+        self._preloaded = modules
         for module in modules:
             # This also compiles the module for the zygote, which cannot write. `run_check` reports any error.
             with contextlib.suppress(Exception):

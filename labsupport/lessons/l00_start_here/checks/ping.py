@@ -90,6 +90,8 @@ class Pinging(Trial):
         number = sent_number if isinstance(sent_number, int) else 0
 
         def require(holds: object, misconception: str, sentence: str) -> None:
+            if holds:
+                return
             self.must(
                 holds,
                 misconception=misconception,
