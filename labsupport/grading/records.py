@@ -34,7 +34,7 @@ class Malformed(ValueError):
 class PackedTrace(Mapping[str, Any]):
     """A verdict's trace, compressed. Parsed traces would take most of a term's memory, and few are drawn in a run."""
 
-    def __init__(self, trace: object) -> None:
+    def __init__(self, trace: Any) -> None:
         self._packed = zlib.compress(marshal.dumps(trace, 2), level=1)  # Version 2 gives equal data equal bytes.
 
     def unpacked(self) -> dict[str, Any]:
