@@ -192,6 +192,8 @@ class PostgreSQL(Service):
         settings = {**SETTINGS, "exit_on_error": "on", "log_min_error_statement": "panic"}
         single_user = [str(self._bin / "postgres"), "--single", "-D", str(server.data), *_options(settings)]
         self._run_tool(server, [*single_user, "template1"], lines=statements)
+        # The set-up has succeeded, and its warning about unsynced files would look like the cause of a later failure.
+        os.truncate(server._log, 0)
 
     def _run_tool(self, server: _Server, argv: list[str], lines: Sequence[str] = ()) -> None:
         """Run a program that prepares the files of `server`, with `lines` as its input, and wait until it succeeds."""
