@@ -8,6 +8,7 @@ Elsewhere, a process whose parent has exited is recognized by a marker in its en
 from __future__ import annotations
 
 import contextlib
+import io
 import json
 import os
 import secrets
@@ -18,7 +19,7 @@ import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, cast
 
 import psutil
 
@@ -48,7 +49,7 @@ class ProcessTree:
         marked[reaper.MARKER] += f":{self._marker}"
         options = json.dumps({"args": self.args, "cwd": str(cwd), "env": marked, "subreaper": not platforms.PORTABLE})
         # The supervisor has no marker, because a reaper that killed it would let its unmarked descendants escape.
-        self._supervisor: Any = subprocess.Popen(
+        self._supervisor = subprocess.Popen(
             [sys.executable, "-I", "-S", supervisor.__file__, str(os.getpid())],
             env={name: value for name, value in os.environ.items() if name != reaper.MARKER},
             cwd="/",
@@ -57,9 +58,9 @@ class ProcessTree:
             stderr=output,
             start_new_session=True,
         )
-        with self._supervisor.stdin as requests:
+        with cast(io.BufferedWriter, self._supervisor.stdin) as requests:
             requests.write(options.encode())
-        self._reports = self._supervisor.stdout.raw
+        self._reports = cast("io.BufferedReader[io.FileIO]", self._supervisor.stdout).raw
         reply = self._reports.readline().decode().strip()
         if not reply.isdigit():
             self._reports.close()
