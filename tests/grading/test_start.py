@@ -39,7 +39,20 @@ def test_a_damaged_outdated_or_unusable_template_cache_changes_nothing(size, tmp
 
 
 @pytest.mark.parametrize(
-    ("added", "is_imported"), [("", False), ("Etcd", True), ("eval('Etcd')", True), ("%run -i a.py", True)]
+    ("added", "is_imported"),
+    [
+        ("", False),
+        ("Etcd", True),
+        ("eval('Etcd')", True),
+        ("%run -i a.py", True),
+        ("import json as j, math", False),
+        ("globals()['etcd'.title()]", True),
+        ("eval(name)", True),
+        ("import json, helpers", True),
+        ("from helpers import start", True),
+        ("import labsupport", True),
+        ("import http", True),
+    ],
 )
 def test_a_name_in_a_lessons_import_is_loaded_only_if_the_answer_may_use_it(added, is_imported):
     pristine = reader.pristine_of(downloads.MODULES[0])

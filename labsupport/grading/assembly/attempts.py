@@ -18,11 +18,16 @@ from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise
 from labsupport.grading.assembly.notebooks import Cell
 from labsupport.grading.assembly.slicing import Position, Program
+from labsupport.processes.own_modules import EVERYWHERE
 
 CHECK_COMMAND = re.compile(r"^!.{0,40}labsupport check ([\d.]+) (\S+\.py)", re.MULTILINE)
 NODE_CODE = re.compile(r"\bon_\w|\.rpc\b")
 PYTHON_FILE = re.compile(r"""["']([^"'\n]{1,200}\.py)["']""")
 COURSE_IMPORT = re.compile(r"(?<=^from labsupport import )\w+(?:, \w+)+$", re.MULTILINE)
+IMPORTED = re.compile(r"\bfrom[ \t]+([\w.]+)[ \t]+import\b|\bimport[ \t]+([\w., \t]+)")
+REFLECTION = re.compile(r"\b(?:(?<!\.)eval|exec|globals|locals|vars|get_ipython|importlib|__main__|__import__)\b")
+# Code can import only `http` and still use `http.client`, if one of the course's modules has loaded it.
+SHARED_PACKAGES = {"labsupport", "concurrent", "email", "html", "http", "logging", "multiprocessing", "urllib", "xml"}
 
 
 class Part(NamedTuple):
@@ -175,9 +180,9 @@ class Submission:
         parts = [Part(self._display_name(index), source) for index, source in pieces]
         if is_renamed:
             parts.append(Part("check", f"[{', '.join(exercise.takes)}] = [{arguments}]"))
-        if not any(statement.binds_anything for statement in self.program.statements.values()):
-            texts = [*exercise.takes, *files.values(), *(part.source for part in parts)]
-            words = collections.Counter(re.findall(r"\w+", "\n".join(texts)))
+        code = "\n".join([*exercise.takes, *files.values(), *(part.source for part in parts)])
+        if _names_all_it_uses(code) and not any(one.binds_anything for one in self.program.statements.values()):
+            words = collections.Counter(re.findall(r"\w+", code))
             for number, (index, source) in enumerate(pieces):
                 if self.is_unchanged(self.cells[index]):
                     parts[number] = Part(parts[number].name, _without_unused_imports(source, words))
@@ -227,6 +232,18 @@ class Submission:
         return f"code cell {index - self.submitted.start + 1}"
 
 
+def _names_all_it_uses(code: str) -> bool:
+    """Return False if code may depend on an import without naming it.
+
+    It may compute a name, or import a learner's module, which is linked later and can read the notebook's globals.
+    """
+    for origin, listed in IMPORTED.findall(code):
+        packages = set(re.findall(r"(?:^|,)\s*(\w+)", origin or listed))
+        if packages - EVERYWHERE or (listed and packages & SHARED_PACKAGES):
+            return False
+    return not REFLECTION.search(code)
+
+
 def _without_unused_imports(source: str, words: Mapping[str, int]) -> str:
     """Shorten a lesson's imports from `labsupport` to the names that occur again, even in a string or a comment.
 
@@ -236,4 +253,4 @@ def _without_unused_imports(source: str, words: Mapping[str, int]) -> str:
     def used(names: re.Match[str]) -> str:
         return ", ".join(name for name in names[0].split(", ") if words[name] > 1) or names[0]
 
-    return source if words["exec"] else COURSE_IMPORT.sub(used, source)  # `exec` may run a file that uses any name.
+    return COURSE_IMPORT.sub(used, source)
