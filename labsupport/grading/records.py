@@ -39,7 +39,9 @@ class PackedTrace(Mapping[str, Any]):
 
     def unpacked(self) -> dict[str, Any]:
         """Return the trace as plain data."""
-        return _without_surrogates(marshal.loads(zlib.decompress(self._packed)))
+        trace = marshal.loads(zlib.decompress(self._packed))
+        # A learner's message can be nested too deeply for `_without_surrogates`.
+        return json.loads(json.dumps(trace, ensure_ascii=False).encode("utf-8", "replace"))
 
     def __getitem__(self, key: str) -> Any:
         return self.unpacked()[key]
