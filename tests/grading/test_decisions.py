@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from labsupport.errors import LearnerError
@@ -146,3 +148,12 @@ def test_a_line_does_not_overwrite_a_mark_that_reached_the_lms_later(grade, line
     assert grade(lines=line, listed=f"{CANVAS}bob,2,b,4.5").canvas() == {}
     assert grade().canvas() == {}
     assert "2" in grade(None, "--accept").canvas()
+
+
+@pytest.mark.parametrize(("now", "exported"), [("b,1", {"2": "4.00"}), ("c,1", {"2": "4.00"}), ("b,2", {})])
+def test_a_line_decides_a_conflict_that_an_earlier_release_showed(grade, now, exported):
+    path = grade({BOB: RIGHT}, listed=f"{CANVAS}bob,2,b,1").out / "record/ledger.json"
+    stored = json.loads(path.read_text())
+    del stored["rows"]["bob"]["00"]["lms_conflict"]
+    path.write_text(json.dumps(stored))
+    assert grade(lines="bob,00,-1", listed=f"{CANVAS}bob,2,{now}").canvas() == exported

@@ -76,6 +76,7 @@ class Row:
         counted: The work of the versions that counted.
         accepted: The value in the column accept of changes.csv, once it has been used.
         lms_conflict: The mark in the LMS that the instructor was shown. A line of changes.csv can replace no other.
+            It is None in a row from a release that did not record it.
     """
 
     shown: str = NO_MARK
@@ -90,7 +91,7 @@ class Row:
     is_stacked: bool = False
     counted: tuple[str, ...] = ()
     accepted: float | None = None
-    lms_conflict: str = ""
+    lms_conflict: str | None = None
 
 
 @dataclasses.dataclass
@@ -108,6 +109,8 @@ class Ledger:
         class_lists: All class lists of the term, in their order of arrival.
         people: The `Owner.key` of each listed learner's name in `rows`.
         addressees: See `Addressees`.
+        consents: The `Row.lms_conflict` of each mark that was accepted in the review before its row was stored under
+            its present names. `recall` moves them into `rows`.
     """
 
     rows: dict[str, dict[str, Row]] = dataclasses.field(default_factory=dict)
@@ -122,6 +125,7 @@ class Ledger:
     class_lists: tuple[str, ...] = ()
     people: dict[str, str] = dataclasses.field(default_factory=dict)
     addressees: dict[str, str] = dataclasses.field(default_factory=dict)
+    consents: dict[str, dict[str, str]] = dataclasses.field(default_factory=dict)
 
     @classmethod
     def read(cls, out: Path) -> Ledger | None:
@@ -155,11 +159,24 @@ class Ledger:
         self.decisions = {key: work for key, work in {**self.decisions, **decisions}.items() if work is not None}
         stored["decisions"] = self.decisions
         for (name, assignment), lms_mark in accepted.items():
-            rows = self.rows.setdefault(name, {})
-            rows[assignment] = dataclasses.replace(rows.get(assignment, Row()), accepted=None, lms_conflict=lms_mark)
-            stored["rows"].get(name, {}).get(assignment, {}).update(accepted=None, lms_conflict=lms_mark)
+            self._renew_consent(name, assignment, lms_mark)
+            if row := stored["rows"].get(name, {}).get(assignment):
+                row.update(accepted=None, lms_conflict=lms_mark)
+            else:
+                stored.setdefault("consents", {}).setdefault(name, {})[assignment] = lms_mark
         write_atomically(out / FILE_NAME, json.dumps(stored))
         return True
+
+    def _renew_consent(self, name: str, assignment: str, lms_mark: str) -> None:
+        rows = self.rows.setdefault(name, {})
+        rows[assignment] = dataclasses.replace(rows.get(assignment, Row()), accepted=None, lms_conflict=lms_mark)
+
+    def recall_conflicts(self, in_lms: Mapping[tuple[str, str], LmsMark]) -> None:
+        """Complete the waiting rows of an earlier release with the marks that its last run found in the LMS."""
+        for (name, assignment), lms in in_lms.items():
+            row = self.rows.get(name, {}).get(assignment)
+            if row and row.waiting and row.lms_conflict is None:
+                self.rows[name][assignment] = dataclasses.replace(row, lms_conflict=lms.text)
 
     def recall(self, filed: Filed, reconfirmed: Selection, removed: Collection[str]) -> None:
         """Note in each folder which of its work the instructor has seen in the previous results.
@@ -169,6 +186,10 @@ class Ledger:
         """
         self._follow_keys(filed)
         self._follow_renaming(filed)
+        for name in self.consents.keys() & {owner.name for owner in filed.owners}:
+            for accepted, lms_mark in self.consents[name].items():
+                self._renew_consent(name, accepted, lms_mark)
+        self.consents = {}
         known = {key for rows in self.rows.values() for row in rows.values() for key in row.ids}
         for assignment, folders in filed.folders:
             other_sections = {first_list(owner) for owner, folder in folders.items() if folder.submissions}
@@ -290,6 +311,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         overwritten=old.overwritten,
         counted=paper.counted,
         accepted=old.accepted if old.accepted == paper.change.accepted else None,
+        lms_conflict="",
     )
     why = _why(old, new, paper, edits)
     # A new line in changes.csv is the instructor's own word on this mark, unless something else has changed too.

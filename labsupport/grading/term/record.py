@@ -465,7 +465,18 @@ class Term:
         return self.ledger.excerpt(assignments).enter(found, in_lms, self._accepted, gradebook.now)
 
     def _in_lms(self, found: Results, sheets: Mapping[str, moodle.Sheet]) -> dict[tuple[str, str], LmsMark]:
-        return canvas.present_marks(found, self.lists.current) | moodle.present_marks(found, sheets)
+        """Return the marks that the LMS has now, and let the ledger recall those of the previous run."""
+        marks = canvas.present_marks(found, self.lists.current) | moodle.present_marks(found, sheets)
+        if self.ledger.class_list == self.lists.name:
+            self.ledger.recall_conflicts(marks)
+        elif any(row.waiting and row.lms_conflict is None for own in self.ledger.rows.values() for row in own.values()):
+            previous = self.lists[self.ledger.class_list]
+            learners = tuple(
+                dataclasses.replace(one, listed=tuple(filter(None, map(previous.counterpart, one.listed))))
+                for one in found.learners
+            )
+            self.ledger.recall_conflicts(canvas.present_marks(dataclasses.replace(found, learners=learners), previous))
+        return marks
 
     def _report_newcomers(self, found: Results) -> None:
         """Warn about the zeros of new learners for assignments that were graded before they joined."""

@@ -315,3 +315,10 @@ def test_accept_covers_only_the_lms_mark_that_the_review_showed(grade, tmp_path,
     (tmp_path / "class.csv").write_text(f"{listed}3.5")  # No grading run records this mark.
     accept()
     assert grade().canvas() == {"2": "5.00"}
+
+
+def test_accept_lasts_for_a_learner_who_was_renamed_since_the_last_run(grade, tmp_path):
+    out = grade({BOB: RIGHT}, listed=f"{CANVAS}bob,2,b,").out
+    (tmp_path / "class.csv").write_text(f"{CANVAS}Bob Marsh,2,b,1")
+    Review(out).decide("Bob Marsh", {"accept": "on"})
+    assert grade().canvas() == {"2": "5.00"}
