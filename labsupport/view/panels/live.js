@@ -218,12 +218,16 @@ function reconnectToKernel(manager, anywidgetId) {
 }
 
 // JupyterLab polls for a widget's model for two seconds. It then displays "model not found", even if the model arrived
-// during the last pause between two attempts. This function runs one such pause after our model has arrived. If an
-// output shows that error, it reloads the outputs of all cells, which makes JupyterLab render them again.
+// during the last pause between two attempts. This function runs one such pause after our model has arrived. It reloads the
+// outputs of each cell whose widget still has no view. The page cannot tell which: distant cells are not yet part of it.
 function rerenderFailedOutputs(manager) {
-  const widgets = [...document.querySelectorAll(".jupyter-widgets")];
-  if (!widgets.some(widget => widget.textContent.endsWith("model not found"))) return;
-  for (const { outputs } of manager.context?.model.cells ?? []) outputs?.fromJSON(outputs.toJSON());
+  function lacksView({ data }) {
+    const id = data?.["application/vnd.jupyter.widget-view+json"]?.model_id;
+    return manager.has_model(id) && !Object.keys(manager._modelsSync?.get(id)?.views ?? {}).length;
+  }
+  for (const { outputs } of manager.context?.model.cells ?? []) {
+    if (outputs?.toJSON().some(lacksView)) outputs.fromJSON(outputs.toJSON());
+  }
 }
 
 // JupyterLab saves a widget's state only while the widget's kernel is running. The views that an earlier kernel left in
