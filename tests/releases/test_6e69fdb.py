@@ -54,7 +54,7 @@ def test_replay_runs_the_case_that_an_old_title_selects():
     assert old.trace.of_kind("partition") and old.trace.digest() == current.trace.digest()
 
 
-@each_notebook(NOTEBOOKS, by_default=("6e69fdb/00", "6e69fdb/03", "6e69fdb/04"))
+@each_notebook(NOTEBOOKS, by_default=("6e69fdb/03", "6e69fdb/04"))
 @pytest.mark.usefixtures("scratch")
 def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []

@@ -80,7 +80,7 @@ def test_a_released_notebook_runs_without_errors(path, tmp_path):
 
 
 # In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones.
-@each_notebook(NOTEBOOKS, by_default=("090d672/04", "090d672/07", "aa70063/00", "998f4f2/00"))
+@each_notebook(NOTEBOOKS, by_default=("090d672/04", "aa70063/00", "998f4f2/00"))
 def test_a_released_notebook_gets_full_marks(path, tmp_path):
     assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
 
