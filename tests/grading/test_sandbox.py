@@ -84,6 +84,16 @@ def _runs(process: psutil.Process) -> bool:
     return process.info["status"] != psutil.STATUS_ZOMBIE
 
 
+def test_code_runs_after_every_check_and_a_library_with_threads_are_preloaded():
+    shown = [folder for lesson in catalogue.lessons() for folder in lesson.modules()]
+    checks = [exercise.module for lesson in catalogue.lessons() for exercise in lesson.exercises]
+    with sandbox.Zygote(isolated=not sandbox.weaknesses(), shown=shown) as zygote:
+        zygote.preload([*checks, "numpy"])
+        with sandbox.Sandbox(zygote) as box:
+            assert psutil.Process(zygote._process.pid).num_threads() == 1
+            ran(box, "import numpy; numpy.ones((300, 300)) @ numpy.ones((300, 300))")
+
+
 def test_page_tables_count_toward_the_memory_limit(monkeypatch):
     if weak := sandbox.weaknesses():
         pytest.skip(weak[0])
