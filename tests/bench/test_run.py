@@ -89,6 +89,7 @@ def test_a_benchmark_loads_without_the_optional_packages(name):
     optional = {
         re.split(r"[^\w.-]", requirement)[0] for extra in extras.keys() - {"dev"} for requirement in extras[extra]
     }
+    optional.remove("redis")  # Every installation has it, and the extra for Celery only raises its version.
     modules = [module for module, owners in packages_distributions().items() if optional.issuperset(owners)]
     assert {"boto3", "cassandra", "confluent_kafka", "pyspark"} <= set(modules)
     hide = f"import sys; sys.modules.update(dict.fromkeys({modules!r}))"  # A None entry makes the import fail.
