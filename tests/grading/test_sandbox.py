@@ -91,7 +91,7 @@ def test_code_runs_after_every_check_and_a_library_with_threads_are_preloaded():
         zygote.preload([*checks, "numpy"])
         with sandbox.Sandbox(zygote) as box:
             assert psutil.Process(zygote._process.pid).num_threads() == 1
-            ran(box, "import numpy; numpy.ones((300, 300)) @ numpy.ones((300, 300))")
+            assert ran(box, "import numpy; numpy.ones((300, 300)) @ numpy.ones((300, 300))").failure is None
 
 
 def test_page_tables_count_toward_the_memory_limit(monkeypatch):

@@ -344,6 +344,9 @@ def _environment(home: pathlib.Path) -> dict[str, str]:
     """
     kept = {name: value for name, value in os.environ.items() if name in PASSED_ON}
     fixed = {"PYTHONUNBUFFERED": "1", "PYTHONFAULTHANDLER": "1", "PYTHONHASHSEED": "0", "GRPC_VERBOSITY": "NONE"}
+    # NumPy would start a thread with a large buffer for each core. The buffers count toward every answer's memory, and
+    # a process from `isolation.fork_init` would wait forever for the zygote's threads when it forks.
+    fixed |= {"OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "1"}
     # The cache directory is passed explicitly, because its default depends on HOME, which is different in the sandbox.
     fixed[program_cache.DIRECTORY_VARIABLE] = str(program_cache.directory())
     return {**kept, **fixed, "HOME": str(home), "TMPDIR": str(home), "PYTHONDONTWRITEBYTECODE": "1"}

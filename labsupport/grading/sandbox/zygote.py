@@ -88,12 +88,6 @@ def _preload(modules: Sequence[str]) -> None:
         # A client library may be missing, or an instructor's check may be broken. `run_check` reports both.
         with contextlib.suppress(Exception):
             preload(module)
-    # A library such as NumPy starts threads, and stops them in a handler that fork(3) calls. `fork_init` bypasses such
-    # handlers, so an init process would wait for threads that it does not have. One ordinary fork stops them here.
-    pid = os.fork()
-    if pid == 0:
-        os._exit(0)
-    os.waitpid(pid, 0)
     # Freeze all current objects, so that garbage collection in a forked process skips them. Scanning them would write
     # to their memory pages, and the kernel would have to copy those pages.
     garbage.resume()
