@@ -218,12 +218,13 @@ function reconnectToKernel(manager, anywidgetId) {
 }
 
 // JupyterLab polls for a widget's model for two seconds. It then displays "model not found", even if the model arrived
-// during the last pause between two attempts. This function runs one such pause after our model has arrived. It reloads the
-// outputs of each cell whose widget still has no view. The page cannot tell which: distant cells are not yet part of it.
+// during the last pause between two attempts. This function runs one such pause after our model has arrived.
+// It reloads the outputs of each cell whose widget still has no view. Searching the DOM for the error would miss
+// distant cells, which JupyterLab attaches later.
 function rerenderFailedOutputs(manager) {
   function lacksView({ data }) {
-    const id = data?.["application/vnd.jupyter.widget-view+json"]?.model_id;
-    return manager.has_model(id) && !Object.keys(manager._modelsSync?.get(id)?.views ?? {}).length;
+    const model = manager._modelsSync?.get(data?.["application/vnd.jupyter.widget-view+json"]?.model_id);
+    return model && !Object.keys(model.views ?? {}).length;
   }
   for (const { outputs } of manager.context?.model.cells ?? []) {
     if (outputs?.toJSON().some(lacksView)) outputs.fromJSON(outputs.toJSON());
