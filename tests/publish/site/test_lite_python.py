@@ -92,7 +92,6 @@ def test_an_endless_handler_is_stopped(in_browser, loop):
     assert "did not return" in verdict["summary"]
 
 
-@pytest.mark.long
 def test_an_endless_function_is_stopped(in_browser):
     verdict = in_browser("judge", "07.3", VERSIONS.format("while True: pass"), SEED)
     assert verdict["outcome"] == "fail"
