@@ -1,8 +1,18 @@
 """An address, the Course map button and the links of `progress()` all bring an exercise into the window."""
 
+import pytest
 from playwright.sync_api import expect
 
 from labsupport.view.course_map import address
+from tests.view.in_jupyterlab.computer import Computer
+from tests.view.walk import PANEL, WINDOW, Learner
+
+# JupyterLab adds distant cells to the page when the browser is idle. Postpone that until one has been selected.
+LATE_CELLS = f"""const whenIdle = requestIdleCallback;
+window.requestIdleCallback = (work, options) => whenIdle(
+    time => {PANEL}?.content?.activeCellIndex > 0 ? work(time) : requestIdleCallback(work, options), options)"""
+# The editor of a new Markdown cell can take the focus until the text is rendered. Make that moment last.
+LATE_RENDERING = ".jp-InputArea-editor.lm-mod-hidden { display: block !important; position: absolute; opacity: 0 }"
 
 
 def test_each_way_to_an_exercise_ends_at_its_heading(lab, open_notebook):
@@ -21,3 +31,24 @@ def test_each_way_to_an_exercise_ends_at_its_heading(lab, open_notebook):
     page.get_by_role("dialog").get_by_role("link", name="18.1").click()
     expect(page.get_by_role("heading", name="Exercise 18.1")).to_be_in_viewport()
     page.evaluate("() => window.jupyterapp.serviceManager.sessions.shutdownAll()")
+
+
+@pytest.mark.long
+def test_the_way_to_an_exercise_opens_no_editor_however_late_its_heading_is_rendered(new_context, tmp_path):
+    def arrives_at(exercise):
+        learner.sees(exercise, page.get_by_role("heading", name=f"Exercise {exercise}"))
+        assert page.evaluate(f"{PANEL}.content.mode") == "command"
+
+    with new_context(viewport=WINDOW) as context, Computer(tmp_path, {}).serve("labsupport", "lab") as url:
+        context.add_init_script(LATE_CELLS)
+        page = context.new_page()
+        learner = Learner(page, "navigation")
+        page.goto(f"{url}#cell-id=x-00-2")
+        page.add_style_tag(content=LATE_RENDERING)
+        learner.wait_for_kernel()
+        arrives_at("00.2")
+
+        learner.scroll_to("x-00-2").locator(".cm-content").click()
+        link = {"path": "00_start_here.ipynb", "id": "#cell-id=x-00-1"}
+        page.evaluate("link => window.jupyterapp.commands.execute('rendermime:handle-local-link', link)", link)
+        arrives_at("00.1")

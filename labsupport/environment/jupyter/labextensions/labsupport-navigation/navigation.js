@@ -8,6 +8,7 @@
   const SETTLE_MS = 120_000;
   const POLL_INTERVAL_MS = 100;
   const firstAddress = new URL(location.href);
+  let hold;
 
   async function reveal(app, path, fragment) {
     const panel = await app.commands.execute("docmanager:open", { path });
@@ -18,23 +19,26 @@
     const heading = new RegExp(`^#+ Exercise ${exercise[1]}\\.${exercise[2]}\\b`);
     const notebook = panel.content;
     const index = notebook.widgets.findIndex((cell) => heading.test(cell.model.sharedModel.getSource()));
-    if (index < 0) return;
-    notebook.activeCellIndex = index;
-    holdInView(notebook, notebook.widgets[index]);
+    if (index >= 0) holdInView(notebook, notebook.widgets[index]);
   }
 
   // The cells above grow as they are rendered, with long pauses on a busy machine. Follow until the learner takes over.
   function holdInView(notebook, cell) {
-    const done = new AbortController();
-    for (const type of ["wheel", "pointerdown", "keydown"]) {
+    hold?.abort();
+    const done = (hold = new AbortController());
+    for (const type of ["wheel", "pointerdown", "click", "keydown"]) {
       addEventListener(type, () => done.abort(), { capture: true, signal: done.signal });
     }
     const deadline = Date.now() + SETTLE_MS;
     (function follow() {
-      if (cell.isDisposed || notebook.activeCell !== cell || Date.now() > deadline) done.abort();
+      if (cell.isDisposed || Date.now() > deadline) done.abort();
       if (done.signal.aborted) return;
+      // JupyterLab may focus an editor meanwhile, and in edit mode a selected heading turns into its source.
+      notebook.mode = "command";
+      notebook.activeCellIndex = notebook.widgets.indexOf(cell);
+      // Unlike scrollToItem, scrollToCell would focus the heading's editor. A later request rejects an earlier one.
       if (cell.node.offsetParent) cell.node.scrollIntoView();
-      else notebook.scrollToCell(cell, "start");
+      else notebook.scrollToItem(notebook.activeCellIndex, "start").catch(() => {});
       setTimeout(follow, POLL_INTERVAL_MS);
     })();
   }
