@@ -51,7 +51,14 @@ class SnapshotCheck(Milestone):
         group.append([leader, follower], count=SMALL_THRESHOLD)
         group.expect_compaction([leader, follower])
         self.world.heal()
-        with self.blaming("snapshot_not_sent", Rule.PROGRESS, given=lambda: not group.sent("install_snapshot")):
+
+        def voted_with_empty_log() -> bool:
+            return any(not group.stored_commands(vote.sender) for vote in group.sent("request_vote_response")[-1:])
+
+        with (
+            self.blaming("snapshot_not_sent", Rule.PROGRESS, given=lambda: not group.sent("install_snapshot")),
+            self.blaming("log_end_forgotten", Rule.ELECTION_RESTRICTION, given=voted_with_empty_log),
+        ):
             group.catch_up(laggard)
         self.world.reached(SNAPSHOT_GOAL, group.sent("install_snapshot", to=laggard))
 
