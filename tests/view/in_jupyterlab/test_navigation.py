@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from labsupport.view.course_map import address
 from tests.view.in_jupyterlab.computer import Computer
-from tests.view.walk import PANEL, WINDOW, Learner
+from tests.view.walk import AT_REST, PANEL, WINDOW, Learner
 
 # JupyterLab adds distant cells to the page when the browser is idle. Postpone that until one has been selected.
 LATE_CELLS = f"""const whenIdle = requestIdleCallback;
@@ -52,3 +52,18 @@ def test_the_way_to_an_exercise_opens_no_editor_however_late_its_heading_is_rend
         link = {"path": "00_start_here.ipynb", "id": "#cell-id=x-00-1"}
         page.evaluate("link => window.jupyterapp.commands.execute('rendermime:handle-local-link', link)", link)
         arrives_at("00.1")
+
+
+@pytest.mark.long
+def test_a_late_jump_to_an_exercise_leaves_a_typing_learner_alone(open_notebook):
+    page = open_notebook(name="01_why_distributed").page
+    page.evaluate(f"void Object.defineProperty({PANEL}, 'revealed', {{ value: new Promise(go => window.go = go) }})")
+    page.get_by_role("button", name="Course map").click()
+    page.get_by_role("dialog").get_by_role("link", name="01.2").click()
+    editor = page.locator(".jp-CodeCell .cm-content:visible").first
+    editor.click()
+    page.keyboard.type("# before")
+    page.evaluate("window.go()")
+    editor.evaluate(AT_REST)
+    page.keyboard.type(" and after")
+    expect(editor).to_contain_text("# before and after")

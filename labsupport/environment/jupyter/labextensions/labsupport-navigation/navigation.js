@@ -7,10 +7,13 @@
   const EXERCISE = /^#cell-id=x-(\d+)-(\d+)$/;
   const SETTLE_MS = 120_000;
   const POLL_INTERVAL_MS = 100;
+  const ARRIVAL_POLLS = 20;
   const firstAddress = new URL(location.href);
   let hold;
+  let keysPressed = 0;
+  addEventListener("keydown", () => keysPressed++, { capture: true });
 
-  async function reveal(app, path, fragment) {
+  async function reveal(app, path, fragment, keysBefore = keysPressed) {
     const panel = await app.commands.execute("docmanager:open", { path });
     const exercise = EXERCISE.exec(fragment);
     if (!exercise || !panel) return;
@@ -18,6 +21,7 @@
     await panel.revealed;
     const heading = new RegExp(`^#+ Exercise ${exercise[1]}\\.${exercise[2]}\\b`);
     const notebook = panel.content;
+    if (notebook.mode === "edit" && keysPressed > keysBefore) return; // The next keys would run as commands.
     const index = notebook.widgets.findIndex((cell) => heading.test(cell.model.sharedModel.getSource()));
     if (index >= 0) holdInView(notebook, notebook.widgets[index]);
   }
@@ -30,10 +34,14 @@
       addEventListener(type, () => done.abort(), { capture: true, signal: done.signal });
     }
     const deadline = Date.now() + SETTLE_MS;
+    let pollsInPage = 0;
     (function follow() {
-      if (cell.isDisposed || Date.now() > deadline) done.abort();
+      if (cell.node.offsetParent) pollsInPage++;
+      // A screen reader can move on without any of those events.
+      const hasMovedOn = pollsInPage > ARRIVAL_POLLS && (notebook.activeCell !== cell || notebook.mode === "edit");
+      if (cell.isDisposed || hasMovedOn || Date.now() > deadline) done.abort();
       if (done.signal.aborted) return;
-      // JupyterLab may focus an editor meanwhile, and in edit mode a selected heading turns into its source.
+      // JupyterLab may focus an editor on arrival, and in edit mode a selected heading turns into its source.
       notebook.mode = "command";
       notebook.activeCellIndex = notebook.widgets.indexOf(cell);
       // Unlike scrollToItem, scrollToCell would focus the heading's editor. A later request rejects an earlier one.
@@ -79,7 +87,7 @@
     });
     if (EXERCISE.test(firstAddress.hash) && firstAddress.pathname.endsWith(".ipynb")) {
       history.replaceState(history.state, "", location.pathname + location.search); // A reload must not jump back.
-      app.restored.then(() => reveal(app, fileName(firstAddress), firstAddress.hash));
+      app.restored.then(() => reveal(app, fileName(firstAddress), firstAddress.hash, 0));
     }
   }
 
