@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import subprocess
 import sys
@@ -48,6 +49,12 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
 def messages_of_its_file(request: pytest.FixtureRequest) -> None:
     """A test knows the messages of its own file, as a notebook does, whatever other files call theirs."""
     KNOWN.update((kind.wire_type, kind) for kind in vars(request.module).values() if _is_message(kind))
+
+
+@pytest.fixture(autouse=True)
+def logging_enabled() -> None:
+    """Lesson 03 turns logging off, and an earlier test may have run its cells in this process."""
+    logging.disable(logging.NOTSET)
 
 
 def _is_message(found: object) -> bool:

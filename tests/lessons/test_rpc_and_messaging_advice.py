@@ -7,6 +7,7 @@ import ast
 import asyncio
 import contextlib
 import json
+import logging
 import re
 import uuid
 from types import SimpleNamespace
@@ -223,3 +224,17 @@ def test_the_kafka_solutions_survive_a_rejected_commit_and_a_broker_restart():
         with pytest.raises(ValueError, match="poison"):
             consumer.result(LIMIT_S)
         assert list(dict.fromkeys(applied)) == [b"first", b"second", b"poison"]
+
+
+def test_the_thrift_server_of_a_check_silences_only_its_own_log(caplog):
+    from labsupport.lessons.l03_thrift.checks.thrift_calls import ThriftServer, client_of, definition
+
+    service = definition("calculator").Calculator
+    from thrift.Thrift import TApplicationException
+
+    with ThriftServer(service.Processor(None)) as server, client_of(service, server.port, LIMIT_S) as client:
+        with pytest.raises(TApplicationException):
+            client.calculate(1, 1, 1)
+        logging.warning("during")
+    logging.warning("after")
+    assert caplog.messages == ["during", "after"]

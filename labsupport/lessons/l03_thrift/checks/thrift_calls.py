@@ -21,6 +21,7 @@ HOST = "127.0.0.1"
 Pair = tuple[str, str]  # A pair holds the names of a protocol and a transport.
 PAIRS: tuple[Pair, ...] = tuple(itertools.product(("binary", "compact", "JSON"), ("buffered", "framed")))
 DEFAULT_PAIR = PAIRS[0]
+THREAD_NAME = "thrift server of a check"
 
 
 @once
@@ -90,7 +91,7 @@ class ThriftServer:
         return False
 
     def __enter__(self) -> ThriftServer:
-        logging.disable(logging.CRITICAL)  # The library would otherwise log every failed call.
+        logging.root.addFilter(_is_from_another_thread)  # The generated code would otherwise log every failed call.
         self._socket.listen()
         threading.Thread(target=self._accept, name="thrift", daemon=True).start()
         return self
@@ -105,7 +106,9 @@ class ThriftServer:
         with contextlib.suppress(OSError):  # Closing the socket ends the loop.
             while True:
                 self.connections.append(self._socket.accept()[0])
-                threading.Thread(target=self._serve, args=(self.connections[-1],), daemon=True).start()
+                threading.Thread(
+                    target=self._serve, args=(self.connections[-1],), name=THREAD_NAME, daemon=True
+                ).start()
 
     def _serve(self, connection: socket.socket) -> None:
         # A client with the wrong protocol can cause almost any exception.
@@ -117,6 +120,10 @@ class ThriftServer:
                 if self.close_after_reply:
                     self.close_after_reply = False
                     break
+
+
+def _is_from_another_thread(record: logging.LogRecord) -> bool:
+    return record.threadName != THREAD_NAME
 
 
 def detect_pair(first: bytes) -> Pair | None:
