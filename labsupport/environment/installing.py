@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import io
 import os
+import selectors
 import shutil
 import signal
 import subprocess
@@ -110,6 +112,17 @@ class StatusLine:
             self._stream.flush()
 
 
+class _InterruptiblePipe(io.FileIO):
+    """A pipe that waits in short steps, since a blocking read misses a Ctrl-C that arrives just before it begins."""
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        with selectors.DefaultSelector() as selector:
+            selector.register(self, selectors.EVENT_READ)
+            while not selector.select(0.2):
+                pass
+        return super().read(size)
+
+
 def run(
     command: Sequence[str | os.PathLike[str]],
     *,
@@ -136,14 +149,13 @@ def run(
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
-        text=True,
-        errors="replace",
         env={**(os.environ if env is None else env), "TMPDIR": str(scratch)},
     )
     try:
-        for line in process.stdout:
-            printed.append(line)
-            on_line(line.rstrip())
+        with io.TextIOWrapper(_InterruptiblePipe(process.stdout.fileno(), closefd=False), errors="replace") as lines:
+            for line in lines:
+                printed.append(line)
+                on_line(line.rstrip())
         return process.wait(), "".join(printed)
     finally:
         process.end()

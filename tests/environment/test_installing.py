@@ -48,6 +48,25 @@ def test_stopping_a_command_removes_its_installers_processes_and_temporary_files
     until(lambda: not list(tmp_path.iterdir()))
 
 
+def test_an_interrupt_that_does_not_wake_the_reading_thread_still_stops_a_silent_installer():
+    # interrupt_main only marks the signal as pending, like a signal that arrives just before a system call.
+    script = """
+import _thread, threading
+from labsupport.environment import installing
+timer = threading.Timer(0.2, _thread.interrupt_main)
+installing.run(["/bin/sh", "-c", "echo; sleep 3600"], on_line=lambda line: timer.start())
+"""
+    result = subprocess.run([sys.executable, "-c", script], cwd=ROOT, capture_output=True, text=True, timeout=60)
+    assert "KeyboardInterrupt" in result.stderr
+
+
+def test_run_reports_whole_lines_however_they_arrive():
+    seen = []
+    script = r"printf 'a\rb\r'; sleep 0.1; printf '\n\nc'; sleep 0.1; printf d"
+    assert installing.run(["/bin/sh", "-c", script], on_line=seen.append) == (0, "a\nb\n\ncd")
+    assert seen == ["a", "b", "", "cd"]
+
+
 def test_run_returns_the_installers_exit_status_and_combined_output():
     seen = []
     status, printed = installing.run(["/bin/sh", "-c", "echo one; echo two >&2; exit 3"], on_line=seen.append)
