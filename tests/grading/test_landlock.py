@@ -45,6 +45,7 @@ REFUSED = [
     "os.open(shown, os.O_RDONLY | os.O_TRUNC)",
     "open(shown, 'a')",
     "open(solution).read()",
+    "os.listdir(os.environ['PYTHONPATH'] + '/labsupport/../solutions')",
     "os.kill(pid, 9)",
     "os.killpg(pid, 9)",
     "os.kill(os.getppid(), 9)",
@@ -69,6 +70,7 @@ ALLOWED = [
     "pool = multiprocessing.Pool(2); assert pool.map(abs, [-1, -2]) == [1, 2]; pool.terminate()",
     "server = socket.create_server(('127.0.0.1', 0)); socket.create_connection(('localhost', server.getsockname()[1]))",
     "import asyncio; asyncio.run(asyncio.sleep(0))",
+    "subprocess.run([sys.executable, '-c', 'import labsupport.errors'], check=True)",
 ]
 TOO_MUCH = {
     "page tables": PAGE_TABLES.replace("20_000", "60_000"),

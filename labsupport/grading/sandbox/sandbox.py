@@ -179,7 +179,7 @@ class Sandbox(contextlib.AbstractContextManager["Sandbox"]):
         status, child_status = os.pipe()
         request = protocol.Launch(
             directory=str(directory),
-            environment=orphans.env(_environment(directory)),
+            environment=orphans.env(_environment(directory) | self._zygote.variables),
             report_fd=report,
             extra_fds=list(fds),
             needs_network=needs_network,
@@ -285,11 +285,13 @@ class Zygote(contextlib.AbstractContextManager["Zygote"]):
             # The kernel counts processes per user, so the grader's own processes count against the limit too.
             limits = dataclasses.replace(limits, processes=limits.processes + _thread_count() + PROCESS_HEADROOM)
         self._home = orphans.private_directory("zygote-")
+        self._imports = [_directory_with_package()] if landlock_abi and not isolated else []
+        self.variables = {"PYTHONPATH": str(self._imports[0])} if self._imports else {}
         settings = protocol.Settings(
             modules=[*WARM, *modules],
             lessons=list(lessons),
             isolated=isolated,
-            visible=[*_shown(), *shown],
+            visible=[*_shown(), *shown, *map(str, self._imports)],
             scratch=os.path.realpath(tempfile.gettempdir()),
             mount_point=str(self._home),
             limits=limits,
@@ -328,7 +330,20 @@ class Zygote(contextlib.AbstractContextManager["Zygote"]):
     def __exit__(self, *_: object) -> None:
         self.connection.close()
         self._process.end()
-        orphans.discard(self._home)
+        for directory in (self._home, *self._imports):
+            orphans.discard(directory)
+
+
+def _directory_with_package() -> pathlib.Path:
+    """Create a directory from which a Python that starts under Landlock, such as Spark's worker, imports this package.
+
+    An import lists the directory above the package. In a checkout, Landlock would permit that only together with the
+    listing of everything below it.
+    """
+    directory = orphans.private_directory("imports-")
+    (directory / PACKAGE.name).symlink_to(PACKAGE)
+    directory.chmod(0o755)  # Submitted code may run as another user.
+    return directory
 
 
 def _environment(home: pathlib.Path) -> dict[str, str]:
