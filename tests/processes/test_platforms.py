@@ -6,6 +6,7 @@ import errno
 import os
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,6 +14,7 @@ from types import SimpleNamespace
 import pytest
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.child import Child
 from labsupport.checks.child.failures import Stuck
 from labsupport.lessons import catalogue
 from labsupport.processes import linux, orphans, platforms, reaper
@@ -90,6 +92,19 @@ def test_a_blocked_answer_is_stuck_and_not_blamed_on_the_machine(block):
         child.expect("calling", 120)
         with pytest.raises(Stuck):
             child.result(timeout_s=0.5)
+
+
+def test_an_answer_whose_output_waits_for_the_checks_reader_is_not_stuck(monkeypatch):
+    may_read = threading.Event()
+    source = b"def answer(): print('x' * 1_000_000)"
+    has_output = threading.Event()
+    monkeypatch.setattr(Child, "_store_output", lambda child, data: (has_output.set(), may_read.wait()))
+    with Answer(["answer"], "source", source).start(call_answer) as child:
+        has_output.wait()
+        with pytest.raises(TimeoutError) as raised:
+            child.result(timeout_s=0.2)
+        may_read.set()
+    assert not isinstance(raised.value, Stuck)
 
 
 @pytest.mark.usefixtures("each_side")

@@ -6,6 +6,7 @@ import collections
 import contextlib
 import os
 import pathlib
+import select
 import selectors
 import signal
 import subprocess
@@ -218,7 +219,9 @@ class Child(contextlib.AbstractContextManager["Child"]):
                     cpu_at_halftime_s = self.worked_s
             elif waited_s > timeout_s:
                 cpu_s = self.worked_s - cpu_at_halftime_s
-                is_stuck = cpu_s > BUSY_LOOP_CPU_S or self.is_asleep
+                # A process that prints a lot is blocked whenever the reader thread waits for a CPU.
+                is_blocked = not self._has_unread_output and self.is_asleep and not self._has_unread_output
+                is_stuck = cpu_s > BUSY_LOOP_CPU_S or is_blocked
                 # If the process is getting some CPU time, wait longer, so that an endless loop can use enough CPU time
                 # to be recognized.
                 factor = TIMEOUT_FACTOR**2 if cpu_s > BUSY_LOOP_CPU_S / TIMEOUT_FACTOR else TIMEOUT_FACTOR
@@ -352,6 +355,13 @@ class Child(contextlib.AbstractContextManager["Child"]):
         blocked = platforms.SLEEPING if self._paused else platforms.SLEEPING | platforms.STOPPED
         states = platforms.thread_states(self.pid)
         return bool(states) and states <= blocked
+
+    @property
+    def _has_unread_output(self) -> bool:
+        pipes = select.poll()
+        with contextlib.suppress(ValueError):  # The reader thread closes the pipe once the process has exited.
+            pipes.register(self._process.stdout, select.POLLIN)
+        return any(events & select.POLLIN for _, events in pipes.poll(0))
 
     def _note(self, kind: EventKind, remark: str = "") -> None:
         if self.tape:
