@@ -451,7 +451,9 @@ class Week(RuleBasedStateMachine):
             assert model_lms.displayed(self.lms.grades[name].comment).split()[: len(start)] == start
 
 
-@pytest.mark.parametrize(("terms", "steps"), [(8, 12), pytest.param(60, 20, marks=pytest.mark.long)])
+@pytest.mark.parametrize(
+    ("terms", "steps"), [(8, 12), pytest.param(60, 20, marks=[pytest.mark.long, pytest.mark.timeout(3600)])]
+)
 def test_generated_terms_agree_with_the_model(terms, steps):
     play(Term, terms, steps)
 
