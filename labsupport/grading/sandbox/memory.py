@@ -19,6 +19,9 @@ BUFFER_MB = 0.25  # One file descriptor can buffer this much with Linux's defaul
 QUEUE_MB = 2.5  # A Unix datagram socket can queue this much: ten messages of `BUFFER_MB` each.
 # This matches the lines of /proc/net/unix for datagram sockets, and for connections that no process has accepted yet.
 QUEUEING_SOCKETS = re.compile(r"^\w+: \w+ \w+ \w+ (?:0002|\w+ 02 +0) ", re.MULTILINE)
+# These are compiled here, in the zygote, because every sandbox would otherwise compile them again.
+RESIDENT_KB = re.compile(r"^(?:RssAnon|VmSwap|VmPTE):\s+(\d+) kB", re.MULTILINE)
+PROPORTIONAL_KB = re.compile(r"^(?:Pss|SwapPss|VmPTE):\s+(\d+) kB", re.MULTILINE)
 INIT_PID = "1"
 
 
@@ -63,19 +66,19 @@ def _process_mb(process: Path, *, exact: bool) -> float:
     """Return the memory of the process with this /proc directory. For the init process, count only its buffers."""
     is_init = process.name == INIT_PID
     report = _read(process / "status")
-    fields = "RssAnon|VmSwap"
+    fields = RESIDENT_KB
     try:
         descriptors = len(os.listdir(process / "fd"))
         if exact and not is_init:
             report += _read(process / "smaps_rollup")
-            fields = "Pss|SwapPss"
+            fields = PROPORTIONAL_KB
     except PermissionError:
         # A process can hide `fd` and `smaps_rollup` with PR_SET_DUMPABLE. Its `status` file is always readable.
         descriptors = int(re.findall(r"^FDSize:\s+(\d+)", report, re.MULTILINE)[0])
     buffers_mb = descriptors * BUFFER_MB
     if is_init:
         return buffers_mb
-    kilobytes = re.findall(rf"^(?:{fields}|VmPTE):\s+(\d+) kB", report, re.MULTILINE)
+    kilobytes = fields.findall(report)
     return buffers_mb + sum(map(int, kilobytes)) / 1024
 
 

@@ -114,7 +114,7 @@ class _InitProcess:
         # These are used only with `confinement`.
         self.signal_listeners: list[int] = []
         self.directories: set[str] = set()
-        self.watched_at = time.monotonic()
+        self.watch_due_at = time.monotonic() + MEMORY_POLL_INTERVAL_S
         self.sigint_handler = signal.getsignal(signal.SIGINT)
 
     def run(self, visible_below_scratch: list[str]) -> NoReturn:
@@ -149,13 +149,11 @@ class _InitProcess:
         self._send_started(os.getpid())
         while True:
             # Memory is checked even when no child is running, because a child may have left a daemon behind.
-            sources = [self.connection.fileno(), child_exited, *self.signal_listeners]
-            ready, _, _ = select.select(sources, [], [], MEMORY_POLL_INTERVAL_S)
+            ready = self._wait([self.connection.fileno(), child_exited, *self.signal_listeners])
             for listener in set(ready).intersection(self.signal_listeners):
                 if not watch.decide_signal(listener):
                     self.signal_listeners.remove(listener)
                     os.close(listener)
-            self._enforce_memory_limit()
             if child_exited in ready:
                 with contextlib.suppress(BlockingIOError):
                     os.read(child_exited, 1024)
@@ -191,8 +189,8 @@ class _InitProcess:
         self.directories.add(request.directory)
         # This wait can last indefinitely, because submitted code that runs as the same user could suspend the new child
         # with SIGSTOP. Keep enforcing the memory limit meanwhile, or that code could allocate memory unchecked.
-        while not select.select([started], [], [], MEMORY_POLL_INTERVAL_S)[0]:
-            self._enforce_memory_limit()
+        while not self._wait([started.fileno()]):
+            pass
         with started:
             self.signal_listeners += socket.recv_fds(started, 1, 1)[1]
         for fd in (stdin, stdout, report, *extra):
@@ -244,6 +242,17 @@ class _InitProcess:
         else:
             self.connection.sendall(reply)
 
+    def _wait(self, sources: Sequence[int]) -> list[int]:
+        """Return the descriptors that become readable before the next look at the memory, and take that look if due.
+
+        The clock alone decides when to look, so a stream of requests neither postpones the looks nor multiplies them.
+        """
+        ready, _, _ = select.select(sources, [], [], max(0.0, self.watch_due_at - time.monotonic()))
+        if time.monotonic() >= self.watch_due_at:
+            self._enforce_memory_limit()
+            self.watch_due_at = time.monotonic() + MEMORY_POLL_INTERVAL_S
+        return ready
+
     def _enforce_memory_limit(self) -> None:
         if self.settings.isolated:
             self.exceeded_memory |= memory.enforce(self.limits.total_mb)
@@ -251,7 +260,7 @@ class _InitProcess:
             if is_root and watch.thread_count(watch.descendants()) > self.limits.processes:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(-1, signal.SIGKILL)  # This reaches only the other processes of the PID namespace.
-        elif self.confinement and time.monotonic() - self.watched_at >= MEMORY_POLL_INTERVAL_S:
+        elif self.confinement:
             # The kernel limits neither a directory's size nor the threads of one tree, so those are watched too.
             pids = watch.descendants()
             with watch.inspecting_as(self.settings.uid):
@@ -263,7 +272,6 @@ class _InitProcess:
             elif too_large:
                 self.exceeded_memory = True
                 self._kill_children()
-            self.watched_at = time.monotonic()
 
     def _is_clean(self) -> bool:
         """Return whether the sandbox can be reused: no process is left, and over half of the scratch space is free."""
