@@ -12,16 +12,28 @@ from __future__ import annotations
 
 import base64
 import gc
+import re
 import sys
 from collections.abc import Sequence
 from typing import Any
 
+from IPython.core.inputtransformer2 import TransformerManager
 from IPython.core.interactiveshell import InteractiveShell
 from traitlets.config import Config
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import learner_frames
 from labsupport.checks.child.reports import Failed, Frame
+
+# Each of IPython's own forms has a question mark, an escape character that begins a line, or ``= %`` or ``= !``.
+MAY_BE_IPYTHON = re.compile(r"\?|^\s*[%!,;/]|=\s*[%!]")
+
+
+class _Transformer(TransformerManager):
+    """IPython's translation of its own syntax to Python, which tokenizes only the cells that may have such syntax."""
+
+    def do_token_transforms(self, lines: list[str]) -> list[str]:
+        return super().do_token_transforms(lines) if any(map(MAY_BE_IPYTHON.search, lines)) else lines
 
 
 class Shell(InteractiveShell):
@@ -33,6 +45,11 @@ class Shell(InteractiveShell):
         config.InteractiveShell.colors = "nocolor"
         config.InteractiveShell.ast_node_interactivity = "none"
         super().__init__(config=config)
+        self.input_transformer_manager = _Transformer()
+
+    def should_run_async(self, raw_cell: str, **options: Any) -> bool:
+        """Return whether a cell needs an event loop. IPython compiles the cell an extra time to find that out."""
+        return ("await" in raw_cell or "async" in raw_cell) and super().should_run_async(raw_cell, **options)
 
     def showtraceback(self, *_: Any, **__: Any) -> None:
         """Print nothing, because the verdict shows the traceback."""
