@@ -418,11 +418,12 @@ def _call_check(exercise: Exercise, answer: Answer, run: Run) -> str | None:
 
 def _require_tested_clients(exercise: Exercise) -> None:
     """Raise `SetupError` if the user's own environment has an old client, with which a right answer could fail."""
-    from labsupport import services
     from labsupport.environment import packages
-    from labsupport.services import thrift
 
     if not packages.is_in_venv():
+        from labsupport import services
+        from labsupport.services import thrift
+
         lesson = exercise.id.partition(".")[0]
         pins = [thrift.PIN, *(kind.pin for kind in services.kinds())]
         packages.require_tested_versions(*(pin.extra for pin in pins if pin.extra and lesson in pin.lessons))

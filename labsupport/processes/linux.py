@@ -6,6 +6,7 @@ Every constant has the name that it has in the kernel's headers, so that it can 
 from __future__ import annotations
 
 import ctypes
+import functools
 import os
 from typing import NamedTuple
 
@@ -192,14 +193,18 @@ def syscall_number(name: str) -> int:
     return ARCHITECTURES[os.uname().machine].syscalls[name]
 
 
+@functools.cache
+def _libc() -> ctypes.CDLL:
+    return ctypes.CDLL(None, use_errno=True)
+
+
 def libc_call(name: str, *args: object) -> int:
     """Call the C library's function `name` and return its result.
 
     Raises:
         OSError: The function returned a negative number. The message names the function.
     """
-    libc = ctypes.CDLL(None, use_errno=True)
-    result = getattr(libc, name)(*args)
+    result = getattr(_libc(), name)(*args)
     if result < 0:
         number = ctypes.get_errno()
         raise OSError(number, f"{name}: {os.strerror(number)}")

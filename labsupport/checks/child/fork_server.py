@@ -17,6 +17,7 @@ from __future__ import annotations
 import atexit
 import contextlib
 import importlib
+import inspect
 import json
 import os
 import pathlib
@@ -180,7 +181,10 @@ def preload(module: str) -> None:
     """Import a check's module, and call its `preload` function if it has one."""
     for name in LATE_IMPORTS:
         importlib.import_module(name)
-    getattr(importlib.import_module(module), "preload", lambda: None)()
+    loaded = importlib.import_module(module)
+    if any(map(inspect.iscoroutinefunction, vars(loaded).values())):  # Each child of an async driver needs asyncio.
+        importlib.import_module("asyncio")
+    getattr(loaded, "preload", lambda: None)()
 
 
 def serve(requests: socket.socket, module: str) -> None:

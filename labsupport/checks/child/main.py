@@ -12,6 +12,7 @@ import dataclasses
 import functools
 import importlib
 import inspect
+import itertools
 import json
 import linecache
 import os
@@ -89,11 +90,12 @@ def load(kind: str, data: bytes, name: str, takes: Sequence[str], number: int) -
         return hash(value if isinstance(value, int | float) else (number, value))
 
     helpers = {"hash": salted_hash, "load_again": functools.partial(load, kind, data, name, takes, number)}
-    imported_before = set(sys.modules)
+    # A set of all names would change their reference counts, for which a forked process must copy many pages.
+    last_imported = next(reversed(sys.modules))
     if kind == "pickle":
         objects, messages = unpack(data, CopyingUnpickler)
         KNOWN.update(messages)
-        _replace_hash(objects, imported_before, salted_hash)
+        _replace_hash(objects, last_imported, salted_hash)
         return types.SimpleNamespace(**helpers, **dict(zip(takes, objects, strict=True)))
     source = data.decode()
     linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
@@ -106,13 +108,13 @@ def load(kind: str, data: bytes, name: str, takes: Sequence[str], number: int) -
     if missing:
         raise NameError(f"the answer does not define {', '.join(missing)}")
     found = {wanted: module.__dict__[wanted] for wanted in takes}
-    _replace_hash(found.values(), imported_before, salted_hash)
+    _replace_hash(found.values(), last_imported, salted_hash)
     return types.SimpleNamespace(**helpers, **found)
 
 
-def _replace_hash(objects: Iterable[Any], imported_before: set[str], replacement: Callable[[Any], int]) -> None:
+def _replace_hash(objects: Iterable[Any], last_imported: str, replacement: Callable[[Any], int]) -> None:
     """Make the learner's functions, classes and newly imported modules call `replacement` instead of `hash`."""
-    for name in sys.modules.keys() - imported_before:
+    for name in _imported_after(last_imported):
         if is_own(sys.modules[name]):
             vars(sys.modules[name]).setdefault("hash", replacement)
     for value in objects:
@@ -120,6 +122,11 @@ def _replace_hash(objects: Iterable[Any], imported_before: set[str], replacement
             space = getattr(part, "__globals__", {})
             if str(space.get("__name__")).partition(".")[0] not in EVERYWHERE:
                 space.setdefault("hash", replacement)
+
+
+def _imported_after(name: str) -> list[str]:
+    """Return the names that follow `name` in `sys.modules`, which is in the order of import."""
+    return list(itertools.takewhile(name.__ne__, reversed(sys.modules)))
 
 
 def write_files(files: Mapping[str, str], folder: pathlib.Path) -> None:

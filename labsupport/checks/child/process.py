@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import functools
 import os
 import pathlib
 import selectors
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -67,6 +69,13 @@ def launch_process(directory: pathlib.Path, report: int, fds: Sequence[int] = ()
         stderr=subprocess.STDOUT,
         pass_fds=(report, *fds),
     )
+
+
+class IsolatedLaunch(functools.partial[Any]):
+    """A replacement for `launch_process` whose process creates its working directory in a file system of its own.
+
+    `Child` then creates none on this machine's disk, where removing one can take longer than a short check.
+    """
 
 
 def child_environment(home: pathlib.Path) -> dict[str, str]:
@@ -140,13 +149,17 @@ class Child(contextlib.AbstractContextManager["Child"]):
         self._result: list[Any] = []
         self._output = bytearray()
         self._ended = threading.Event()
-        self._directory = orphans.private_directory("answer-")
+        self._has_directory = not isinstance(launch, IsolatedLaunch)
+        if self._has_directory:
+            self._directory = orphans.private_directory("answer-")
+        else:
+            self._directory = pathlib.Path(os.path.realpath(tempfile.gettempdir()), f"answer-{os.urandom(8).hex()}")
         report, child_report = os.pipe()
         try:
             self._process = launch(self._directory, child_report, fds)
         except BaseException:
             os.close(report)
-            orphans.discard(self._directory)
+            self._discard_directory()
             raise
         finally:
             os.close(child_report)
@@ -331,7 +344,11 @@ class Child(contextlib.AbstractContextManager["Child"]):
     def close(self) -> None:
         """Kill the process if it is still running, and remove its working directory."""
         self.kill()
-        orphans.discard(self._directory)
+        self._discard_directory()
+
+    def _discard_directory(self) -> None:
+        if self._has_directory:
+            orphans.discard(self._directory)
 
     def __exit__(self, *_: object) -> None:
         self.close()

@@ -16,6 +16,12 @@ from labsupport.copying.own_modules import is_compiled_source
 # A child process reports at most this many frames from the end of a traceback. Further frames usually just repeat a
 # recursive call.
 MAX_FRAMES = 12
+# The file of a frame in this package or in a library starts with one of these.
+FOREIGN = (
+    str(pathlib.Path(os.path.abspath(__file__)).parents[2]),
+    *{sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")},
+    "<frozen",
+)
 
 
 class Tell:
@@ -68,12 +74,10 @@ def user_frames(frames: traceback.StackSummary) -> list[reports.Frame]:
 
     Frames in this package or in any library are left out, as is the ``python -c`` command that started the process.
     """
-    ours = str(pathlib.Path(os.path.abspath(__file__)).parents[2])
-    foreign = (ours, *{sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")}, "<frozen")
     return [
         reports.Frame(frame.filename, frame.lineno or 0, frame.name, frame.line or "")
         for frame in frames
-        if not frame.filename.startswith(foreign)
+        if not frame.filename.startswith(FOREIGN)
         and frame.filename != "<string>"
         and not is_compiled_source(frame.filename)
     ][-MAX_FRAMES:]

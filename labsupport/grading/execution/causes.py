@@ -85,10 +85,9 @@ def reason_for_review(verdict: Verdict, code: Code, is_simulated: bool = False, 
     for failure in raised:
         if doubt := _doubt(failure):
             return doubt.explained(failure.lines[-1])
-    sources = [*(part.source for part in code.parts), *code.files.values()]
-    if is_simulated and (reason := unsimulated.doubt(sources)):
+    if is_simulated and (reason := unsimulated.doubt(code.sources)):
         return reason
-    source = "\n".join(sources)
+    source = "\n".join(code.sources)
     reasons = (python_versions.doubt(one.lines[-1], one.lines, source, code.python) for one in raised)
     return next(filter(None, reasons), "")
 

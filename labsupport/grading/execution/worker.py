@@ -21,17 +21,17 @@ from typing import Any
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import Child, ChildEnded
 from labsupport.checks.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
-from labsupport.checks.child.process import MAX_REPORT_BYTES
+from labsupport.checks.child.process import MAX_REPORT_BYTES, IsolatedLaunch
 from labsupport.checks.run import DEFAULT_SEED, NO_PROGRESS, Decided, Run, run_check
 from labsupport.grading import records
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.execution import causes
-from labsupport.grading.execution.orders import Judgment, Order, Reply, Settings
+from labsupport.grading.execution.orders import Code, Judgment, Order, Reply, Settings
 from labsupport.grading.execution.pace import is_scarce, watched, work
 from labsupport.grading.execution.reading import SandboxedReader
 from labsupport.grading.execution.server_pool import Servers
 from labsupport.grading.sandbox import isolation
-from labsupport.grading.sandbox.sandbox import WARM_FOR_CLASS, Sandbox, Zygote
+from labsupport.grading.sandbox.sandbox import WARM_FOR_CLASS, WARM_FOR_PACKAGE, Sandbox, Zygote
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.processes import garbage
 
@@ -58,6 +58,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         self._lessons = {exercise.id: lesson for lesson in lessons for exercise in lesson.exercises}
         self._made: dict[str, Sequence[str]] = {}  # These are the folders of generated modules, by prepared exercise.
         self._shown: set[str] = set()
+        self._is_package_used = False
         # An error here would stop the whole class's grading. `_prepare` raises it again, for one request only.
         with contextlib.suppress(Exception):
             self._shown.update(*(self._lessons[id_].modules() for id_ in settings.first_exercises))
@@ -80,10 +81,11 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         self._reader = SandboxedReader(self.zygote)
         self._preloaded: list[str] = []
 
-    def _prepare(self, exercise_ids: Collection[str]) -> None:
+    def _prepare(self, exercises: Mapping[str, Code]) -> None:
         """Load the checks of these exercises, here and in the zygote, when they are first needed."""
-        new = {id_: self._lessons[id_].modules() for id_ in exercise_ids if id_ not in self._made}
-        modules = list(WARM_FOR_CLASS) if self._made else []
+        new = {id_: self._lessons[id_].modules() for id_ in exercises if id_ not in self._made}
+        self._is_package_used |= any("labsupport" in text for code in exercises.values() for text in code.sources)
+        modules = [*WARM_FOR_CLASS, *(WARM_FOR_PACKAGE if self._is_package_used else ())] if self._made else []
         self._made |= new
         if not all(map(self._shown.issuperset, new.values())):  # A running zygote cannot be shown more paths.
             self._shown.update(*new.values())
@@ -179,7 +181,8 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         with contextlib.suppress(Exception):  # `run_check` reports an instructor's check that cannot be loaded.
             needs_network = any(exercise.needs_servers for exercise in exercises)
             lists_processes = all(exercise.lists_processes for exercise in exercises)
-        return functools.partial(sandbox.launch, needs_network=needs_network, lists_processes=lists_processes)
+        bind = IsolatedLaunch if self.zygote.isolated else functools.partial
+        return bind(sandbox.launch, needs_network=needs_network, lists_processes=lists_processes)
 
     @contextlib.contextmanager
     def _apart(self) -> Iterator[Any]:
@@ -189,7 +192,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         """
         with Sandbox(self.zygote, alone=True) as sandbox:
             try:
-                yield sandbox.launch
+                yield IsolatedLaunch(sandbox.launch) if self.zygote.isolated else sandbox.launch
             finally:
                 self._node_exceeded_memory |= sandbox.exceeded_memory()
 

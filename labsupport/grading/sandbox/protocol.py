@@ -104,4 +104,4 @@ class Started:
 
 def encode(message: Any) -> bytes:
     """Return one of this module's records as a line of JSON."""
-    return json.dumps(dataclasses.asdict(message)).encode() + b"\n"
+    return json.dumps(message, default=vars).encode() + b"\n"
