@@ -85,9 +85,10 @@ def reason_for_review(verdict: Verdict, code: Code, is_simulated: bool = False, 
     for failure in raised:
         if doubt := _doubt(failure):
             return doubt.explained(failure.lines[-1])
-    if is_simulated and (reason := unsimulated.doubt(code.sources)):
+    sources = [*(part.source for part in code.parts), *code.files.values()]
+    if is_simulated and (reason := unsimulated.doubt(sources)):
         return reason
-    source = "\n".join(code.sources)
+    source = "\n".join(sources)
     reasons = (python_versions.doubt(one.lines[-1], one.lines, source, code.python) for one in raised)
     return next(filter(None, reasons), "")
 

@@ -38,11 +38,6 @@ class Code:
     files: dict[str, str] = dataclasses.field(default_factory=dict)
     python: str = ""
 
-    @property
-    def sources(self) -> list[str]:
-        """Return the text of each cell and each file."""
-        return [*(part.source for part in self.parts), *self.files.values()]
-
 
 @dataclasses.dataclass(frozen=True)
 class Order:

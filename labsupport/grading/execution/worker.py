@@ -26,12 +26,12 @@ from labsupport.checks.run import DEFAULT_SEED, NO_PROGRESS, Decided, Run, run_c
 from labsupport.grading import records
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.execution import causes
-from labsupport.grading.execution.orders import Code, Judgment, Order, Reply, Settings
+from labsupport.grading.execution.orders import Judgment, Order, Reply, Settings
 from labsupport.grading.execution.pace import is_scarce, watched, work
 from labsupport.grading.execution.reading import SandboxedReader
 from labsupport.grading.execution.server_pool import Servers
 from labsupport.grading.sandbox import isolation
-from labsupport.grading.sandbox.sandbox import WARM_FOR_CLASS, WARM_FOR_PACKAGE, Sandbox, Zygote
+from labsupport.grading.sandbox.sandbox import WARM_FOR_CLASS, Sandbox, Zygote
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.processes import garbage
 
@@ -58,7 +58,6 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         self._lessons = {exercise.id: lesson for lesson in lessons for exercise in lesson.exercises}
         self._made: dict[str, Sequence[str]] = {}  # These are the folders of generated modules, by prepared exercise.
         self._shown: set[str] = set()
-        self._is_package_used = False
         # An error here would stop the whole class's grading. `_prepare` raises it again, for one request only.
         with contextlib.suppress(Exception):
             self._shown.update(*(self._lessons[id_].modules() for id_ in settings.first_exercises))
@@ -81,11 +80,10 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         self._reader = SandboxedReader(self.zygote)
         self._preloaded: list[str] = []
 
-    def _prepare(self, exercises: Mapping[str, Code]) -> None:
+    def _prepare(self, exercise_ids: Collection[str]) -> None:
         """Load the checks of these exercises, here and in the zygote, when they are first needed."""
-        new = {id_: self._lessons[id_].modules() for id_ in exercises if id_ not in self._made}
-        self._is_package_used |= any("labsupport" in text for code in exercises.values() for text in code.sources)
-        modules = [*WARM_FOR_CLASS, *(WARM_FOR_PACKAGE if self._is_package_used else ())] if self._made else []
+        new = {id_: self._lessons[id_].modules() for id_ in exercise_ids if id_ not in self._made}
+        modules = list(WARM_FOR_CLASS) if self._made else []
         self._made |= new
         if not all(map(self._shown.issuperset, new.values())):  # A running zygote cannot be shown more paths.
             self._shown.update(*new.values())

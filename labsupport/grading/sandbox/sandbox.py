@@ -68,9 +68,7 @@ WARM = (
     "labsupport.checks.child.nodes",
 )
 # Only some answers import these modules, so loading them in advance pays off only for several notebooks.
-WARM_FOR_CLASS = ("asyncio",)
-# These take longer and make every fork slower, so they are added only once an answer has mentioned this package.
-WARM_FOR_PACKAGE = ("labsupport.notebook.cells", "labsupport.sim.explore")
+WARM_FOR_CLASS = ("asyncio", "labsupport.notebook.cells", "labsupport.sim.explore")
 # If submitted code runs as the grader's user, its process limit is raised by this much. The user's other programs, such
 # as a browser, may start more threads during grading, and those count against the same limit.
 PROCESS_HEADROOM = 2_000
