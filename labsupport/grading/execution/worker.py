@@ -21,7 +21,7 @@ from typing import Any
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import Child, ChildEnded
 from labsupport.checks.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
-from labsupport.checks.child.process import MAX_REPORT_BYTES
+from labsupport.checks.child.process import MAX_REPORT_BYTES, IsolatedLaunch
 from labsupport.checks.run import DEFAULT_SEED, NO_PROGRESS, Decided, Run, run_check
 from labsupport.grading import records
 from labsupport.grading.assembly.attempts import Part
@@ -179,7 +179,8 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         with contextlib.suppress(Exception):  # `run_check` reports an instructor's check that cannot be loaded.
             needs_network = any(exercise.needs_servers for exercise in exercises)
             lists_processes = all(exercise.lists_processes for exercise in exercises)
-        return functools.partial(sandbox.launch, needs_network=needs_network, lists_processes=lists_processes)
+        bind = IsolatedLaunch if self.zygote.isolated else functools.partial
+        return bind(sandbox.launch, needs_network=needs_network, lists_processes=lists_processes)
 
     @contextlib.contextmanager
     def _apart(self) -> Iterator[Any]:
@@ -189,7 +190,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         """
         with Sandbox(self.zygote, alone=True) as sandbox:
             try:
-                yield sandbox.launch
+                yield IsolatedLaunch(sandbox.launch) if self.zygote.isolated else sandbox.launch
             finally:
                 self._node_exceeded_memory |= sandbox.exceeded_memory()
 
