@@ -13,7 +13,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.environment import program_cache
 from labsupport.errors import LearnerError, SetupError
 from labsupport.lessons import catalogue
-from labsupport.processes import orphans
+from labsupport.processes import garbage, orphans
 from labsupport.publish import edition
 from labsupport.publish.site import destination, recordings
 from labsupport.services.commands import prefetch
@@ -21,6 +21,7 @@ from labsupport.services.commands import prefetch
 OLDEST_PYTHON = (3, 11)  # Sphinx needs this version.
 
 
+@garbage.rarely_collected()
 def main(args: argparse.Namespace) -> int:
     """Build the site in the folder `args.out`. An earlier site there is replaced only when the new one is complete."""
     _require_python()

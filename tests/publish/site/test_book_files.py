@@ -13,6 +13,7 @@ from bs4 import BeautifulSoup
 from labsupport.environment import ROOT
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft.raft import Raft
+from labsupport.processes import garbage
 from labsupport.publish import release
 from labsupport.publish.site import recordings, redaction
 from labsupport.publish.site.book import broken_rafts, download, landing, lesson_page, wording
@@ -36,7 +37,8 @@ def files(site):
 
 @pytest.fixture(scope="module")
 def pages(files):
-    return {name: BeautifulSoup(text, "html.parser") for name, text in files.items() if name.endswith(".html")}
+    with garbage.rarely_collected():
+        return {name: BeautifulSoup(text, "html.parser") for name, text in files.items() if name.endswith(".html")}
 
 
 def test_the_book_has_the_lessons_the_glossary_and_the_manual(site, pages):
