@@ -122,6 +122,11 @@ def test_a_check_leaves_the_learners_class_as_it_was(in_browser):
     assert in_browser("run_cells", cells)["texts"][-1] == "2\n"
 
 
+def test_the_standard_library_is_not_compiled_twice(in_browser):
+    cell = "import zipimport\nuses = zipimport._compile_source.cache_info()\nprint(uses.hits > 0.9 * uses.misses > 0)"
+    assert in_browser("run_cells", [cell])["texts"] == ["True\n"]
+
+
 def test_the_learners_own_mistakes_still_raise(in_browser):
     result = in_browser("run_cells", ["import colections", "undefined_name", "from labsupport import Etcd\nEtcd()"])
     assert ["ModuleNotFoundError" in result["errors"][0], "NameError" in result["errors"][1]] == [True, True]

@@ -32,6 +32,13 @@ LOCK_FILE = "pyodide-lock.json"
 INTERPRETER_FILES = ("pyodide.js", "pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip", LOCK_FILE)
 PACKAGES = Path(__file__).with_name("packages.txt")
 TARGET = ("--python-version", "3.14", "--python-platform", "wasm32-pyodide2024")
+# Python compiles a module in a zip file twice: once to find its file name, and once to run it. Pyodide's standard
+# library is such a file. Python runs this module first, so the second step reuses the result of the first.
+SITE_CUSTOMIZE = """import functools
+import zipimport
+
+zipimport._compile_source = functools.lru_cache(maxsize=1)(zipimport._compile_source)
+"""
 
 
 def write(folder: Path, cache: Path) -> None:
@@ -46,6 +53,8 @@ def write(folder: Path, cache: Path) -> None:
             member = archive.extractfile(f"package/{name}")
             assert member is not None
             (folder / name).write_bytes(member.read())
+    with zipfile.ZipFile(folder / "python_stdlib.zip", "a") as library:
+        library.writestr(zipfile.ZipInfo("sitecustomize.py", ZIP_EPOCH), SITE_CUSTOMIZE)
     for distribution in importlib.metadata.distributions(path=[str(installed(PACKAGES, cache, TARGET))]):
         # Scripts contain the path of the builder's Python, and the browser has no use for them or for notebook assets.
         names = [file for file in distribution.files or () if file.parts[0] not in ("bin", "share", "etc", "..")]
