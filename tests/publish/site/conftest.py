@@ -17,6 +17,7 @@ import threading
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
+from tests.browsing import PAUSE_ENDLESS_ANIMATIONS
 from tests.machine import chromium_program
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -131,6 +132,7 @@ def open_page(site, chromium, foreign_requests):
         context = chromium.new_context(**{"viewport": {"width": 1440, "height": 1000}, **options})
         contexts.append(context)
         context.set_default_timeout(WAIT_MS)
+        context.add_init_script(PAUSE_ENDLESS_ANIMATIONS)
         context.on("request", note)
         page = context.new_page()
         page.goto(site.url + path)

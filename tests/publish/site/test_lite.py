@@ -224,7 +224,7 @@ def test_the_browser_edition_names_no_path_of_the_build_machine(site):
 
 
 @pytest.mark.long
-def test_a_reader_follows_a_practice_problem_from_the_book_and_answers_it(open_page, tmp_path):
+def test_a_reader_follows_a_practice_problem_from_the_book_and_answers_it(open_page):
     cell = "practice-raft-logs"
     page = open_page("lessons/10_raft.html")
     page.context.set_default_timeout(START_TIMEOUT_MS)
@@ -239,4 +239,3 @@ def test_a_reader_follows_a_practice_problem_from_the_book_and_answers_it(open_p
     expect(card).to_contain_text("✓ Correct.")
     expect(card).to_contain_text("Your answer omits n3")
     expect(card.locator("svg")).to_be_visible()
-    page.screenshot(path=tmp_path / "practice.png")

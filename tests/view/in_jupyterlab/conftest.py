@@ -15,8 +15,10 @@ import pytest
 from nbformat.v4 import new_code_cell, new_notebook
 from playwright.sync_api import expect, sync_playwright
 
+from tests.browsing import PAUSE_ENDLESS_ANIMATIONS
 from tests.machine import chromium_program
 from tests.view.in_jupyterlab.computer import Computer
+from tests.view.walk import POLL_INTERVAL_MS
 
 CHROMIUM_OPTIONS = [
     "--no-sandbox",  # Chromium's sandbox does not work for root in a container.
@@ -68,6 +70,7 @@ def new_context(chromium):
     def make(**options):
         context = chromium.new_context(**options)
         context.set_default_timeout(WAIT_MS)
+        context.add_init_script(PAUSE_ENDLESS_ANIMATIONS)
         return context
 
     return make
@@ -81,7 +84,9 @@ class NotebookPage:
 
     def ready(self) -> None:
         """Wait until the kernel responds, because a run that starts earlier is silently lost."""
-        self.page.wait_for_function("() => window.jupyterapp?.shell?.currentWidget?.sessionContext")
+        self.page.wait_for_function(
+            "() => window.jupyterapp?.shell?.currentWidget?.sessionContext", polling=POLL_INTERVAL_MS
+        )
         self.page.evaluate(
             f"""async () => {{
                 const race = {RACE}, widget = window.jupyterapp.shell.currentWidget;
@@ -162,13 +167,11 @@ def open_notebook(lab, new_context):
 
 
 @pytest.fixture
-def screenshot(tmp_path_factory):
-    """Return a function that saves a screenshot in $LAB_SCREENSHOTS, or else in pytest's temporary directory."""
-    folder = pathlib.Path(os.environ.get("LAB_SCREENSHOTS") or tmp_path_factory.getbasetemp() / "screenshots")
-    folder.mkdir(parents=True, exist_ok=True)
+def screenshot():
+    """Return a function that saves a screenshot if LAB_SCREENSHOTS names a folder for it."""
 
-    def take(page, name: str) -> pathlib.Path:
-        page.screenshot(path=folder / f"{name}.png")
-        return folder / f"{name}.png"
+    def take(page, name: str, **options) -> None:
+        if folder := os.environ.get("LAB_SCREENSHOTS"):
+            page.screenshot(path=pathlib.Path(folder, f"{name}.png"), **options)
 
     return take

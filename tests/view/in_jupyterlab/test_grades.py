@@ -81,20 +81,20 @@ def offline(new_context):
     context.close()
 
 
-def test_the_class_page_links_to_each_learners_page(results, offline, tmp_path):
+def test_the_class_page_links_to_each_learners_page(results, offline, tmp_path, screenshot):
     pages.write(results, tmp_path, Stamps(tmp_path, ""))
     offline.goto((tmp_path / "index.html").as_uri())
     assert offline.locator("h1").inner_text() == "2 learners"
     captions = offline.locator("caption").all_inner_texts()
     assert captions == ["Exercises", "Misconceptions", "Similar answers (not proof of copying)", "Marks"]
     assert "not idempotent" in offline.locator("main").inner_text()
-    offline.screenshot(path=tmp_path / "class.png", full_page=True)
+    screenshot(offline, "grades_class", full_page=True)
     offline.locator("#marks").get_by_role("link", name="Bob").click()
     assert offline.locator("h1").inner_text().endswith("1 of 8 points")
     text = offline.locator("main").inner_text()
     assert "a total of 13" in text and "well tried" in text and "Hint 1 of 3" in text
     assert "Ann" not in text and "Similar answers" not in text
-    offline.screenshot(path=tmp_path / "learner.png", full_page=True)
+    screenshot(offline, "grades_learner", full_page=True)
     assert offline.title().startswith("Bob") and offline.said == []
     assert {url.partition(":")[0] for url in offline.asked} == {"file"} and len(offline.asked) == 2
 
@@ -141,7 +141,7 @@ def test_the_class_page_starts_with_the_problems_and_works_without_its_script(cl
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_pages_fit_a_narrow_window_and_print_to_pdf(results, offline, tmp_path, scheme):
+def test_pages_fit_a_narrow_window_and_print_to_pdf(results, offline, tmp_path, scheme, screenshot):
     long = dataclasses.replace(results.learners[0].papers[0].marks[0].verdict, summary="x" * 300, outcome=Outcome.FAIL)
     paper = results.learners[0].papers[0]
     paper = dataclasses.replace(paper, marks=(dataclasses.replace(paper.marks[0], verdict=long),))
@@ -153,11 +153,11 @@ def test_pages_fit_a_narrow_window_and_print_to_pdf(results, offline, tmp_path, 
         offline.goto(path.as_uri())
         assert offline.evaluate("document.documentElement.scrollWidth") <= 400
         assert len(offline.pdf()) > 1000
-        offline.screenshot(path=tmp_path / f"{scheme}-{path.stem}.png", full_page=True)
+        screenshot(offline, f"grades_{scheme}-{path.stem}", full_page=True)
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_a_failed_exercise_shows_verdict_picture_misconception_and_hint(offline, tmp_path, scheme):
+def test_a_failed_exercise_shows_verdict_picture_misconception_and_hint(offline, tmp_path, scheme, screenshot):
     lesson = Assignment.of("00", [catalogue.lesson("00")], Rules())
     echo, ping = lesson.exercises
     name = "drops_fields"
@@ -179,7 +179,7 @@ def test_a_failed_exercise_shows_verdict_picture_misconception_and_hint(offline,
     fold.click()
     assert picture.is_visible() and picture.bounding_box()["height"] > 50
     assert [tag.evaluate(CONTRAST) >= 4.5 for tag in offline.locator(".lab-tag").all()] == [True] * 4
-    offline.screenshot(path=tmp_path / f"{scheme}.png", full_page=True)
+    screenshot(offline, f"grades_{scheme}", full_page=True)
     fold.click()
     assert not picture.is_visible()
     offline.emulate_media(media="print")
