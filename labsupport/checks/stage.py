@@ -401,7 +401,7 @@ class Stage:
             timer.update()
             if not timer.expired:
                 continue
-            if self._round_trip_s() >= SLOW_SERVER_S:
+            if self._was_suspended(actor) or self._round_trip_s() >= SLOW_SERVER_S:
                 timer = self._progress_timer(actor, silence_s)
             elif not timer.grant_grace_period():
                 break
@@ -454,15 +454,11 @@ class Stage:
         self.story()
         self.wire.note(f"check: sends no messages for {silence_s:g} s")
         timer = self._progress_timer(actor, silence_s)
-
-        def has_ended() -> object:
-            return not actor.running or actor.failure or actor.returned
-
         for _ in self.run.polls(LOOK_S):
             timer.update()
-            if has_ended() or timer.elapsed_s > silence_s:
+            if actor.has_ended or timer.elapsed_s > silence_s:
                 break
-        if has_ended():
+        if actor.has_ended:
             if actor.wait(1) and actor.failure and "Timeout" not in actor.failure.kind:
                 raise ChildEnded(actor, "the next message")
             ending = actor.failure.lines if actor.failure else ("the function returned",)
@@ -493,6 +489,10 @@ class Stage:
         The default calls `facts`, which queries the servers in most checks.
         """
         self.facts()
+
+    def _was_suspended(self, actor: Child) -> bool:
+        """If `actor` is suspended, wait and return whether it continues. If it does not, it has stopped itself."""
+        return actor.is_stopped and bool(self.within(PATIENCE_S, lambda: not actor.is_stopped))
 
     def _round_trip_s(self) -> float:
         began = time.monotonic()

@@ -254,6 +254,16 @@ class Child(contextlib.AbstractContextManager["Child"]):
     def running(self) -> bool:
         return self._process.poll() is None
 
+    @property
+    def has_ended(self) -> bool:
+        """Return whether the learner's function has returned or raised an exception, or the process has exited."""
+        return not self.running or self.failure is not None or bool(self.returned)
+
+    @property
+    def is_stopped(self) -> bool:
+        """Return whether a signal such as SIGSTOP has suspended the process."""
+        return bool(platforms.thread_states(self.pid) & platforms.STOPPED)
+
     def where(self) -> tuple[str, ...]:
         """Return a stack trace that shows which lines of the learner's code the child's main thread is executing.
 

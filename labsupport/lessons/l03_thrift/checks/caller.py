@@ -13,7 +13,7 @@ from typing import Any
 
 from labsupport.checks.rpc import RpcStage, ShownCall, format_call, obey
 from labsupport.checks.run import production_case, situation
-from labsupport.checks.stage import starts_lane
+from labsupport.checks.stage import SILENCE_S, starts_lane
 from labsupport.lessons.l03_thrift.checks.thrift_calls import (
     DEFAULT_PAIR,
     PAIRS,
@@ -23,7 +23,9 @@ from labsupport.lessons.l03_thrift.checks.thrift_calls import (
     must_use_pair,
 )
 
-SHORT_TIMEOUT_S = 1.5  # This timeout is meant to expire, but it must still allow normal calls on a busy machine.
+# These timeouts are meant to expire. If a stall lets the first expire for a normal call too, the second is used.
+SHORT_TIMEOUTS_S = (1.5, 8.0)
+EXPIRED_SHARE = 0.9  # A call may time out after this share of its timeout.
 LONG_TIMEOUT_S = 30.0
 SLOW_REPLY_S = 0.1  # A slow reply takes this long, which is well within the timeout.
 CLOSING_SKU = "close-connection"  # A request for this SKU makes the server close the connection without replying.
@@ -98,9 +100,12 @@ class CallerStage(RpcStage):
         """Create one of the learner's Caller objects for `server`, and return its index in the child process."""
         return self.ask("caller", server.port, *pair, timeout_s, "Shop")
 
+    def new_sku(self) -> str:
+        return f"sku-{self.run.random.randrange(10**4):04}"
+
     def must_find(self, caller: int, sentence: str, misconception: str = "", number: int = 1) -> None:
         """Require the Caller's next call to return the item that it requested."""
-        sku = f"sku-{self.run.random.randrange(10**4):04}"
+        sku = self.new_sku()
         self.must_return_item(
             self.attempt("call", caller, "find", sku), [sku, number], sentence=sentence, misconception=misconception
         )
@@ -242,21 +247,40 @@ class CallerStage(RpcStage):
     def reply_after_timeout(self) -> None:
         # JSON is excluded because Thrift's JSON reader loses its position in the stream after a timeout.
         pair = self.run.random.choice([pair for pair in PAIRS if pair[0] != "JSON"])
-        with self.new_server(pair) as server:
-            caller = self.new_caller(server, pair, SHORT_TIMEOUT_S)
-            self.must_recover_from_timeout(server, caller)
-            if self.run.full:  # The second timeout occurs on a connection that has been opened again and reused.
-                if len(server.connections) > 1:  # A Caller that discards the late reply may keep its connection.
-                    self.must_have_connections(server, 2, when="one call had timed out, and four more had succeeded")
-                self.story()
-                self.must_recover_from_timeout(server, caller)
+        for timeout_s in SHORT_TIMEOUTS_S:
+            self.silence_s = SILENCE_S + timeout_s - SHORT_TIMEOUTS_S[0]
+            with self.new_server(pair) as server:
+                if self.recovers_from_timeouts(server, self.new_caller(server, pair, timeout_s), timeout_s):
+                    break
+            self.settles(server.has_finished, what="the first server to handle its last request")
+            self.story()
+            self.wire.show("check: a normal call was slow, so it repeats the case with a longer timeout")
+        self.silence_s = SILENCE_S
 
-    def must_recover_from_timeout(self, server: ThriftServer, caller: int) -> None:
-        """Delay a reply until the call has timed out, and require the next calls to return their own results."""
+    def recovers_from_timeouts(self, server: ThriftServer, caller: int, timeout_s: float) -> bool:
+        """Call `recovers_from_timeout`. Grading calls it again, for a connection that has been reopened and reused."""
+        if not self.recovers_from_timeout(server, caller, timeout_s):
+            return False
+        if not self.run.full:
+            return True
+        if len(server.connections) > 1:  # A Caller that discards the late reply may keep its connection.
+            self.must_have_connections(server, 2, when="one call had timed out, and four more had succeeded")
+        self.story()
+        return self.recovers_from_timeout(server, caller, timeout_s)
+
+    def recovers_from_timeout(self, server: ThriftServer, caller: int, timeout_s: float) -> bool:
+        """Delay a reply until the call has timed out, and require the next calls to return their own results.
+
+        Return False if a stall may have made a call time out, and a longer timeout remains to be tried.
+        """
+
+        def may_have_stalled(since: float) -> bool:
+            return timeout_s < SHORT_TIMEOUTS_S[-1] and time.monotonic() - since > EXPIRED_SHARE * timeout_s
+
         held = self.wire.stop_at(self.calling("find"))
         began = time.monotonic()
         future = self.begin_call("call", caller, "find", "late")
-        sentence = f"the server did not reply, and your Caller was still waiting after its {SHORT_TIMEOUT_S} s timeout"
+        sentence = f"the server did not reply, and your Caller was still waiting after its {timeout_s:g} s timeout"
         self.must(
             self.happens(future.done),
             misconception="waits_for_ever",
@@ -265,7 +289,11 @@ class CallerStage(RpcStage):
             got="still waiting",
         )
         waited_s = time.monotonic() - began
-        self.until(lambda: held.reached, what="the request to reach the server")  # It may still be in flight.
+        # The request may still be in flight, or the call may have timed out before it was sent.
+        if may_have_stalled(began) and not self.happens(lambda: held.reached):
+            held.release()
+            return False
+        self.until(lambda: held.reached, what="the request to reach the server")
         self.must_not_have_retried("the call timed out")
         self.must(
             future.exception(),
@@ -276,22 +304,31 @@ class CallerStage(RpcStage):
             at=future.reply,
         )
         self.must(
-            waited_s > 0.9 * SHORT_TIMEOUT_S,
+            waited_s > EXPIRED_SHARE * timeout_s,
             misconception="",
-            sentence=f"your Caller stopped waiting after {waited_s:.1f} s, although timeout_s was {SHORT_TIMEOUT_S}",
-            expected=f"{SHORT_TIMEOUT_S} s",
+            sentence=f"your Caller stopped waiting after {waited_s:.1f} s, although timeout_s was {timeout_s:g}",
+            expected=f"{timeout_s:g} s",
             at=future.reply,
         )
+        began = time.monotonic()
         next_call = self.begin_call("call", caller, "find", "next")
         # A Caller that reuses the connection leaves its request unread behind the held call.
         self.until(lambda: next_call.done() or server.has_unread_data, what="the next call")
         self.let_go(held)
         self.until(next_call.done, what="the next call to return")
+        if may_have_stalled(began):
+            return False
         sentence = "a call after the timeout did not return the item that it requested"
         misconception = "keeps_a_broken_connection"
         self.must_return_item(next_call, ["next", 1], sentence=sentence, misconception=misconception)
         for _ in range(3):
-            self.must_find(caller, sentence=sentence, misconception=misconception)
+            sku = self.new_sku()
+            began = time.monotonic()
+            call = self.attempt("call", caller, "find", sku)
+            if may_have_stalled(began):
+                return False
+            self.must_return_item(call, [sku, 1], sentence=sentence, misconception=misconception)
+        return True
 
     @situation("a server that closes the connection after or instead of a reply", requirement=7)
     def server_closes_connection(self) -> None:

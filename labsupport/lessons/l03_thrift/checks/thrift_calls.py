@@ -90,6 +90,10 @@ class ThriftServer:
                     return True
         return False
 
+    def has_finished(self) -> bool:
+        """Return whether the thread of each connection has closed it, and so handles no more requests."""
+        return all(connection.fileno() < 0 for connection in self.connections)
+
     def __enter__(self) -> ThriftServer:
         logging.root.addFilter(_is_from_another_thread)  # The generated code would otherwise log every failed call.
         self._socket.listen()

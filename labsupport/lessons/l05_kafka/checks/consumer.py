@@ -20,6 +20,7 @@ from labsupport.checks.kafka import Topic
 from labsupport.checks.rpc import LEARNER, Called, RpcStage
 from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
+from labsupport.checks.stalls import excusing_stalls, send_heartbeats
 from labsupport.checks.wiretap import JOINS, Stop, WireEvent, format_payloads
 
 AUTO_COMMIT_INTERVAL_S = 1.0  # This is the auto-commit interval, counted from the assignment of the partition.
@@ -38,6 +39,7 @@ GROUP_POLL_S = 0.2  # While a job is slow, the check queries the consumer group 
 def run_consumer(given: Any, tell: Any, check: Peer, options: dict[str, Any], topic: str, can_hurry: bool) -> None:
     """In the child process, run the learner's consumer until it is killed."""
     enter = check.function("apply")
+    send_heartbeats(tell, SESSION_TIMEOUT_S)
     if can_hurry:
         _let_polls_hurry(given.consume, check)
     given.consume(options, topic, lambda job: enter(job.decode() if isinstance(job, bytes) else job))
@@ -94,6 +96,7 @@ class Applying(RpcStage):
         self.jobs: list[str] = []  # The jobs are in offset order.
         self.ledger: set[str] = set()
         self.publish(3)
+        self.keep_open(excusing_stalls(self, SESSION_TIMEOUT_S, ping=self.topic.groups))
 
     def finish_all_jobs(self) -> None:
         """Start a consumer, and wait until it has processed and committed the jobs in the topic."""

@@ -15,14 +15,15 @@ import os
 import socket
 import threading
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 import redis
 import redis.lock
 
 from labsupport.checks.child import Child, ChildEnded, Tell
-from labsupport.checks.clock import Clock
+from labsupport.checks.child.peer import Peer
+from labsupport.checks.clock import Clock, may_bypass_clock
 from labsupport.checks.inputs import MANY
 from labsupport.checks.run import situation
 from labsupport.checks.stage import PATIENCE_S, Stage, starts_lane
@@ -42,6 +43,11 @@ EXPIRIES_LIMIT_S = 10.0  # The expiries end after this time, in case the answer 
 # A process whose sleeps are skipped has waited for long after this many sleeps, or when they add up to this time.
 LONG_WAIT_SLEEPS = MANY.start
 LONG_WAIT_S = 60.0
+# A backoff such as `min(0.05, 0.001 * 2**n)` overflows when n is 1,024. So fewer sleeps suffice if they are this long.
+BACKOFF_SLEEPS = 1_010
+BACKOFF_S = 20.0
+LATE_ATTEMPTS = 2  # A process that may know the real time makes this many more attempts after `LOCK_HELD_S`.
+HANDSHAKE = ("HELLO", "AUTH", "CLIENT", "SELECT")
 LOOK_AGAIN_S = 0.05  # Inspecting a waiting process after each of its attempts would slow it down.
 ATTEMPT_S = 0.1  # A process that needs longer than this for each skipped sleep also waits in another way.
 
@@ -49,6 +55,7 @@ ATTEMPT_S = 0.1  # A process that needs longer than this for each skipped sleep 
 def run_update(
     given: Any,
     tell: Tell,
+    check: Peer,
     url: str,
     line: str,
     own_container: bool,
@@ -63,7 +70,8 @@ def run_update(
         own_container: Whether the process has PID 1 and a host name of its own, as it would in a container. A lock
             token that consists of only the PID is then not unique.
         waits_long: Whether each sleep advances the answer's clock by `WAIT_PER_SLEEP_S`. The first sleeps are also
-            skipped, and reported as "skips" and finally "waited_long", if the answer has no other thread.
+            skipped, and reported as "skips", if the answer has no other thread. The next ones are reported as
+            "waited_long", and each lasts until the check calls "wake".
         expiry_url: If given, `change` deletes the lock through this address during its first `EXPIRIES` calls, and
             all sleeps are skipped.
         clears: Whether `change` returns the empty string instead.
@@ -75,6 +83,7 @@ def run_update(
     threads = threading.active_count()
     skipped: list[float] = []
     is_skipping = waits_long
+    wake_ups = threading.Semaphore(0)
 
     def notice_sleep(seconds: Any) -> None:
         if threading.current_thread() is threading.main_thread():
@@ -91,15 +100,24 @@ def run_update(
 
     def sleep_on_clock(seconds: Any) -> None:
         """Sleep for code that reads the time from `clock`, and therefore cannot tell that a sleep was skipped."""
-        nonlocal is_skipping
         if not is_skipping or threading.active_count() > threads:
             shortened_sleep(seconds)
             return
         notice_sleep(seconds)
         skipped.append(float(seconds))
-        is_skipping = len(skipped) < LONG_WAIT_SLEEPS and sum(skipped) < LONG_WAIT_S
-        tell("skips" if is_skipping else "waited_long")
+        total_s = sum(skipped)
+        if total_s < LONG_WAIT_S and len(skipped) < (LONG_WAIT_SLEEPS if total_s < BACKOFF_S else BACKOFF_SLEEPS):
+            tell("skips")
+        else:
+            tell("waited_long", has_other_clock=may_bypass_clock(given.update))
+            wake_ups.acquire()
 
+    def wake(is_lock_free: bool) -> None:
+        nonlocal is_skipping
+        is_skipping = not is_lock_free
+        wake_ups.release()
+
+    check.offer({"wake": wake})
     clock = Clock(given.update, redis.lock.Lock, sleep=sleep_on_clock)
     time.sleep = shortened_sleep
     calls = itertools.count(1)
@@ -149,10 +167,9 @@ class LockCheck(Stage):
         self.first_read = "document" if self.last_sent("command", about="document") else "lock"
         if self.run.full:
             self.wire.show("check: ann calls update with a change that returns the empty string")
-            options = {"line": "", "own_container": False, "ttl_ms": TTL_MS, "clears": True}
-            self.must_return(
-                self.launch("ann", run_update, url=self.wire.relay(self.url, "ann"), **options), "`update`"
-            )
+            options: dict[str, Any] = {"line": "", "own_container": False, "ttl_ms": TTL_MS, "clears": True}
+            ann, _ = self.launch_peer("ann", run_update, url=self.wire.relay(self.url, "ann"), **options)
+            self.must_return(ann, "`update`")
             self.must(
                 not self.store.get("document"),
                 misconception="",
@@ -234,7 +251,7 @@ class LockCheck(Stage):
         if self.run.full:
             for ann, held in self.each_command_after_read():
                 self.wire.note("check: delays ann's command and expires the lock, which no other process acquires")
-                self.must_acquire_before_writing(ann, TTL_MS, held)
+                self.must_acquire_before_writing(ann, TTL_MS, resume=held.release, requirement=4)
                 self.must_return(ann, "`update`", requirement=5)
                 self.must_contain_all_lines(after="ann's lock expired")
             self.wire.show(f"check: the next update loses its lock during each of up to {EXPIRIES} calls of change")
@@ -255,11 +272,7 @@ class LockCheck(Stage):
                 misconception="",
                 sentence=f"`update` waited more than {MAX_RETRY_INTERVAL_S:g} s between attempts to acquire the lock",
             )
-            self.must(
-                not ann.returned,
-                misconception="",
-                sentence="`update` returned while another process still held the lock",
-            )
+            self.must_still_wait(ann)
             if ann.heard("slept"):
                 break
             self.sleep(LOOK_AGAIN_S)
@@ -270,6 +283,8 @@ class LockCheck(Stage):
                 sentence=f"`update` slept for {sleep['seconds']:.2g} s between attempts to acquire the lock",
                 expected="at most 1 s",
             )
+        if ann.heard("waited_long") and self.may_know_real_time(ann):
+            self.let_real_time_pass(ann)
         self.must(
             self.store.get("lock") == "another-owner" and self.store.pttl("lock") > WAITING_TTL_MS,
             misconception="",
@@ -278,7 +293,8 @@ class LockCheck(Stage):
         self.wire.show("check: the other process appends 'other;', and releases the lock")
         self.lines.append("other")
         self.store.append("document", "other;")
-        self.must_acquire_before_writing(ann, WAITING_TTL_MS)
+        wake = functools.partial(self.peer.tell, "wake", True)
+        self.must_acquire_before_writing(ann, WAITING_TTL_MS, resume=wake, requirement=1)
         self.must_return(ann, "`update`")
         self.must_contain_all_lines(after="the other process released the lock", requirement=1)
 
@@ -308,13 +324,14 @@ class LockCheck(Stage):
             requirement=3,
         )
 
-    def must_acquire_before_writing(self, ann: Child, ttl_ms: int, held: Stop | None = None) -> None:
-        """Delete the lock and release `held`. Require that ann acquires a lock that expires before she writes."""
+    def must_acquire_before_writing(
+        self, ann: Child, ttl_ms: int, *, resume: Callable[[], object], requirement: int
+    ) -> None:
+        """Delete the lock and call `resume`. Require that ann acquires a lock that expires before she writes."""
         command = self.wire.stop_at(lambda event: event.who == "ann" and event.kind == "command")
         self.store.delete("lock")
         document = self.store.get("document")
-        if held:
-            held.release()
+        resume()
 
         def has_lock() -> bool:
             current_document, lock = self.store.mget("document", "lock")
@@ -324,7 +341,7 @@ class LockCheck(Stage):
                 sentence="`update` wrote the document while the lock was free, without acquiring it first",
                 expected="only the lock holder writes",
                 at=self.last_sent("command", about="document"),
-                requirement=4 if held else 1,
+                requirement=requirement,
             )
             return lock is not None
 
@@ -343,7 +360,7 @@ class LockCheck(Stage):
         self.lines.append(f"{process_name}{len(self.lines) + 1}{'é' * self.run.full}")
         url = self.wire.relay(self.url, process_name)
         self.wire.show(f"check: {process_name} calls update to append '{self.lines[-1]};', with ttl_ms={ttl_ms}")
-        return self.launch(
+        child, self.peer = self.launch_peer(
             process_name,
             run_update,
             url=url,
@@ -352,6 +369,7 @@ class LockCheck(Stage):
             ttl_ms=ttl_ms,
             **options,
         )
+        return child
 
     def start_first_update(self, ttl_ms: int = TTL_MS, **options: Any) -> Child:
         """Start ann's update, and restart the evidence that a verdict shows."""
@@ -368,6 +386,27 @@ class LockCheck(Stage):
             return True
         held_s = min(LOCK_HELD_S + ATTEMPT_S * len(ann.heard("skips")), PATIENCE_S)
         return bool(self.events) and time.monotonic() > self.events[0].at + held_s
+
+    def may_know_real_time(self, ann: Child) -> bool:
+        """Return whether ann may read a clock that her skipped sleeps have not advanced, such as Redis's own."""
+        commands = [event for event in self.said(ann, "command") if event.name not in HANDSHAKE]
+        only_tries_lock = all(event.name == "SET" and event.words[1:2] == ("lock",) for event in commands)
+        return not only_tries_lock or ann.heard("waited_long")[0]["has_other_clock"]
+
+    def let_real_time_pass(self, ann: Child) -> None:
+        """Let ann sleep until the lock has really been held for `LOCK_HELD_S`, and require her to keep trying."""
+        self.sleep(max(0.0, self.events[0].at + LOCK_HELD_S - time.monotonic()))
+        for _ in range(LATE_ATTEMPTS):
+            self.peer.tell("wake", False)
+        self.within(PATIENCE_S, lambda: len(ann.heard("waited_long")) > LATE_ATTEMPTS or ann.has_ended)
+        self.must_still_wait(ann)
+
+    def must_still_wait(self, ann: Child) -> None:
+        self.must(
+            not ann.returned,
+            misconception="",
+            sentence="`update` returned while another process still held the lock",
+        )
 
     def has_continued(self, child: Child, event_count: int) -> bool:
         """Return whether more than `event_count` messages have been recorded, or the child has ended the wait."""

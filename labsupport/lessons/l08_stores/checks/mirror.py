@@ -109,12 +109,12 @@ class MirrorCheck(Stage):
         skip_sleeps(self, self.mirror, self.peer, LONG_OUTAGE_S)
 
         def is_outage_over() -> bool:
-            return self.has_ended(self.mirror) or time.monotonic() + skipped_s(self.mirror) > began + LONG_OUTAGE_S
+            return self.mirror.has_ended or time.monotonic() + skipped_s(self.mirror) > began + LONG_OUTAGE_S
 
         self.within(LONG_OUTAGE_S, is_outage_over)
         skip_sleeps(self, self.mirror, self.peer, 0)
         attempts = self.proxy.bytes["server"]  # Each connection attempt adds one byte.
-        self.within(2 * LONG_OUTAGE_S, lambda: self.proxy.bytes["server"] > attempts or self.has_ended(self.mirror))
+        self.within(2 * LONG_OUTAGE_S, lambda: self.proxy.bytes["server"] > attempts or self.mirror.has_ended)
         self.end_outage()
         self.must_catch_up(after="all keys were deleted during an outage of several seconds")
         self.write("pears", "")
@@ -154,11 +154,11 @@ class MirrorCheck(Stage):
 
         def has_early_result() -> object:
             really_pauses = time.monotonic() > early_mirror.began + SHORT_OUTAGE_S and early_mirror.is_asleep
-            return early_mirror.heard("outage") or self.has_ended(early_mirror) or really_pauses
+            return early_mirror.heard("outage") or early_mirror.has_ended or really_pauses
 
         self.happens(has_early_result, by=early_mirror)
         self.must(
-            not self.has_ended(early_mirror),
+            not early_mirror.has_ended,
             misconception="ends_at_a_break",
             sentence="`mirror` stopped because etcd was unreachable from its start",
             expected="it keeps retrying",
@@ -272,11 +272,8 @@ class MirrorCheck(Stage):
     def ask_driver(self, function: str) -> Any:
         """Call a function that `run_mirror` offers. Return its result, or None if the mirror has ended."""
         asked = self.peer.ask(function)
-        self.happens(lambda: asked.done() or self.has_ended(self.mirror), by=self.mirror)
+        self.happens(lambda: asked.done() or self.mirror.has_ended, by=self.mirror)
         return asked.result() if asked.done() and not asked.exception() else None
-
-    def has_ended(self, mirror: Child) -> bool:
-        return not mirror.running or mirror.failure is not None
 
     def responses(self) -> int:
         """Return how many responses etcd has sent to the mirror in the whole check."""
@@ -289,13 +286,13 @@ class MirrorCheck(Stage):
 
         def is_decided() -> object:
             goes_on_without = time.monotonic() > began + REQUEST_WAIT_S and self.responses() > earlier + 2
-            return is_held() or goes_on_without or self.has_ended(self.mirror)
+            return is_held() or goes_on_without or self.mirror.has_ended
 
         self.happens(is_decided, silence_s=REQUEST_WAIT_S, by=self.mirror)
 
     def wait_for_timeout(self, has_retried: Callable[[], object]) -> None:
         """Wait until a request that gets no response has timed out, or would have if the mirror had sent one."""
-        self.happens(lambda: has_retried() or self.has_ended(self.mirror), silence_s=SHORT_OUTAGE_S, by=self.mirror)
+        self.happens(lambda: has_retried() or self.mirror.has_ended, silence_s=SHORT_OUTAGE_S, by=self.mirror)
 
     def write(self, key: str, value: str) -> int:
         """Write a key under `PREFIX`, and return the new revision."""

@@ -243,7 +243,7 @@ class BookingCheck(Stage):
         for owner, misconception in {"ann": "takes_itself_for_another", "": "", "bob": "last_writer_wins"}.items():
             self.wire.answers = functools.partial(timeout_response, iter(range(5)))
             ann = self.start_booking(owner, skips_sleeps=True)
-            self.within(30, functools.partial(self.has_ended, ann))  # The answer may pause between retries.
+            self.within(30, functools.partial(getattr, ann, "has_ended"))  # The answer may pause between retries.
             self.must_have_one_owner(
                 ann, misconception=misconception, after="ann's first statements timed out", bob_booked=owner == "bob"
             )
@@ -275,12 +275,9 @@ class BookingCheck(Stage):
 
     # Helpers
 
-    def has_ended(self, ann: Child) -> bool:
-        return bool(ann.returned or ann.failure) or not ann.running
-
     def has_reacted(self, ann: Child, statements: int) -> bool:
         """Return whether ann has ended, or has sent more than this many statements."""
-        return self.has_ended(ann) or len(self.said(ann, "command")) > statements
+        return ann.has_ended or len(self.said(ann, "command")) > statements
 
     def next_statement(self, paused_s: float) -> tuple[str, bool]:
         """Return the error that the answer's next statement raises, or "", and whether the server executes it."""

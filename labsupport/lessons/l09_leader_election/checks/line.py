@@ -21,6 +21,7 @@ from labsupport.checks.child import Child, Tell
 from labsupport.checks.record.calls import call_in, shown_as
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage, starts_lane
+from labsupport.checks.stalls import excusing_stalls, send_heartbeats
 from labsupport.checks.wiretap import WireEvent
 from labsupport.checks.wiretap.zookeeper import NO_NODE
 from labsupport.services import Proxy, ZooKeeper
@@ -31,6 +32,7 @@ WORK_S = 0.1
 RESIGNS = "from now on, work() returns False"
 OBSERVED_CALLS = 5  # The check observes this many calls to work() to see which candidate acts as the leader.
 MAX_REQUESTS_WHILE_WAITING = 4  # A waiting candidate may send this many requests while another session expires.
+REQUESTS_PER_RECONNECTION = 2 * MAX_REQUESTS_WHILE_WAITING  # Losing and regaining a connection can each wake it.
 HAL_CALLS = 1  # Hal's work() returns False at this call.
 QUIET_S = 1.0  # A candidate that sends further requests after setting its watch counts as waiting after this silence.
 HAL_FINISHES = "hal to take over, resign and return"
@@ -43,6 +45,7 @@ def run_line(given: Any, tell: Tell, hosts: str, last_call: int = 0) -> None:
     terminated = threading.Event()
     returned_false = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: terminated.set())
+    send_heartbeats(tell, SESSION_TIMEOUT_S)
     client = KazooClient(hosts, timeout=SESSION_TIMEOUT_S)
     client.start(60)
 
@@ -76,6 +79,7 @@ class ElectionQueueCheck(Stage):
         self.admin.delete(QUEUE_PATH, recursive=True)
         self.admin.ensure_path(QUEUE_PATH)
         self.candidates: dict[str, Child] = {}
+        self.keep_open(excusing_stalls(self, SESSION_TIMEOUT_S, ping=lambda: self.admin.exists(QUEUE_PATH)))
 
     def before_each(self) -> None:
         self.story(f"{QUEUE_PATH}/", "changed")
@@ -147,8 +151,10 @@ class ElectionQueueCheck(Stage):
         self.wire.show("check: bob's session has expired, and ZooKeeper has deleted his znode")
         self.must_be_sole_leader("ann", misconception="takes_waking_for_its_turn")
         requests = len(self.said(self.candidates["dot"], "command"))
+        # On a busy machine, a late heartbeat makes a client reconnect, and it must then set its watch again.
+        reconnections = sum(event.name == "connect" for event in self.said(self.candidates["dot"], "other"))
         self.must(
-            requests <= MAX_REQUESTS_WHILE_WAITING,
+            requests <= MAX_REQUESTS_WHILE_WAITING + REQUESTS_PER_RECONNECTION * reconnections,
             misconception="",
             sentence=f"dot sent {requests} requests to ZooKeeper while waiting for cid, instead of relying on a watch",
             requirement=3,
