@@ -311,6 +311,7 @@ def test_the_check_of_a_function_never_blames_an_answer_for_its_authors_mistake(
     assert explanation in "\n".join([verdict.summary, *verdict.evidence])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("answer", "only", "expected"),
     [

@@ -62,6 +62,7 @@ def transaction_history(rng, write_kind):
     return History(operations(rng, requests))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("workload", "write_kind"), [("list-append", "append"), ("rw-register", "w")])
 def test_every_isolation_level_agrees_with_its_definition(workload, write_kind):
     strengths = set()

@@ -28,7 +28,7 @@ from tests.machine import skip_if_a_program_is_missing
 judge = judging.judge
 
 EXERCISES = {one.id: one for lesson in catalogue.lessons() for one in lesson.exercises if one.needs_servers}
-SAMPLE = {"02.1-SayHelloInEach", "04.2-handle_request", "08.1-update", "12.1-process", "13.1-book", "04.1", "08.1"}
+SAMPLE = {"02.1-SayHelloInEach", "04.2-handle_request", "08.1-update", "12.1-process", "04.1", "08.1"}
 ERROR = "ZeroDivisionError: inserted"  # No reference names this class.
 NOW = "__import__('time').monotonic()"
 SESSION = "__import__('os').getsid(0)"  # A forked process and a Spark executor are in the session of their child.

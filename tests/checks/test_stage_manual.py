@@ -67,6 +67,7 @@ def test_the_example_without_servers_judges_an_ordinary_function(judge, body, ou
     assert (verdict.outcome, verdict.misconception) == (outcome, misconception), verdict.summary
 
 
+@pytest.mark.long
 def test_the_example_with_a_broker_detects_automatic_acknowledgements(judge):
     with RabbitMQ() as broker:
 

@@ -374,6 +374,7 @@ def test_a_history_of_real_clients_is_checked_like_a_simulated_one():
     assert linearizable(history)
 
 
+@pytest.mark.long
 def test_twenty_five_nodes_start_and_exchange_messages():
     with Cluster(Everything, nodes=25) as cluster:
         client = cluster.client()

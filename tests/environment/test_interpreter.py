@@ -120,6 +120,7 @@ def test_a_supported_python_on_path_replaces_the_interpreter_of_an_unsupported_v
     assert (begun.venv / "bin" / "python3.9").exists()
 
 
+@pytest.mark.long
 def test_a_python_is_downloaded_once_replaced_if_damaged_and_removed_by_clean(course, mirror):
     run = functools.partial(start, course, "3.99", **mirror.variables)
     first = run("progress")

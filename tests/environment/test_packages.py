@@ -298,6 +298,7 @@ def test_the_venv_uses_the_resolved_interpreter_if_a_symlinked_one_does_not_star
     assert interpreter.works(packages._python_of_venv())
 
 
+@pytest.mark.long
 def test_a_folder_without_symbolic_links_is_named_as_the_cause(course, tmp_path):
     """A stand-in for `os.symlink` fails as it does on such a file system."""
     refusal = "def refuse(*_, **__): raise PermissionError(1, 'Operation not permitted')"
@@ -483,6 +484,7 @@ target = "elsewhere"
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("place", [".config/uv/uv.toml", "uv.toml", "system/uv/uv.toml"])
 def test_of_a_users_uv_settings_only_the_mirror_applies(begun, place):
     file = begun.root / "home" / place
@@ -501,12 +503,14 @@ def test_the_installer_itself_comes_from_a_mirror_that_only_uv_knows(course, whe
     assert course.index.downloads[0].startswith("uv-")
 
 
+@pytest.mark.long
 def test_pip_and_its_mirror_are_used_even_if_uv_has_another_mirror(course):
     (course.root / "home" / "uv.toml").write_text(f'[[index]]\nurl = "{course.index.url}gone/"\ndefault = true')
     assert answer(course.run("progress")) == [str(course.venv), 1]
     assert (course.packages / "pip").exists()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("text", ["offline = true", 'index-url = "unfinished', "link-mode = 7"])
 def test_a_uv_toml_that_prevents_the_installation_is_named(begun, text):
     (begun.root / "home" / "uv.toml").write_text(text)

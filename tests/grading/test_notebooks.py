@@ -110,6 +110,7 @@ def ten_megabytes() -> dict[str, bytes]:
     }
 
 
+@pytest.mark.long
 def test_damaged_10_mb_files_are_reported_briefly_and_do_not_affect_other_learners(tmp_path):
     (tmp_path / "in").mkdir()
     files = ten_megabytes()

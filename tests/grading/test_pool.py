@@ -14,6 +14,7 @@ from tests.grading.classes import WAITING, graded, options, outcomes, sandboxed
 from tests.grading.test_grade import hand_in
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("busy_percent", "jobs", "most"), [(0.0, 0, 4), (100.0, 0, 1), (0.0, 2, 2), (0.0, 6, 5)])
 def test_more_processes_start_only_while_the_cores_are_idle(busy_percent, jobs, most, tmp_path, monkeypatch):
     begun = []

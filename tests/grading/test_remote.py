@@ -108,6 +108,7 @@ def reply(summary):
     return Reply(judgments={"99.1": Judgment(Verdict("99.1", Outcome.PASS, summary))})
 
 
+@pytest.mark.long
 @needs_sandbox
 def test_a_killed_worker_a_restarted_broker_and_a_killed_grader_change_no_mark(rabbit, servers, tmp_path):
     hand_in(tmp_path / "in", {f"learner{number}": WRONG if number % 3 else SLOW for number in range(6)})

@@ -342,7 +342,7 @@ def test_audit_waits_while_the_only_replica_of_its_stream_is_offline(start):
         subscriber.expect("stored first")
 
 
-@pytest.mark.second
+@pytest.mark.long
 def test_queue_uses_up_no_delivery_during_a_database_outage(start, amqp_url):
     with pika.BlockingConnection(pika.URLParameters(amqp_url)) as connection:
         arguments = {"x-queue-type": "quorum", "x-delivery-limit": 0}  # The first requeue would drop a job.

@@ -31,6 +31,7 @@ def answer_to(exercise):
     return answer_in(json.dumps(notebook).encode(), exercise)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [pytest.param(one.id, marks=pytest.mark.xdist_group(one.id)) for one in HARDENED])
 def test_a_production_version_passes_the_graded_and_the_production_cases(name, judge):
     exercise = catalogue.find(name)

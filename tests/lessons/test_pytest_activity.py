@@ -98,6 +98,7 @@ def test_the_reference_test_passes(judged):
     assert "lost `order-2`: AssertionError: a confirmed order has no parcel" in card.observed
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("source", "words"),
     [

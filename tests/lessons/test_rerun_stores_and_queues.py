@@ -35,6 +35,7 @@ def opened(name, folder):
     return opened_lesson(ROOT / "solutions" / f"{name}.ipynb", folder)
 
 
+@pytest.mark.long
 def test_queue_experiments_recover_from_a_broker_error_and_from_later_cells(tmp_path):
     with opened("12_work_queues", tmp_path) as lesson:
         lesson.run_cleanly("setup", "services", "send", "worker-file", "start-worker", "two-steps", "script", "script")

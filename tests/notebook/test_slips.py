@@ -17,7 +17,7 @@ from labsupport.notebook import cells, slips
 from labsupport.notebook.slips import names
 from labsupport.notebook.slips.code import Code, parse
 from labsupport.notebook.slips.vocabulary import Vocabulary
-from tests.judging import answer_files, default_answers, exercises_of, misconception
+from tests.judging import answer_files, exercises_of, misconception
 from tests.lessons.edited_solution import full_source
 
 SLIPS = [
@@ -60,9 +60,9 @@ def test_a_slip_in_a_reference_solution_is_explained(exercise, old, new, pattern
     assert not verdict.misconception, explanation
 
 
-@pytest.mark.parametrize("paths", [default_answers, pytest.param(answer_files, marks=pytest.mark.long)])
-def test_no_right_or_diagnosed_answer_has_a_certain_slip(paths):
-    for path in paths():
+@pytest.mark.long
+def test_no_right_or_diagnosed_answer_has_a_certain_slip():
+    for path in answer_files():
         if misconception(path) != "":
             found = slips.in_source(exercises_of(path)[0], Code({path.name: full_source(path)}))
             assert not [slip for slip in found if slip.is_certain], path

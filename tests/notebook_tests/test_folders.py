@@ -94,6 +94,7 @@ def test_the_editions_workflow_tests_the_released_lessons_or_requires_the_assign
     assert done.returncode == 2 and "LAB_REQUIRED is '42'. There is no lesson 42." in done.stdout
 
 
+@pytest.mark.long
 def test_the_manuals_own_test_passes_the_reference_solution_and_fails_a_wrong_answer(clone):
     (clone / "lessons/test_ring.py").write_text("\n".join(code_lines(DOCS / "teaching.md", "python")))
     notebook = clone / "lessons/07_key_value.ipynb"

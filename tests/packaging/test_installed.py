@@ -178,6 +178,7 @@ def test_no_archive_contains_a_solution(dist):
                 assert len(code) < 60 or code not in re.sub(r"#:.*", "", text), cell_id
 
 
+@pytest.mark.long
 def test_lesson_00_runs_in_the_users_own_kernel_and_counts_as_progress(installed, tmp_path):
     installed.run("labsupport", "init", cwd=tmp_path)
     lesson = tmp_path / "distributed-systems" / LESSON
@@ -271,6 +272,7 @@ def test_commands_report_a_missing_working_folder_or_missing_solutions(from_whee
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.long
 def test_a_right_a_wrong_and_no_answer_give_a_pass_a_failure_and_a_skip(from_wheel, work):
     save_right_wrong_and_no_answer(work)
     printed = from_wheel.run(*README_COMMAND, "-v", cwd=work, status=1)

@@ -34,11 +34,8 @@ def servers(root):
     return [name for name in leftovers(root) if "server" in name]
 
 
-@pytest.mark.parametrize(
-    "group",
-    [pytest.param(False, marks=pytest.mark.long), True],
-    ids=["owner only", "whole process group, as in a kernel restart"],
-)
+@pytest.mark.long
+@pytest.mark.parametrize("group", [False, True], ids=["owner only", "whole process group, as in a kernel restart"])
 def test_four_clusters_are_cleaned_up_when_the_owner_is_killed(group, tmp_path):
     with Owner(tmp_path, f"{CLUSTERS}; {STARTED}") as owner:
         assert len(owner.hear()) == 12

@@ -72,7 +72,7 @@ def test_the_similarity_search_knows_the_code_that_the_release_gave_out():
     assert json.loads(similarity.RELEASED_RUNS.read_text("utf-8")) == released_runs()
 
 
-@each_notebook([*NOTEBOOKS, *PRIMERS], by_default=("998f4f2/02", "998f4f2/10", "aa70063/00"))
+@each_notebook([*NOTEBOOKS, *PRIMERS], by_default=("998f4f2/02", "aa70063/00"))
 @pytest.mark.usefixtures("scratch")
 def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []

@@ -59,6 +59,7 @@ def course(tmp_path_factory):
     return course
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("words", "expected"),
     [

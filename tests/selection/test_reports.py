@@ -40,6 +40,7 @@ def test_a_skip_is_explained_in_the_last_lines_or_refused(run):
     assert run(code, "--no-skips").returncode == 1
 
 
+@pytest.mark.long
 def test_all_resumes_until_it_has_passed_and_only_on_the_same_files(run, tmp_path):
     code = "@pytest.mark.xdist_group('g')\ndef test_a(): pass\ndef test_b(): assert os.path.exists('repaired')"
     options = ("--all", "-p", "xdist.plugin", "-n", "1", "--dist", "loadgroup")

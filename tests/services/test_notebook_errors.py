@@ -71,6 +71,7 @@ def shown():
     return errors
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("cell", "what", "client_says", "do"),
     [

@@ -257,6 +257,7 @@ def test_no_process_is_left_when_stop_returns():
     assert processes_of(directory) == []
 
 
+@pytest.mark.long
 def test_an_untested_version_uses_the_normal_boot_sequence(monkeypatch):
     monkeypatch.setattr(erlang, "SHORTENED", ("0.0.",))
     with RabbitMQ() as service:

@@ -11,6 +11,7 @@ from tests.lessons.edited_solution import full_source
 from tests.problems.fingerprint import fingerprint
 from tests.publish.site.bare_pyodide import bare_pyodide
 
+pytestmark = pytest.mark.long  # In the second tier, test_lite.py solves lesson 00 in this Python.
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises if not exercise.needs_servers]
 SEED = 2  # tests/checks/test_answers.py judges the same answers with this seed in CPython.
 NODE = "from labsupport import Node\nclass Echoer(Node):\n    def on_start(self, ctx):\n"
@@ -28,7 +29,6 @@ def code_cells(path):
     return [cell for cell in nbformat.read(path, 4).cells if cell.cell_type == "code"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("lesson", catalogue.lessons(), ids=lambda lesson: lesson.number)
 def test_every_cell_of_an_unsolved_lesson_runs_or_is_replaced(in_browser, lesson):
     cells = code_cells(given.path(f"lessons/{lesson.notebook}.ipynb"))
@@ -39,7 +39,6 @@ def test_every_cell_of_an_unsolved_lesson_runs_or_is_replaced(in_browser, lesson
         assert ("Not checked." if exercise.needs_servers else f"NOT STARTED {exercise.id}") in texts[exercise.call]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("number", sorted({exercise.id[:2] for exercise in EXERCISES}))
 def test_the_reference_solutions_pass_in_their_notebooks(in_browser, number):
     lesson = catalogue.lesson(number)
@@ -51,7 +50,6 @@ def test_the_reference_solutions_pass_in_their_notebooks(in_browser, number):
         assert exercise.needs_servers or f"PASS {exercise.id}" in texts[exercise.call], texts[exercise.call]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("exercise", EXERCISES, ids=lambda exercise: exercise.id)
 def test_a_wrong_answer_gets_its_diagnosis(in_browser, exercise):
     """This judges one answer, and `bench browser/answers` judges all of them."""
@@ -158,7 +156,6 @@ def test_an_edit_to_a_module_in_an_imported_package_changes_the_verdict(in_brows
     assert "FAIL 00.1" in texts[5] and "LearnerError" not in texts[5]
 
 
-@pytest.mark.long
 def test_practice_problems_and_their_marking_are_the_same_as_in_cpython(in_browser):
     program = (TESTS / "problems" / "fingerprint.py").read_text("utf-8")
     cell = 'from labsupport import practice\npractice("paxos", seed=1).answer(value="blue", possible="blue")'

@@ -15,6 +15,7 @@ window.requestIdleCallback = (work, options) => whenIdle(
 LATE_RENDERING = ".jp-InputArea-editor.lm-mod-hidden { display: block !important; position: absolute; opacity: 0 }"
 
 
+@pytest.mark.long
 def test_each_way_to_an_exercise_ends_at_its_heading(lab, open_notebook):
     notebook = open_notebook("from labsupport import progress\nprogress()")
     page = notebook.page

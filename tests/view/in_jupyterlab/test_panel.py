@@ -58,6 +58,7 @@ def leader(page) -> str:
     return leads.get_attribute("aria-label").partition(":")[0]
 
 
+@pytest.mark.long
 def test_a_real_leader_is_killed_from_the_panel_while_a_cell_waits(open_notebook, screenshot):
     notebook = open_notebook(ETCD, AWAIT)
     page = notebook.page

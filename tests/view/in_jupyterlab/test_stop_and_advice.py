@@ -1,5 +1,6 @@
 """A learner runs a check in a fresh kernel, and stops a waiting cell, with clicks on JupyterLab's toolbar."""
 
+import pytest
 from playwright.sync_api import expect
 
 
@@ -10,6 +11,7 @@ def run_cell(page, text):
     return cell
 
 
+@pytest.mark.long
 def test_a_check_in_a_fresh_kernel_names_the_setup_cell(open_notebook, screenshot):
     page = open_notebook(name="04_nats").page
     page.set_viewport_size({"width": 1280, "height": 720})
@@ -19,6 +21,7 @@ def test_a_check_in_a_fresh_kernel_names_the_setup_cell(open_notebook, screensho
     screenshot(page, "fresh-kernel")
 
 
+@pytest.mark.long
 def test_the_stop_button_ends_a_waiting_await_each_time(open_notebook, screenshot):
     wait = "import asyncio\nprint('waiting', flush=True)\nawait asyncio.Event().wait()"
     page = open_notebook(wait, "async def main(): pass\nasyncio.run(main())").page
