@@ -54,6 +54,9 @@ PACKAGES = Path(sysconfig.get_path("purelib"))  # The site-packages of the runni
 LOCKED_COMMANDS = {"test", "bench", "site"}  # These use the locks even if the user has an environment of their own.
 MISLEADING = {"PIP_USER", "PIP_TARGET", "PIP_PREFIX", "PIP_ROOT"}  # These would send packages elsewhere.
 
+# PyPI has only PySpark's source. Most of its build would compress the JARs again, for a wheel that is unpacked at once.
+UNCOMPRESSED_SPARK = ("--config-settings-package", "pyspark:--build-option=--compression=stored")
+
 # The extra that provides each top-level module that a check may import.
 EXTRA_OF_MODULE = {
     "boto3": "dynamodb",
@@ -356,7 +359,8 @@ def _install_requirements(title: str, wanted: Sequence[str], constraints: Sequen
             if earlier := pure_wheels.python_of(requirement, _destination()):
                 _install(title, *limits, "--no-deps", "--python-version", earlier, requirement, is_last=False)
                 pure_wheels.make_pure(requirement, _destination())
-        _install(title, *limits, *wanted)
+        has_spark = "pyspark" in map(requirements.name_of, wanted)
+        _install(title, *limits, *(UNCOMPRESSED_SPARK if has_spark else ()), *wanted)
     finally:
         orphans.discard(scratch)
 
