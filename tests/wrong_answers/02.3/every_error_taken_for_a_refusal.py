@@ -20,7 +20,7 @@ class Bank(rpc.BankServicer):
             replies = self.clients.setdefault(request.client, {})
             if request.number in replies:
                 return replies[request.number]
-            if replies and request.number < min(replies):
+            if replies and request.number < max(replies):
                 context.abort(grpc.StatusCode.FAILED_PRECONDITION, "too old to know")
             balance = self.ledger.add(request.account, request.amount)
             replies[request.number] = pb.DepositReply(balance=balance)
