@@ -194,11 +194,11 @@ class ShopStage(GrpcStage):
 
     @situation("a short deadline and a slow depot", requirement=2)
     def short_deadline_and_slow_depot(self) -> None:
-        # A Shop that reserves time for its own work calls Take only with the longer deadline.
-        for timeout_s in (0.9, 2 * MARGIN_S):
+        # The second purchase leaves enough time for a busy machine, and the third for a Shop that reserves some.
+        for timeout_s, price_s in [(0.9, 0.8), (0.9, 0.6), (2 * MARGIN_S, 0.8)]:
             overruns_s = []
             for _ in range(SAMPLES):
-                self.wait_for_handler(self.finish(self.buy(timeout_s, Price=[0.8])))
+                self.wait_for_handler(self.finish(self.buy(timeout_s, Price=[price_s])))
                 if self.reached("Take follows a slow Price", self.calls_of("Take")):
                     overruns_s.append(self.overrun_s())
                     if overruns_s[-1] < TOLERANCE_S:
@@ -509,14 +509,18 @@ class ShopStage(GrpcStage):
             got=call,
             at=call.ending,
         )
-        if self.run.full:
-            self.must_sleep_within_remaining_time()
+        if self.run.full and not self.sleeps_within_remaining_time(spare_s=0.2):
+            self.sleeps_within_remaining_time(spare_s=3.0)
 
-    def must_sleep_within_remaining_time(self) -> None:
-        """Delay the sixth failure until the next delay fits in the customer's whole time, but not in what is left."""
+    def sleeps_within_remaining_time(self, spare_s: float) -> bool:
+        """Delay the sixth failure until the next delay, which fitted when Price was called, no longer fits.
+
+        Return False if the first five attempts took more than `spare_s`, as they can on a busy machine.
+        """
         held = self.wire.stop_at(self.after_prices(6, "Price"))
-        call = self.buy(BACKOFF_LIMITS_S[-1] + 0.2, Price=OUTAGE[:6])
+        call = self.buy(BACKOFF_LIMITS_S[-1] + spare_s, Price=OUTAGE[:6])
         self.until(lambda: held.reached or call.status, what="your Shop to retry Price", requirement=3)
+        is_in_time = held.reached and call.deadline - time.monotonic() > BACKOFF_LIMITS_S[-1]
         remaining_s = BACKOFF_LIMITS_S[-1] - 1.5 * SKEW_S
         if held.reached:
             super().sleep(max(0.0, call.deadline - remaining_s - time.monotonic()))
@@ -532,6 +536,7 @@ class ShopStage(GrpcStage):
             got=_seconds(longest_s),
             at=self.last_sent(about="sleep("),
         )
+        return is_in_time
 
     def buy_and_hold_sleep(self, timeout_s: float, longer_than_s: float = 0.0) -> tuple[Call, Stop]:
         """Start a purchase during an outage, and block the shop's first sleep that exceeds `longer_than_s`."""
