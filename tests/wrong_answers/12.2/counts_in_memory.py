@@ -20,8 +20,8 @@ def retrying_worker(rabbit_url, queue, delays_ms, handle):
         try:
             handle(body, properties)
         except Exception:
-            failed = failures[properties.message_id]
-            failures[properties.message_id] += 1
+            failed = failures[body]
+            failures[body] += 1
             properties.delivery_mode = 2
             target = f"{queue}.retry.{delays_ms[failed]}" if failed < len(delays_ms) else f"{queue}.dead"
             channel.basic_publish("", target, body, properties, mandatory=True)
