@@ -24,6 +24,7 @@ from labsupport.checks.child import Child
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.nats import Streams
 from labsupport.checks.run import production_cases
+from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
 from labsupport.lessons.l03_thrift.checks import caller
 from labsupport.lessons.l05_kafka.checks import consumer
@@ -197,6 +198,21 @@ def test_an_early_redelivery_on_a_busy_machine_does_not_fail_a_right_answer(monk
     monkeypatch.setattr(Streams, "give_back", too_early)
     verdict = verdict_on(TESTS / "right_answers" / "04.3" / "context_manager_and_receipts.py", judge)
     assert is_right(verdict, None), VerdictCard(verdict).text()
+
+
+@pytest.mark.long
+@pytest.mark.xdist_group("04.3")
+def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(monkeypatch, judge):
+    admit, delays_s = Wiretap.admit, iter([2])  # nats-py waits for one second.
+
+    def stall_the_first_ack(wire, event, *arguments, **options):
+        time.sleep(next(delays_s, 0) if event.kind == "ack" else 0)
+        return admit(wire, event, *arguments, **options)
+
+    monkeypatch.setattr(Wiretap, "admit", stall_the_first_ack)
+    path = next(path for path in answer_files("04.3") if "ack_sync()" in path.read_text("utf-8"))
+    verdict = verdict_on(path, judge)
+    assert misconception(path) is None and is_right(verdict, None), VerdictCard(verdict).text()
 
 
 @pytest.mark.xdist_group("12.3")

@@ -177,7 +177,10 @@ class StreamConsumer(Consumer):
         self.publish(*jobs)
         self.starts_blocked = True
         self.next_worker()
-        self.until(lambda: any(map(self.delivered, jobs)), what=f"{jobs[0]} to be delivered")
+        # A worker that receives finished jobs again is blocked by the first of those. Another test case explains that.
+        self.until(
+            lambda: any(self.delivered(job, to=self.worker) for job in self.jobs), what=f"{jobs[0]} to be delivered"
+        )
         neglected = []
         if (ack_wait_s := self._ack_wait_s()) <= MAX_OUTLASTED_S:
             self.drivers.command(self.worker, "flush")

@@ -18,7 +18,7 @@ from labsupport.checks.consumer import Job, Store
 from labsupport.checks.nats import StreamConsumer, Streams, obeying
 from labsupport.checks.record.calls import call_in, shown_as
 from labsupport.checks.run import Cited, situation
-from labsupport.checks.stage import starts_lane
+from labsupport.checks.stage import PATIENCE_S, starts_lane
 from labsupport.checks.wiretap import WireEvent
 from labsupport.node.text import cut
 
@@ -36,6 +36,11 @@ TOO_LATE = "your in_progress() reached the server too late, probably on a busy m
 BOOKED_TWICE = ("sequence_as_identity", "remembers_only_the_last", "not_idempotent")
 
 
+async def patient_request(request: Any, subject: str, payload: bytes = b"", timeout: float = 0, **options: Any) -> Any:
+    """Send a request with a timeout that a busy machine does not reach. That of `ack_sync` is only one second."""
+    return await request(subject, payload, timeout=max(timeout or 0, PATIENCE_S), **options)
+
+
 async def run_billing(given: Any, tell: Tell, check: Peer, url: str, is_open: bool) -> None:
     """Run the learner's consumer in the child process. `price` blocks while the gate is closed."""
     gate = asyncio.Event()
@@ -48,6 +53,7 @@ async def run_billing(given: Any, tell: Tell, check: Peer, url: str, is_open: bo
         return sum(order["items"])
 
     async with obeying(tell, check, url, [given.billing], shut=gate.clear, open=gate.set) as nc:
+        nc.request = functools.partial(patient_request, nc.request)
         await given.billing(nc, price, ACK_WAIT_S)
 
 
@@ -224,10 +230,12 @@ class Billing(StreamConsumer):
     def _must_price_backlog_once(self) -> None:
         """Require that the orders which a consumer has prefetched are not priced again after a slow one."""
         backlog = self.more(3)
+        earlier = len(self.wire.events)
         extended = self.jobs_wait_behind_slow_job(backlog)
+        events = self.wire.events[earlier:]
         priced = [event["id"] for event in self.worker.heard("pricing")]
         # A consumer that bills orders concurrently may price one again because its write has met a conflict.
-        has_conflict = any(event.kind == "reply" and event.concerns([REFUSAL]) for event in self.events)
+        has_conflict = any(event.kind == "reply" and event.concerns([REFUSAL]) for event in events)
         for job in backlog:
             times = priced.count(str(job))
             is_repeated = times > 1 and self.delivered(job) > 1
@@ -239,7 +247,14 @@ class Billing(StreamConsumer):
                 sentence=f"{job} waited in your process during a slow price() call, and was priced {times} times",
                 expected="once",
             )
-        self.must_be_right(misconception="", what="several orders were in the stream when your consumer started")
+        writes = [event for event in events if event.kind == "command" and event.concerns(["$KV.accounts."])]
+        are_all_written = not has_conflict and all(any(one.concerns([str(job)]) for one in writes) for job in backlog)
+        is_overwritten = are_all_written and self.store.lacks_any(self.jobs)
+        self.must_be_right(
+            misconception="ignores_the_revision" if is_overwritten else "",
+            what="several orders were in the stream when your consumer started",
+            requirement=5 if is_overwritten else "",
+        )
 
     @starts_lane(setup=bill_first_order)
     @situation("a period with no orders", requirement=7)
