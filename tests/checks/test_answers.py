@@ -7,8 +7,6 @@ tests/judging.py explains the file names.
 
 from __future__ import annotations
 
-import contextlib
-import functools
 import os
 import pathlib
 import signal
@@ -16,7 +14,6 @@ import threading
 import time
 
 import pytest
-from kazoo.exceptions import NoNodeError
 
 from labsupport.checks import lanes, warm_servers
 from labsupport.checks.answer import Answer
@@ -26,9 +23,6 @@ from labsupport.checks.nats import Streams
 from labsupport.checks.run import production_cases
 from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
-from labsupport.lessons.l03_thrift.checks import caller
-from labsupport.lessons.l05_kafka.checks import consumer
-from labsupport.lessons.l09_leader_election.checks import line
 from labsupport.lessons.l12_work_queues.checks import labels
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard
@@ -46,6 +40,7 @@ from tests.judging import (
     misconception,
     witnesses,
 )
+from tests.lessons.costly_sittings import exercises_of_costly_sittings
 from tests.machine import skip_if_a_program_is_missing
 from tests.releases.answers import distinct_answers
 from tests.releases.stored import files_of
@@ -144,6 +139,16 @@ def test_the_solution_of_an_earlier_release_passes(name, release, judge):
     exercise = catalogue.find(name)
     lesson = catalogue.lesson(name[:2])
     notebook = (files_of(release) / f"{lesson.notebook}.ipynb").read_bytes()
+    verdict = once_known(lambda: judge.verdict(exercise, answer_in(notebook, exercise), seed=2))
+    assert is_right(verdict, None), VerdictCard(verdict).text()
+
+
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.xdist_group(name)) for name in exercises_of_costly_sittings()]
+)
+def test_a_reference_solution_passes_if_only_a_long_test_runs_its_sitting(name, judge):
+    exercise = catalogue.find(name)
+    notebook = (catalogue.SOLUTIONS / f"{catalogue.lesson(name[:2]).notebook}.ipynb").read_bytes()
     verdict = once_known(lambda: judge.verdict(exercise, answer_in(notebook, exercise), seed=2))
     assert is_right(verdict, None), VerdictCard(verdict).text()
 
@@ -256,84 +261,3 @@ def test_a_stalled_job_server_is_not_blamed_on_a_worker_that_the_case_crashed(mo
     answer = Answer.from_file(exercise.takes, TESTS / "right_answers" / "12.3" / "verdict_and_queue.py")
     verdict = judge.verdict(exercise, answer, seed=2, only=["the job server restarts while a label is queued"])
     assert verdict.outcome is outcome, VerdictCard(verdict).text()
-
-
-def stall(pid: int, seconds: float) -> None:
-    """Stop a process for this long, as a busy machine might."""
-
-    def resume():
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGCONT)
-
-    os.kill(pid, signal.SIGSTOP)
-    threading.Timer(seconds, resume).start()
-
-
-def verdict_of_case(judge: Judge, name: str, title: str) -> Verdict:
-    exercise = catalogue.find(name.split("/")[1])
-    return judge.verdict(exercise, Answer.from_file(exercise.takes, TESTS / name), seed=2, only=[title])
-
-
-@pytest.mark.long
-@pytest.mark.xdist_group("03.3")
-@pytest.mark.parametrize(
-    ("stalled", "sku", "seconds"), [("server", "next", 2), ("server", "sku-", 2), ("caller", "sku-", 6)]
-)
-def test_a_call_that_times_out_during_a_stall_does_not_fail_a_right_caller(monkeypatch, judge, stalled, sku, seconds):
-    passes = caller.CallerStage.passes
-    stalls = [seconds]
-
-    def stall_before_the_reply(stage, text, *arguments, **options):
-        if text.startswith(f"find('{sku}") and stalls:
-            if stalled == "caller":
-                stall(stage.worker.pid, stalls.pop())
-            else:
-                time.sleep(stalls.pop())
-        return passes(stage, text, *arguments, **options)
-
-    monkeypatch.setattr(caller.CallerStage, "passes", stall_before_the_reply)
-    verdict = verdict_of_case(judge, "right_answers/03.3/watchdog_timer.py", "a reply that arrives after the timeout")
-    assert not stalls
-    assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()
-
-
-@pytest.mark.long
-@pytest.mark.xdist_group("09.3")
-@pytest.mark.parametrize("stalled", ["leader", "server"])
-def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_candidate(monkeypatch, judge, stalled):
-    must_be_sole_leader = line.ElectionQueueCheck.must_be_sole_leader
-
-    def stall_first(stage, candidate, **options):
-        znode = stage.znodes()[0]
-        if stalled == "server":
-            # A resumed server may read a heartbeat just in time. Deleting the znode stands in for the expiry then.
-            stall(stage.server.nodes[0].pid, 4)
-            with contextlib.suppress(NoNodeError):
-                stage.admin.delete(f"{line.QUEUE_PATH}/{znode}")
-        else:
-            stall(stage.candidates[candidate].pid, 5)
-        stage.settles(lambda: znode not in stage.znodes(), what="the session to expire")
-        stage.until(lambda: any(map(stage.work_calls, ["bob", "cid", "dot"])), "a successor", stage.candidates["bob"])
-        must_be_sole_leader(stage, candidate, **options)
-
-    monkeypatch.setattr(line.ElectionQueueCheck, "must_be_sole_leader", stall_first)
-    verdict = verdict_of_case(judge, "right_answers/09.3/state_listener.py", "four candidates join, one after another")
-    assert verdict.outcome is Outcome.UNKNOWN, VerdictCard(verdict).text()
-    assert "busy" in verdict.summary
-
-
-@pytest.mark.long
-@pytest.mark.xdist_group("05.2")
-def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_consumer(monkeypatch, judge):
-    case = consumer.Applying.job_outlasts_poll_interval
-
-    @functools.wraps(case)
-    def stall_first(stage):
-        stage.jobs_predate_consumer()
-        stall(stage.worker.pid, consumer.SESSION_TIMEOUT_S + 2)
-        case(stage)
-
-    monkeypatch.setattr(consumer.Applying, "job_outlasts_poll_interval", stall_first)
-    verdict = verdict_of_case(judge, "right_answers/05.2/commits_each_job.py", case.situation)
-    assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()
-    assert verdict or "busy" in verdict.summary

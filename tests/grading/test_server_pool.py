@@ -14,7 +14,6 @@ from labsupport.node.verdict import Outcome
 from labsupport.services import RabbitMQ, Redis, running_services
 
 
-@pytest.mark.long
 def test_a_running_broker_is_reused_and_a_crashed_one_is_replaced():
     with Servers() as servers:
         with servers.lend(RabbitMQ) as first:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import os
 import pathlib
 import socket
@@ -15,9 +14,9 @@ from labsupport.lessons import catalogue
 from labsupport.services.commands import up
 from labsupport.view.cards import PRODUCTION
 from tests import given
+from tests.lessons.costly_sittings import COSTLY_SITTING, outside_sitting
 from tests.lessons.kernel import opened, scratch  # noqa: F401
 from tests.lessons.shown import RUN_ANSWERS, complaints, contradictions, verdicts
-from tests.lessons.test_sittings import MARKER_ID
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -29,8 +28,6 @@ USES_EXTERNAL = {
     "08": {"cassandra", "dynamodb", "etcd"},
     "09": {"zookeeper"},
 }
-# These sittings start clusters of Java servers or search many schedules, so only the long tests run them.
-COSTLY_SITTINGS = {"05": (1,), "06": (3,), "08": (3,), "09": (3,), "10": (2,), "13": (3,)}
 
 
 @pytest.fixture
@@ -47,27 +44,22 @@ def unusable_external_servers(lesson, monkeypatch):
 
 def runs() -> Iterator:
     for lesson in sorted(path.stem for path in (ROOT / "solutions").glob("[0-9]*.ipynb")):
-        if costly := COSTLY_SITTINGS.get(lesson[:2], ()):
+        if costly := COSTLY_SITTING.get(lesson[:2]):
             yield pytest.param(lesson, costly, id=f"{lesson}-in_part")
-        yield pytest.param(lesson, (), id=lesson, marks=[pytest.mark.long] if costly else [])
-
-
-def without_sittings(cells: list, omitted: tuple[int, ...]) -> list:
-    markers_so_far = itertools.accumulate(bool(MARKER_ID.fullmatch(cell.id)) for cell in cells)
-    return [cell for cell, markers in zip(cells, markers_so_far, strict=True) if markers + 1 not in omitted]
+        yield pytest.param(lesson, None, id=lesson, marks=[pytest.mark.long] if costly else [])
 
 
 @pytest.mark.usefixtures("scratch", "unusable_external_servers")
 @pytest.mark.parametrize(("lesson", "omitted"), list(runs()))
 def test_a_lesson_runs_as_it_is_given_out_and_then_its_solutions_pass(lesson, omitted):
     with opened(given.path(f"lessons/{lesson}.ipynb"), given.lessons()) as book:
-        book.nb.cells = without_sittings(book.nb.cells, omitted)
+        book.nb.cells = outside_sitting(book.nb.cells, omitted)
         numbers = [number for number, cell in enumerate(book.nb.cells) if cell.cell_type == "code"]
         cleanup = [numbers.pop()] if book.nb.cells[numbers[-1]].id == "cleanup" else []
         try:
             book.execute_cell(numbers)
         finally:
-            _keep(book.nb, lesson)
+            _keep(book.nb, f"{lesson}-in_part" if omitted else lesson)
         _says_what_is_true(book.nb.cells, lesson, "not started")
         book.execute_cell([*solved(book.nb.cells, lesson), *cleanup])
         _says_what_is_true(book.nb.cells, lesson, "pass")

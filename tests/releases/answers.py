@@ -14,7 +14,7 @@ NEWEST_FIRST = ("308d9e2d", "090d672", "aa70063", "998f4f2")  # test_6e69fdb.py 
 
 
 def distinct_answers() -> Iterator[tuple[str, str]]:
-    """Yield the exercise and the release of each such solution. The lessons' tests judge the current ones."""
+    """Yield the exercise and the release of each such solution. Other tests judge the current ones."""
     seen = set(_answers(catalogue.SOLUTIONS, _exercises(NEWEST_FIRST[0])))
     for release in NEWEST_FIRST:
         answers = set(_answers(files_of(release), _exercises(release)))

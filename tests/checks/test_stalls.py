@@ -1,0 +1,106 @@
+"""A process that stalls for longer than a timeout or a session never makes a right answer fail."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import signal
+import threading
+import time
+
+import pytest
+from kazoo.exceptions import NoNodeError
+
+from labsupport.checks.answer import Answer
+from labsupport.lessons import catalogue
+from labsupport.lessons.l03_thrift.checks import caller
+from labsupport.lessons.l05_kafka.checks import consumer
+from labsupport.lessons.l09_leader_election.checks import line
+from labsupport.node.verdict import Outcome, Verdict
+from labsupport.view.cards import VerdictCard
+from tests import judging
+from tests.judging import TESTS, Judge
+
+judge = judging.judge
+
+
+def stall(pid: int, seconds: float) -> None:
+    """Stop a process for this long, as a busy machine might."""
+
+    def resume():
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGCONT)
+
+    os.kill(pid, signal.SIGSTOP)
+    threading.Timer(seconds, resume).start()
+
+
+def verdict_of_case(judge: Judge, name: str, title: str) -> Verdict:
+    exercise = catalogue.find(name.split("/")[1])
+    return judge.verdict(exercise, Answer.from_file(exercise.takes, TESTS / name), seed=2, only=[title])
+
+
+@pytest.mark.long
+@pytest.mark.xdist_group("03.3")
+@pytest.mark.parametrize(
+    ("stalled", "sku", "seconds"), [("server", "next", 2), ("server", "sku-", 2), ("caller", "sku-", 6)]
+)
+def test_a_call_that_times_out_during_a_stall_does_not_fail_a_right_caller(monkeypatch, judge, stalled, sku, seconds):
+    passes = caller.CallerStage.passes
+    stalls = [seconds]
+
+    def stall_before_the_reply(stage, text, *arguments, **options):
+        if text.startswith(f"find('{sku}") and stalls:
+            if stalled == "caller":
+                stall(stage.worker.pid, stalls.pop())
+            else:
+                time.sleep(stalls.pop())
+        return passes(stage, text, *arguments, **options)
+
+    monkeypatch.setattr(caller.CallerStage, "passes", stall_before_the_reply)
+    verdict = verdict_of_case(judge, "right_answers/03.3/watchdog_timer.py", "a reply that arrives after the timeout")
+    assert not stalls
+    assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()
+
+
+@pytest.mark.long
+@pytest.mark.xdist_group("09.3")
+@pytest.mark.parametrize("stalled", ["leader", "server"])
+def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_candidate(monkeypatch, judge, stalled):
+    must_be_sole_leader = line.ElectionQueueCheck.must_be_sole_leader
+
+    def stall_first(stage, candidate, **options):
+        znode = stage.znodes()[0]
+        if stalled == "server":
+            # A resumed server may read a heartbeat just in time. Deleting the znode stands in for the expiry then.
+            stall(stage.server.nodes[0].pid, 4)
+            with contextlib.suppress(NoNodeError):
+                stage.admin.delete(f"{line.QUEUE_PATH}/{znode}")
+        else:
+            stall(stage.candidates[candidate].pid, 5)
+        stage.settles(lambda: znode not in stage.znodes(), what="the session to expire")
+        stage.until(lambda: any(map(stage.work_calls, ["bob", "cid", "dot"])), "a successor", stage.candidates["bob"])
+        must_be_sole_leader(stage, candidate, **options)
+
+    monkeypatch.setattr(line.ElectionQueueCheck, "must_be_sole_leader", stall_first)
+    verdict = verdict_of_case(judge, "right_answers/09.3/state_listener.py", "four candidates join, one after another")
+    assert verdict.outcome is Outcome.UNKNOWN, VerdictCard(verdict).text()
+    assert "busy" in verdict.summary
+
+
+@pytest.mark.long
+@pytest.mark.xdist_group("05.2")
+def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_consumer(monkeypatch, judge):
+    case = consumer.Applying.job_outlasts_poll_interval
+
+    @functools.wraps(case)
+    def stall_first(stage):
+        stage.jobs_predate_consumer()
+        stall(stage.worker.pid, consumer.SESSION_TIMEOUT_S + 2)
+        case(stage)
+
+    monkeypatch.setattr(consumer.Applying, "job_outlasts_poll_interval", stall_first)
+    verdict = verdict_of_case(judge, "right_answers/05.2/commits_each_job.py", case.situation)
+    assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()
+    assert verdict or "busy" in verdict.summary
