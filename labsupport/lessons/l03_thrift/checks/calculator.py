@@ -144,9 +144,6 @@ class CalculatorStage(RpcStage):
             for operands in ((left, -right), (right, large), (MAX_I64, large), (-MAX_I64, MAX_I64 - 1), (-left, -1)):
                 for operation in OPERATION_NAMES:
                     self.must_calculate(operation, *operands)
-            # Such similar calls expose a shortcut for a special operand, or a result that is remembered for another.
-            for operation, left, right in itertools.product(OPERATION_NAMES, SMALL_OPERANDS, SMALL_OPERANDS):
-                self.must_calculate(operation, left, right)
 
     @situation("zero as an operand or a result", requirement=1)
     def zero_operand_or_result(self) -> None:
@@ -162,6 +159,9 @@ class CalculatorStage(RpcStage):
         if self.run.full:
             for operation, left, right in ((2, operand, 0), (2, 0, operand), (3, 0, operand), (1, 0, 0), (3, 0, 0)):
                 self.must_calculate(operation, left, right, if_error="zero_taken_for_nothing")
+            # Such similar calls expose a shortcut for a special operand, or a result that is remembered for another.
+            for operation, left, right in itertools.product(OPERATION_NAMES, SMALL_OPERANDS, SMALL_OPERANDS):
+                self.must_calculate(operation, left, right)
 
     @situation("concurrent calls", requirement=5)
     def concurrent_calls(self) -> None:
