@@ -7,7 +7,7 @@ import logging
 import os
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 
 import hypothesis
 import pytest
@@ -15,6 +15,7 @@ from hypothesis.internal.conjecture import providers
 from jupyter_client.provisioning.local_provisioner import LocalPortCache
 
 from labsupport.node.messages import KNOWN, Message
+from labsupport.processes import garbage
 from labsupport.services.network import ports
 
 pytest_plugins = [f"tests.selection.{name}" for name in ("needs", "plugin", "processor_time", "resume", "skips")]
@@ -46,6 +47,15 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
     if "1 skipped" in done.stdout.splitlines()[-1]:
         pytest.skip("the test skipped itself in its own process")
     return True
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Keep the garbage collector from scanning the imported modules and the collected tests again and again."""
+    with garbage.rarely_collected():
+        result = yield
+    gc.freeze()
+    return result
 
 
 @pytest.hookimpl(trylast=True)
