@@ -67,8 +67,7 @@ def excusing_stalls(stage: Stage, session_timeout_s: float, ping: Callable[[], o
         yield
     except Exception:
         gap_s = longest_gap_s()
-        is_stub = any(child.failure and child.failure.kind == "NotImplementedError" for child in stage.answer.children)
-        if gap_s > session_timeout_s / 2 and not (is_stub or stage.answer.interrupted.is_set()):
+        if gap_s > session_timeout_s / 2 and not (stage.answer.not_started or stage.answer.interrupted.is_set()):
             stage.run.unknown(
                 f"a process stalled for {gap_s:.1f} s, which can expire a session; the machine may be too busy, so run "
                 "the check again"

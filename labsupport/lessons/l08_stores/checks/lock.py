@@ -25,6 +25,7 @@ from labsupport.checks.child import Child, ChildEnded, Tell
 from labsupport.checks.child.peer import Peer
 from labsupport.checks.clock import Clock, may_bypass_clock
 from labsupport.checks.inputs import MANY
+from labsupport.checks.ledger import HANDSHAKE
 from labsupport.checks.run import situation
 from labsupport.checks.stage import PATIENCE_S, Stage, starts_lane
 from labsupport.checks.wiretap import Stop, WireEvent
@@ -47,7 +48,6 @@ LONG_WAIT_S = 60.0
 BACKOFF_SLEEPS = 1_010
 BACKOFF_S = 20.0
 LATE_ATTEMPTS = 2  # A process that may know the real time makes this many more attempts after `LOCK_HELD_S`.
-HANDSHAKE = ("HELLO", "AUTH", "CLIENT", "SELECT")
 LOOK_AGAIN_S = 0.05  # Inspecting a waiting process after each of its attempts would slow it down.
 ATTEMPT_S = 0.1  # A process that needs longer than this for each skipped sleep also waits in another way.
 
