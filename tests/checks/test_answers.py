@@ -11,7 +11,6 @@ import os
 import pathlib
 import signal
 import threading
-import time
 
 import pytest
 
@@ -21,7 +20,6 @@ from labsupport.checks.child import Child
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.nats import Streams
 from labsupport.checks.run import production_cases
-from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
 from labsupport.lessons.l12_work_queues.checks import labels
 from labsupport.node.verdict import Outcome, Verdict
@@ -131,26 +129,26 @@ class TestAnAnswerThatIsUnfitForProduction:
         assert is_right(verdict, None), VerdictCard(verdict).text()
 
 
+def assert_solution_passes(name: str, folder: pathlib.Path, judge: Judge) -> None:
+    exercise = catalogue.find(name)
+    notebook = (folder / f"{catalogue.lesson(name[:2]).notebook}.ipynb").read_bytes()
+    verdict = once_known(lambda: judge.verdict(exercise, answer_in(notebook, exercise), seed=2))
+    assert is_right(verdict, None), VerdictCard(verdict).text()
+
+
 @pytest.mark.parametrize(
     ("name", "release"),
     [pytest.param(name, release, marks=pytest.mark.xdist_group(name)) for name, release in distinct_answers()],
 )
 def test_the_solution_of_an_earlier_release_passes(name, release, judge):
-    exercise = catalogue.find(name)
-    lesson = catalogue.lesson(name[:2])
-    notebook = (files_of(release) / f"{lesson.notebook}.ipynb").read_bytes()
-    verdict = once_known(lambda: judge.verdict(exercise, answer_in(notebook, exercise), seed=2))
-    assert is_right(verdict, None), VerdictCard(verdict).text()
+    assert_solution_passes(name, files_of(release), judge)
 
 
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=pytest.mark.xdist_group(name)) for name in exercises_of_costly_sittings()]
 )
 def test_a_reference_solution_passes_if_only_a_long_test_runs_its_sitting(name, judge):
-    exercise = catalogue.find(name)
-    notebook = (catalogue.SOLUTIONS / f"{catalogue.lesson(name[:2]).notebook}.ipynb").read_bytes()
-    verdict = once_known(lambda: judge.verdict(exercise, answer_in(notebook, exercise), seed=2))
-    assert is_right(verdict, None), VerdictCard(verdict).text()
+    assert_solution_passes(name, catalogue.SOLUTIONS, judge)
 
 
 @pytest.mark.long
@@ -203,21 +201,6 @@ def test_an_early_redelivery_on_a_busy_machine_does_not_fail_a_right_answer(monk
     monkeypatch.setattr(Streams, "give_back", too_early)
     verdict = verdict_on(TESTS / "right_answers" / "04.3" / "context_manager_and_receipts.py", judge)
     assert is_right(verdict, None), VerdictCard(verdict).text()
-
-
-@pytest.mark.long
-@pytest.mark.xdist_group("04.3")
-def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(monkeypatch, judge):
-    admit, delays_s = Wiretap.admit, iter([2])  # nats-py waits for one second.
-
-    def stall_the_first_ack(wire, event, *arguments, **options):
-        time.sleep(next(delays_s, 0) if event.kind == "ack" else 0)
-        return admit(wire, event, *arguments, **options)
-
-    monkeypatch.setattr(Wiretap, "admit", stall_the_first_ack)
-    path = next(path for path in answer_files("04.3") if "ack_sync()" in path.read_text("utf-8"))
-    verdict = verdict_on(path, judge)
-    assert misconception(path) is None and is_right(verdict, None), VerdictCard(verdict).text()
 
 
 @pytest.mark.xdist_group("12.3")

@@ -8,18 +8,22 @@ import os
 import signal
 import threading
 import time
+from pathlib import Path
 
 import pytest
 from kazoo.exceptions import NoNodeError
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
 from labsupport.lessons.l03_thrift.checks import caller
+from labsupport.lessons.l04_nats.checks import workers
 from labsupport.lessons.l05_kafka.checks import consumer
 from labsupport.lessons.l09_leader_election.checks import line
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard
 from tests import judging
+from tests.checks.own_exercises import once_known
 from tests.judging import TESTS, Judge
 
 judge = judging.judge
@@ -34,6 +38,11 @@ def stall(pid: int, seconds: float) -> None:
 
     os.kill(pid, signal.SIGSTOP)
     threading.Timer(seconds, resume).start()
+
+
+def verdict_on(judge: Judge, path: Path) -> Verdict:
+    exercise = catalogue.find(path.parent.name)
+    return once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=2))
 
 
 def verdict_of_case(judge: Judge, name: str, title: str) -> Verdict:
@@ -104,3 +113,34 @@ def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_consumer(mo
     verdict = verdict_of_case(judge, "right_answers/05.2/commits_each_job.py", case.situation)
     assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()
     assert verdict or "busy" in verdict.summary
+
+
+def stall_the_wire(monkeypatch, seconds: float, at) -> list[float]:
+    """Delay the first message for which `at` is true. Return a list that is empty once that has happened."""
+    record, stalls = Wiretap._record, [seconds]
+
+    def stall_first(wire, event, stream):
+        if stalls and at(event):
+            time.sleep(stalls.pop())
+        return record(wire, event, stream)
+
+    monkeypatch.setattr(Wiretap, "_record", stall_first)
+    return stalls
+
+
+@pytest.mark.xdist_group("04.2")
+def test_a_timeout_that_expires_during_a_stall_before_the_request_does_not_fail_a_right_client(monkeypatch, judge):
+    stalls = stall_the_wire(monkeypatch, 2 * workers.SHORT_TIMEOUT_S, at=lambda event: event.name == "SUB")
+    verdict = verdict_on(judge, TESTS / "right_answers" / "04.2" / "deadline_covers_the_subscription.py")
+    assert not stalls
+    assert verdict, VerdictCard(verdict).text()
+
+
+@pytest.mark.long
+@pytest.mark.xdist_group("04.3")
+def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(monkeypatch, judge):
+    stalls = stall_the_wire(monkeypatch, 2, at=lambda event: event.kind == "ack")  # nats-py waits for one second.
+    path = next(path for path in judging.answer_files("04.3") if "ack_sync()" in path.read_text("utf-8"))
+    verdict = verdict_on(judge, path)
+    assert not stalls
+    assert verdict, VerdictCard(verdict).text()

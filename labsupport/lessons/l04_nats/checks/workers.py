@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import time
 from typing import Any, NamedTuple
 
 from labsupport.checks.child import Child, Tell
@@ -93,10 +94,11 @@ class Jobs(NatsStage):
         self.wire.show(f"check: its own worker subscribes to {self.ask_subject}, and does not reply yet")
         self.client.subscribe(self.ask_subject)
         self.client.echo()
-        self.long_call = self._ask(LONG_TIMEOUT_S)
-        short_call = self.timed_out_call = self._ask(SHORT_TIMEOUT_S)
-        calls = (self.long_call, short_call)
-        self.happens(lambda: short_call.outcome.done() or all(map(self._requests_of, calls)))
+        if not self._start_both_calls():
+            self.kill(self.worker, None, why="a busy machine may have kept ask() from sending, so it gets another try")
+            self.worker = self.connect("your first process", run_both)
+            self._start_both_calls()
+        short_call = self.timed_out_call
         self.command(self.worker, "flush")  # A flush that ask() has begun must not time out.
         self.skip(self.worker, SHORT_TIMEOUT_S, despite_requests=True)
         ended = self.happens(lambda: is_obeyed(short_call.outcome))
@@ -127,6 +129,17 @@ class Jobs(NatsStage):
             expected="each call waits for its own timeout_s",
             at=self.long_call.outcome.reply,
         )
+
+    def _start_both_calls(self) -> bool:
+        """Return False if the short call timed out before it could send, as it does if a flush before that stalls."""
+        asked_at = time.monotonic()
+        self.long_call = self._ask(LONG_TIMEOUT_S)
+        self.timed_out_call = self._ask(SHORT_TIMEOUT_S)
+        calls = (self.long_call, self.timed_out_call)
+        self.happens(lambda: self.timed_out_call.outcome.done() or all(map(self._requests_of, calls)))
+        has_timed_out = self.timed_out_call.outcome.done() and time.monotonic() - asked_at > SHORT_TIMEOUT_S
+        sent = [event for event in self.wire.events if event.kind == "publish"]
+        return bool(self._requests_of(self.timed_out_call)) or len(sent) >= len(calls) or not has_timed_out
 
     @situation("a request to a subject with no subscribers", requirement=6)
     def no_responders(self) -> None:
