@@ -287,14 +287,16 @@ class ConsumerStage(Stage):
         events = [event for event in self.wire.events if event.kind == "deliver" and who in ("", event.who)]
         return sum(job.body in event.bodies for event in events)
 
-    def wait_for(self, *jobs: Job, by: Child | None = None, times: int = 1) -> None:
-        """Wait until a worker has acknowledged or permanently rejected each of these jobs.
+    def wait_for(
+        self, *jobs: Job, by: Child | None = None, times: int = 1, unless: Callable[[], object] = lambda: False
+    ) -> None:
+        """Wait until a worker has acknowledged or permanently rejected each of these jobs, or `unless` is true.
 
         Fail the answer on timeout, or if the worker keeps requeuing a job.
         """
 
         def is_decided() -> bool:
-            return self.settled(*jobs, by=by, times=times) or self._is_requeued_endlessly(*jobs)
+            return self.settled(*jobs, by=by, times=times) or self._is_requeued_endlessly(*jobs) or bool(unless())
 
         which = f"{jobs[0]}" if len(jobs) == 1 else f"{len(jobs)} jobs"
         self.until(is_decided, what=f"{which} to be acknowledged", by=by)

@@ -148,8 +148,16 @@ class Retries(QueueConsumer):
         self.story(*map(str, failures))
         for job in failures:
             self.source.publish(self.queue, job.body)  # They have no message ID by which to tell them apart.
+        has_letter = self.after_traffic(lambda: self.source.waiting(self.dead))
         for job, count in failures.items():
-            self.wait_for(job, times=count + 1)
+            self.wait_for(job, times=count + 1, unless=has_letter)
+            self.must(
+                not self.source.waiting(self.dead),
+                misconception="",
+                sentence=f"one of two jobs without a message ID reached {self.dead}, although both succeed in time",
+                expected=f"each job gets its own {len(self.delays_ms) + 1} attempts, and none after it has succeeded",
+                got=", ".join(f"{self._attempts(each)} attempts at {each}" for each in failures),
+            )
         # The worker's report of an attempt can arrive after its acknowledgement.
         self.happens(lambda: all(self._attempts(job) > count for job, count in failures.items()))
         self.round_trip()
