@@ -14,7 +14,7 @@ from labsupport.lessons import catalogue
 from labsupport.services.commands import up
 from labsupport.view.cards import PRODUCTION
 from tests import given
-from tests.lessons.costly_sittings import COSTLY_SITTING, outside_sitting
+from tests.lessons.costly_sittings import COSTLY_SITTING, cell_ids
 from tests.lessons.kernel import opened, scratch  # noqa: F401
 from tests.lessons.shown import RUN_ANSWERS, complaints, contradictions, verdicts
 
@@ -53,7 +53,8 @@ def runs() -> Iterator:
 @pytest.mark.parametrize(("lesson", "omitted"), list(runs()))
 def test_a_lesson_runs_as_it_is_given_out_and_then_its_solutions_pass(lesson, omitted):
     with opened(given.path(f"lessons/{lesson}.ipynb"), given.lessons()) as book:
-        book.nb.cells = outside_sitting(book.nb.cells, omitted)
+        if omitted:
+            book.nb.cells = [cell for cell in book.nb.cells if cell.id not in cell_ids(lesson, omitted)]
         numbers = [number for number, cell in enumerate(book.nb.cells) if cell.cell_type == "code"]
         cleanup = [numbers.pop()] if book.nb.cells[numbers[-1]].id == "cleanup" else []
         try:
