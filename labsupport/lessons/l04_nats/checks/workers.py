@@ -138,7 +138,7 @@ class Jobs(NatsStage):
         calls = (self.long_call, self.timed_out_call)
         self.happens(lambda: self.timed_out_call.outcome.done() or all(map(self._requests_of, calls)))
         has_timed_out = self.timed_out_call.outcome.done() and time.monotonic() - asked_at > SHORT_TIMEOUT_S
-        sent = [event for event in self.wire.events if event.kind == "publish"]
+        sent = [event for event in self.wire.events if event.kind == "publish" and event.words == (self.ask_subject,)]
         return bool(self._requests_of(self.timed_out_call)) or len(sent) >= len(calls) or not has_timed_out
 
     @situation("a request to a subject with no subscribers", requirement=6)
