@@ -36,9 +36,13 @@ TOO_LATE = "your in_progress() reached the server too late, probably on a busy m
 BOOKED_TWICE = ("sequence_as_identity", "remembers_only_the_last", "not_idempotent")
 
 
-async def patient_request(request: Any, subject: str, payload: bytes = b"", timeout: float = 0, **options: Any) -> Any:
+async def patient_request(
+    request: Any, subject: str, payload: bytes = b"", timeout: float = 0.5, **options: Any
+) -> Any:
     """Send a request with a timeout that a busy machine does not reach. That of `ack_sync` is only one second."""
-    return await request(subject, payload, timeout=max(timeout or 0, PATIENCE_S), **options)
+    if ".CONSUMER.MSG.NEXT." not in subject:  # A pull has to time out while the stream is idle.
+        timeout = max(timeout or 0, PATIENCE_S)
+    return await request(subject, payload, timeout=timeout, **options)
 
 
 async def run_billing(given: Any, tell: Tell, check: Peer, url: str, is_open: bool) -> None:
@@ -249,7 +253,8 @@ class Billing(StreamConsumer):
             )
         writes = [event for event in events if event.kind == "command" and event.concerns(["$KV.accounts."])]
         are_all_written = not has_conflict and all(any(one.concerns([str(job)]) for one in writes) for job in backlog)
-        is_overwritten = are_all_written and self.store.lacks_any(self.jobs)
+        is_unconditional = any(not one.headers for one in writes)
+        is_overwritten = are_all_written and is_unconditional and self.store.lacks_any(self.jobs)
         self.must_be_right(
             misconception="ignores_the_revision" if is_overwritten else "",
             what="several orders were in the stream when your consumer started",

@@ -1,0 +1,51 @@
+"""Writes the account with its revision, but replaces the total instead of adding to it."""
+
+import asyncio
+import json
+
+import nats
+from nats.js.api import ConsumerConfig
+
+
+async def next_message(consumer):
+    while True:
+        try:
+            return (await consumer.fetch(1, timeout=5))[0]
+        except nats.errors.TimeoutError:
+            continue  # nothing new yet
+
+
+async def billing(nc, price, ack_wait_s):
+    js = nc.jetstream()
+    accounts = await js.key_value("accounts")
+    consumer = await js.pull_subscribe(
+        "orders.*", durable="billing", stream="ORDERS", config=ConsumerConfig(ack_wait=ack_wait_s)
+    )
+    while True:
+        message = await next_message(consumer)
+        order = json.loads(message.data)
+        working = asyncio.create_task(keep(message, ack_wait_s / 3))
+        try:
+            amount = await price(order)
+        finally:
+            working.cancel()
+        await book(accounts, order, amount)
+        await message.ack()
+
+
+async def keep(message, every_s):
+    while True:
+        await asyncio.sleep(every_s)
+        await message.in_progress()
+
+
+async def book(accounts, order, amount):
+    while True:
+        entry = await accounts.get(order["account"])
+        account = json.loads(entry.value)
+        if order["id"] in account["orders"]:
+            return
+        account["total"] = amount
+        account["orders"].append(order["id"])
+        await accounts.update(order["account"], json.dumps(account).encode(), last=entry.revision)
+        return
