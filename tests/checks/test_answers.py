@@ -179,9 +179,10 @@ def test_a_repeated_check_reuses_its_servers_and_finds_them_empty(monkeypatch, j
 
 @pytest.mark.xdist_group("12.1")
 def test_dies_at_sigterm_is_diagnosed_even_if_the_worker_exits_before_the_next_poll(monkeypatch, judge):
-    terminate = Child.terminate
-    monkeypatch.setattr(Child, "terminate", lambda child, why: (terminate(child, why), child.wait(1)))
+    terminate, waits = Child.terminate, []
+    monkeypatch.setattr(Child, "terminate", lambda child, why: (terminate(child, why), waits.append(child.wait(1))))
     verdict = verdict_on(TESTS / "wrong_answers" / "12.1" / "dies_at_sigterm.py", judge)
+    assert waits
     assert verdict.misconception == "dies_at_sigterm", VerdictCard(verdict).text()
 
 
@@ -200,31 +201,31 @@ def test_an_early_redelivery_on_a_busy_machine_does_not_fail_a_right_answer(monk
 
     monkeypatch.setattr(Streams, "give_back", too_early)
     verdict = verdict_on(TESTS / "right_answers" / "04.3" / "context_manager_and_receipts.py", judge)
+    assert not list(delays_s)
     assert is_right(verdict, None), VerdictCard(verdict).text()
 
 
 @pytest.mark.xdist_group("12.3")
 def test_a_client_that_is_stalled_for_longer_than_the_outage_still_experiences_it(monkeypatch, judge):
-    sleep = labels.Labels.sleep
+    restart_server, stalled = labels.Labels.restart_server, []
 
-    def stall_the_client_when_the_server_is_killed(stage, seconds):
-        sleep(stage, seconds)
-        if seconds != labels.FAILURE_DELIVERY_S:
-            return
-        client = [child for child, name in stage._names.items() if name == "client"][-1]
+    def stall_the_client_when_the_server_is_killed(stage, client):
         node = stage.server.nodes[0]
 
         def kill():
             del node.kill
             client.pause()
+            stalled.append(client)
             threading.Timer(2 * labels.DOWNTIME_S, client.resume).start()
             node.kill()
 
         node.kill = kill
+        restart_server(stage, client)
 
-    monkeypatch.setattr(labels.Labels, "sleep", stall_the_client_when_the_server_is_killed)
+    monkeypatch.setattr(labels.Labels, "restart_server", stall_the_client_when_the_server_is_killed)
     path = TESTS / "wrong_answers" / "12.3" / "takes_silence_for_failure-impatient_reconnect.py"
     verdict = verdict_on(path, judge)
+    assert stalled
     assert is_right(verdict, "takes_silence_for_failure"), VerdictCard(verdict).text()
 
 

@@ -101,16 +101,17 @@ def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_candidate(m
 @pytest.mark.long
 @pytest.mark.xdist_group("05.2")
 def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_consumer(monkeypatch, judge):
-    case = consumer.Applying.job_outlasts_poll_interval
+    case, stalls = consumer.Applying.job_outlasts_poll_interval, [consumer.SESSION_TIMEOUT_S + 2]
 
     @functools.wraps(case)
     def stall_first(stage):
         stage.jobs_predate_consumer()
-        stall(stage.worker.pid, consumer.SESSION_TIMEOUT_S + 2)
+        stall(stage.worker.pid, stalls.pop())
         case(stage)
 
     monkeypatch.setattr(consumer.Applying, "job_outlasts_poll_interval", stall_first)
     verdict = verdict_of_case(judge, "right_answers/05.2/commits_each_job.py", case.situation)
+    assert not stalls
     assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()
     assert verdict or "busy" in verdict.summary
 
