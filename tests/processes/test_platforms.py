@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import pytest
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child
+from labsupport.checks.child import Child, process
 from labsupport.checks.child.failures import Stuck
 from labsupport.lessons import catalogue
 from labsupport.processes import linux, orphans, platforms, reaper
@@ -105,6 +105,18 @@ def test_an_answer_whose_output_waits_for_the_checks_reader_is_not_stuck(monkeyp
             child.result(timeout_s=0.2)
         may_read.set()
     assert not isinstance(raised.value, Stuck)
+
+
+def test_an_answer_that_prints_without_end_is_stuck_however_little_processor_time_it_gets(monkeypatch):
+    monkeypatch.setattr(process, "ENDLESS_OUTPUT_BYTES", 100_000)
+    monkeypatch.setattr(Child, "worked_s", 0.0)
+    monkeypatch.setattr(Child, "is_asleep", False)
+    source = b"def answer():\n    while True: print('x' * 65536)"
+    with Answer(["answer"], "source", source).start(call_answer) as child:
+        until(lambda: child.printed)
+        with pytest.raises(Stuck):
+            child.result(timeout_s=1)
+    assert child.is_endless
 
 
 @pytest.mark.usefixtures("each_side")

@@ -45,6 +45,7 @@ EXIT_POLL_INTERVAL_S = 0.5
 # While waiting for a child process, poll at this interval to see if the learner has interrupted the check.
 POLL_INTERVAL_S = 0.05
 BUSY_LOOP_CPU_S = 2.0  # A child that uses this much CPU time without making progress is in an endless loop.
+ENDLESS_OUTPUT_BYTES = 300_000_000  # So is one that prints this much, although it mostly waits for the reader thread.
 TIMEOUT_FACTOR = 4  # A child that is waiting for a CPU gets its timeout extended by this factor.
 # After a wait for a child process times out, wait this much longer in case its report is still in the pipe.
 GRACE_PERIOD_S = 1.0
@@ -149,6 +150,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         self._updated = threading.Condition()
         self._result: list[Any] = []
         self._output = bytearray()
+        self._printed_bytes = 0
         self._ended = threading.Event()
         self._has_directory = not isinstance(launch, IsolatedLaunch)
         if self._has_directory:
@@ -218,6 +220,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         # Measure CPU time only in the second half of the timeout. A process that has just started uses the CPU for
         # imports, which could be mistaken for an endless loop.
         cpu_at_halftime_s: float | None = None
+        printed_before = self._printed_bytes
         while True:
             if self._interrupted.is_set():
                 raise Interrupted
@@ -234,15 +237,17 @@ class Child(contextlib.AbstractContextManager["Child"]):
                 cpu_s = self.worked_s - cpu_at_halftime_s
                 # A process that prints a lot is blocked whenever the reader thread waits for a CPU.
                 is_blocked = not self._has_unread_output and self.is_asleep and not self._has_unread_output
-                is_stuck = cpu_s > BUSY_LOOP_CPU_S or is_blocked
+                printed = self._printed_bytes - printed_before
+                endlessness = max(cpu_s / BUSY_LOOP_CPU_S, printed / ENDLESS_OUTPUT_BYTES)
+                is_stuck = endlessness > 1 or is_blocked
                 # If the process is getting some CPU time, wait longer, so that an endless loop can use enough CPU time
                 # to be recognized.
-                factor = TIMEOUT_FACTOR**2 if cpu_s > BUSY_LOOP_CPU_S / TIMEOUT_FACTOR else TIMEOUT_FACTOR
+                factor = TIMEOUT_FACTOR**2 if endlessness > 1 / TIMEOUT_FACTOR else TIMEOUT_FACTOR
                 if is_stuck or waited_s > factor * timeout_s:
                     time.sleep(GRACE_PERIOD_S)
                     if (result := poll()) is not None:
                         return result
-                    self.is_endless = cpu_s > BUSY_LOOP_CPU_S
+                    self.is_endless = endlessness > 1
                     error = Stuck if is_stuck else TimeoutError
                     raise error(f"waited {waited_s:.0f} s for {what}")
 
@@ -442,6 +447,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         if self.tape:
             self.tape.add_output(data)
         self._output += data
+        self._printed_bytes += len(data)
         if len(self._output) > 4 * MAX_OUTPUT_BYTES:
             del self._output[MAX_OUTPUT_BYTES:-MAX_OUTPUT_BYTES]
 
