@@ -18,6 +18,7 @@ from labsupport.checks.run import load_check, situations
 from labsupport.lessons import catalogue
 from labsupport.node.case_record import EventKind
 from labsupport.node.verdict import Outcome
+from labsupport.processes import orphans
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
@@ -89,7 +90,19 @@ def with_insertions(source, statements, raises, journal):
 
 
 @pytest.fixture
-def run(judge, tmp_path, monkeypatch):
+def journal():
+    """Return a file that an answer can write even if it runs as another user, as it does when the tests run as root."""
+    folder = orphans.private_directory("journal-")
+    folder.chmod(0o711)
+    path = folder / "journal"
+    path.touch()
+    path.chmod(0o666)
+    yield path
+    orphans.discard(folder)
+
+
+@pytest.fixture
+def run(judge, journal, monkeypatch):
     """Return a function that judges a reference with insertions.
 
     It returns the verdict, and the verb, line and process of each inserted statement that ran. The verb ends with
@@ -101,7 +114,6 @@ def run(judge, tmp_path, monkeypatch):
     monkeypatch.setattr(
         assembly, "assemble", lambda *given, **more: scenes.append(given[0]) or assemble(*given, **more)
     )
-    journal = tmp_path / "journal"
 
     def run(exercise, statements, raises, only=None):
         notebook = json.loads(catalogue.solved_notebook(catalogue.lesson(exercise.id[:2])).read_text("utf-8"))
