@@ -8,7 +8,6 @@ import os
 import signal
 import threading
 import time
-from pathlib import Path
 
 import pytest
 from kazoo.exceptions import NoNodeError
@@ -23,7 +22,7 @@ from labsupport.lessons.l09_leader_election.checks import line
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard
 from tests import judging
-from tests.checks.own_exercises import once_known
+from tests.checks.test_answers import verdict_on
 from tests.judging import TESTS, Judge
 
 judge = judging.judge
@@ -38,11 +37,6 @@ def stall(pid: int, seconds: float) -> None:
 
     os.kill(pid, signal.SIGSTOP)
     threading.Timer(seconds, resume).start()
-
-
-def verdict_on(judge: Judge, path: Path) -> Verdict:
-    exercise = catalogue.find(path.parent.name)
-    return once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=2))
 
 
 def verdict_of_case(judge: Judge, name: str, title: str) -> Verdict:
@@ -132,7 +126,7 @@ def stall_the_wire(monkeypatch, seconds: float, at) -> list[float]:
 @pytest.mark.xdist_group("04.2")
 def test_a_timeout_that_expires_during_a_stall_before_the_request_does_not_fail_a_right_client(monkeypatch, judge):
     stalls = stall_the_wire(monkeypatch, 2 * workers.SHORT_TIMEOUT_S, at=lambda event: event.name == "SUB")
-    verdict = verdict_on(judge, TESTS / "right_answers" / "04.2" / "deadline_covers_the_subscription.py")
+    verdict = verdict_on(TESTS / "right_answers" / "04.2" / "deadline_covers_the_subscription.py", judge)
     assert not stalls
     assert verdict, VerdictCard(verdict).text()
 
@@ -142,6 +136,6 @@ def test_a_timeout_that_expires_during_a_stall_before_the_request_does_not_fail_
 def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(monkeypatch, judge):
     stalls = stall_the_wire(monkeypatch, 2, at=lambda event: event.kind == "ack")  # nats-py waits for one second.
     path = next(path for path in judging.answer_files("04.3") if "ack_sync()" in path.read_text("utf-8"))
-    verdict = verdict_on(judge, path)
+    verdict = verdict_on(path, judge)
     assert not stalls
-    assert verdict, VerdictCard(verdict).text()
+    assert judging.misconception(path) is None and verdict, VerdictCard(verdict).text()
