@@ -1,4 +1,4 @@
-"""A process that stalls for longer than a timeout or a session never makes a right answer fail."""
+"""A stalled process or a late message never makes a right answer fail, or changes a wrong one's diagnosis."""
 
 from __future__ import annotations
 
@@ -8,11 +8,13 @@ import os
 import signal
 import threading
 import time
+from concurrent.futures import Future
 
 import pytest
 from kazoo.exceptions import NoNodeError
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.nats.commands import NatsDrivers
 from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
 from labsupport.lessons.l03_thrift.checks import caller
@@ -129,6 +131,35 @@ def test_a_timeout_that_expires_during_a_stall_before_the_request_does_not_fail_
     verdict = verdict_on(TESTS / "right_answers" / "04.2" / "deadline_covers_the_subscription.py", judge)
     assert not stalls
     assert verdict, VerdictCard(verdict).text()
+
+
+@pytest.mark.xdist_group("04.2")
+@pytest.mark.parametrize(
+    ("name", "timeout_s", "summary"),
+    [
+        ("ignores_the_timeout", workers.LONG_TIMEOUT_S, "gave up as early"),
+        ("ignores_the_timeout-at_most_ten_seconds", workers.HOUR_S, "did not wait for the reply"),
+    ],
+)
+def test_a_call_that_gave_up_is_diagnosed_although_its_result_arrives_late(
+    monkeypatch, judge, name, timeout_s, summary
+):
+    order, delayed = NatsDrivers.order, []
+
+    def order_with_a_late_result(drivers, actor, do, *arguments):
+        future = order(drivers, actor, do, *arguments)
+        if do != "ask" or arguments[-1] != timeout_s:
+            return future
+        delayed.append(late := Future())
+        future.add_done_callback(
+            lambda _: future.exception() or threading.Timer(0.5, late.set_result, [future.result()]).start()
+        )
+        return late
+
+    monkeypatch.setattr(NatsDrivers, "order", order_with_a_late_result)
+    verdict = verdict_on(TESTS / "wrong_answers" / "04.2" / f"{name}.py", judge, full=timeout_s == workers.HOUR_S)
+    assert delayed
+    assert verdict.misconception == "ignores_the_timeout" and summary in verdict.summary, VerdictCard(verdict).text()
 
 
 @pytest.mark.long

@@ -52,12 +52,12 @@ class NatsStage(Stage):
         ask = functools.partial(self._drivers.order, actor, do, *arguments)
         return shown_call(self.wire, self._names[actor], format_call(do, arguments), ask)
 
-    def command(self, actor: Child, do: str = "turn") -> None:
-        """Run the command `do` in the child process `actor`, and wait for it to finish.
+    def command(self, actor: Child, do: str = "turn", *arguments: Any) -> Any:
+        """Run the command `do` in the child process `actor`, and return its result.
 
         The command must be quick. If it times out, the learner's answer fails for blocking the event loop.
         """
-        self._drivers.command(actor, do)
+        return self._drivers.command(actor, do, *arguments)
 
     def skip(self, actor: Child, seconds: float, *, despite_requests: bool = False) -> None:
         """Simulate a long wait by moving the clocks of the process `actor` forward. See `driver.skip`."""

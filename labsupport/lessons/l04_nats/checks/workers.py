@@ -54,13 +54,20 @@ async def run_both(given: Any, tell: Tell, check: Peer, url: str) -> None:
             raise ComputeFailed
         return sum(numbers)
 
-    async def ask(*arguments: Any) -> Any:
-        return await given.ask(nc, *arguments)
+    returned: list[list[int]] = []
+
+    async def ask(subject: str, numbers: list[int], timeout_s: float) -> Any:
+        outcome = await given.ask(nc, subject, [*numbers], timeout_s)
+        returned.append(numbers)
+        return outcome
+
+    def has_returned(numbers: list[int]) -> bool:
+        return numbers in returned
 
     async def serve(subject: str) -> str:
         return type(await given.serve(nc, subject, compute)).__name__
 
-    async with obeying(tell, check, url, [given.ask], ask=ask, serve=serve) as nc:
+    async with obeying(tell, check, url, [given.ask], ask=ask, has_returned=has_returned, serve=serve) as nc:
         await asyncio.Event().wait()
 
 
@@ -120,7 +127,7 @@ class Jobs(NatsStage):
             at=self._requests_of(short_call)[-1],
         )
         self.must(
-            not self.long_call.outcome.done(),
+            not self._has_ended(self.long_call),
             misconception="ignores_the_timeout",
             sentence=(
                 f"ask() with a timeout of {LONG_TIMEOUT_S:g} s gave up as early as ask() with a timeout of "
@@ -165,7 +172,7 @@ class Jobs(NatsStage):
             self.until(lambda: self._requests_of(later), what="ask() to send its request", requirement=4)
             self._reply(self.timed_out_call, {"sum": -1})
         for call, total in ((later, 0), (self.long_call, self.run.random.randrange(1, 1000))):
-            gave_up = call.outcome.done()  # The call ended before any reply was sent.
+            gave_up = self._has_ended(call)  # The call ended before any reply was sent.
             self._reply(call, {"sum": total})
             self._must_return_outcome(call, "done", total, unknown="ignores_the_timeout" if gave_up else "")
         for error in (f"machine {self.run.random.randrange(100)} is out of paper", ""):
@@ -187,9 +194,10 @@ class Jobs(NatsStage):
         self.command(self.worker, "flush")  # A flush that ask() has begun must not time out.
         self.skip(self.worker, int(HOUR_S - LONG_TIMEOUT_S), despite_requests=True)
         self.command(self.worker, "flush")
+        gave_up = self._has_ended(call)
         self.must(
-            not call.outcome.done() and len(self._requests_of(call)) == 1,
-            misconception={"ignores_the_timeout": call.outcome.done(), "asks_again": True},
+            not gave_up and len(self._requests_of(call)) == 1,
+            misconception={"ignores_the_timeout": gave_up, "asks_again": True},
             sentence=f"ask() did not wait for the reply to its one request until its timeout of {HOUR_S} s",
             at=call.outcome.reply,
         )
@@ -314,6 +322,12 @@ class Jobs(NatsStage):
             self.wire.show(f"check: no worker has subscribed to {subject}")
         subject = subject or self.ask_subject
         return PendingAsk(subject, numbers, self.order(self.worker, "ask", subject, numbers, timeout_s))
+
+    def _has_ended(self, call: PendingAsk) -> bool:
+        """Return whether this call has ended. Each result travels in its own thread, so it may still be on its way."""
+        if self.command(self.worker, "has_returned", call.numbers):
+            self.until(call.outcome.done, what="ask() to return")
+        return call.outcome.done()
 
     def _random_numbers(self) -> list[int]:
         return [self.run.random.randrange(1, 10**6) for _ in range(3)]
