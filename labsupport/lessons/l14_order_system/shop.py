@@ -175,7 +175,7 @@ class Shop(Stage):
 
     def request_payment(self, customer_retries: bool = True) -> Future:
         """Send a payment request for the current order. With `customer_retries`, retry until it succeeds."""
-        self.until(lambda: self.processes[API].heard("open"), "the API service to start")
+        self.port = self.until(lambda: self.processes[API].heard("open"), "the API service to start")[-1]["port"]
         self.customers[self.order] = beside(self._pay, self.order, customer_retries)
         return self.customers[self.order]
 
