@@ -14,6 +14,7 @@ import pytest
 from kazoo.exceptions import NoNodeError
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.child import Child
 from labsupport.checks.nats.commands import NatsDrivers
 from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
@@ -160,6 +161,38 @@ def test_a_call_that_gave_up_is_diagnosed_although_its_result_arrives_late(
     verdict = verdict_on(TESTS / "wrong_answers" / "04.2" / f"{name}.py", judge, full=timeout_s == workers.HOUR_S)
     assert delayed
     assert verdict.misconception == "ignores_the_timeout" and summary in verdict.summary, VerdictCard(verdict).text()
+
+
+@pytest.mark.xdist_group("04.2")
+def test_a_repeated_request_is_counted_although_the_result_overtakes_it(monkeypatch, judge):
+    requests = set()
+
+    def is_repeated(event):
+        is_known = event.kind == "publish" and tuple(event.bodies) in requests
+        requests.add(tuple(event.bodies))
+        return is_known
+
+    stalls = stall_the_wire(monkeypatch, workers.SHORT_TIMEOUT_S, at=is_repeated)
+    verdict = verdict_on(TESTS / "wrong_answers" / "04.2" / "asks_again.py", judge)
+    assert not stalls
+    assert verdict.misconception == "asks_again", VerdictCard(verdict).text()
+
+
+@pytest.mark.xdist_group("04.1")
+def test_concurrent_calls_are_counted_although_their_reports_arrive_late(monkeypatch, judge):
+    handle_report, has_delayed = Child._handle_report, []
+
+    def handle_slowly(child, line):
+        if b'"begun"' in line and len(child.heard("begun")) in range(4, 7):  # The burst begins with the fourth call.
+            has_delayed.append(True)
+            time.sleep(0.3)
+        handle_report(child, line)
+
+    monkeypatch.setattr(Child, "_handle_report", handle_slowly)
+    verdict = verdict_on(TESTS / "wrong_answers" / "04.1" / "handles_in_background.py", judge)
+    assert has_delayed
+    assert verdict.misconception == "handles_in_background", VerdictCard(verdict).text()
+    assert "at the same time" in verdict.summary
 
 
 @pytest.mark.long

@@ -100,8 +100,8 @@ async def obeying(
         url: The server's URL.
         clock_users: The learner's functions, whose `Clock` the command "skip" advances.
         commands: Plain or ``async`` functions that the check can call by name. Four more commands always exist:
-            "turn" only lets the event loop run, "flush" calls `round_trip`, and "skip" and "may_wake" call the
-            functions with these names.
+            "turn" lets the event loop run and reports that, "flush" calls `round_trip`, and "skip" and "may_wake" call
+            the functions with these names.
     """
 
     async def report_error(error: Exception) -> None:
@@ -136,7 +136,7 @@ async def obeying(
     loop = asyncio.get_running_loop()
     loop.set_task_factory(watched_task)
     connection = await nats.connect(url, connect_timeout=PATIENCE_S, error_cb=report_error)
-    commands |= {"turn": lambda: None, "flush": functools.partial(round_trip, connection)}
+    commands |= {"turn": lambda: tell("turned"), "flush": functools.partial(round_trip, connection)}
     clock = Clock(*clock_users, JetStreamContext, sleep=time.sleep)  # `fetch` reads the monotonic clock itself.
     commands["skip"] = functools.partial(skip, connection, clock)
     commands["may_wake"] = functools.partial(may_wake, clock_users)

@@ -117,6 +117,7 @@ class Jobs(NatsStage):
             got="still waiting",
         )
         self._must_return_outcome(short_call, "unknown", failed="timeout_means_failed", nobody="timeout_means_failed")
+        self.command(self.worker, "flush")  # The result may have overtaken a repeated request.
         count = len(self.until(lambda: self._requests_of(short_call), what='a request {"numbers": […]} on the subject'))
         self.must(
             count == 1,
@@ -153,6 +154,7 @@ class Jobs(NatsStage):
         """Use a long timeout, so that the server's "no responders" reply is certain to arrive in time."""
         call = self._ask(LONG_TIMEOUT_S, self.unserved_subject)
         self._must_return_outcome(call, "nobody", unknown="nobody_taken_for_unknown")
+        self.command(self.worker, "flush")
         count = len(self._requests_of(call))
         self.must(
             count <= 1,
