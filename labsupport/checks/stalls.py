@@ -31,6 +31,11 @@ def send_heartbeats(tell: Tell, session_timeout_s: float) -> None:
     threading.Thread(target=report, name="heartbeats", daemon=True).start()
 
 
+def is_heard_until(child: Child, moment: float) -> bool:
+    """Return whether the check has read all that `child`, which sends heartbeats, reported before `moment`."""
+    return child.has_ended or any(heartbeat["at"] > moment for heartbeat in child.heard(HEARTBEAT))
+
+
 @contextlib.contextmanager
 def excusing_stalls(stage: Stage, session_timeout_s: float, ping: Callable[[], object]) -> Iterator[None]:
     """End the check as *unknown* if it fails after a child, the check or the server has stalled.

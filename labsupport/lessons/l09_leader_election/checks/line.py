@@ -21,7 +21,7 @@ from labsupport.checks.child import Child, Tell
 from labsupport.checks.record.calls import call_in, shown_as
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage, starts_lane
-from labsupport.checks.stalls import excusing_stalls, send_heartbeats
+from labsupport.checks.stalls import excusing_stalls, is_heard_until, send_heartbeats
 from labsupport.checks.wiretap import WireEvent
 from labsupport.checks.wiretap.zookeeper import NO_NODE
 from labsupport.services import Proxy, ZooKeeper
@@ -479,6 +479,7 @@ class ElectionQueueCheck(Stage):
         others = [name for name in self.candidates if name != candidate]
         self.within(SESSION_TIMEOUT_S, lambda: all(map(self.has_reacted, others)))
         before = {name: self.work_calls(name) for name in self.candidates}
+        has_worked_by = time.monotonic() + 2 * WORK_S
         target_calls = sum(before.values()) + OBSERVED_CALLS
         self.until(
             lambda: sum(map(self.work_calls, self.candidates)) >= target_calls,
@@ -486,6 +487,8 @@ class ElectionQueueCheck(Stage):
             requirement=2,
             by=self.candidates[candidate],
         )
+        children = self.candidates.values()
+        self.within(SESSION_TIMEOUT_S, lambda: all(is_heard_until(child, has_worked_by) for child in children))
         working = [name for name, child in self.candidates.items() if self.work_calls(name) and not child.returned]
         alphabetically_first = min(self.znodes(), default="?")
         owners = {
