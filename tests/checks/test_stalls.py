@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
+import random
 import signal
 import threading
 import time
@@ -14,7 +15,7 @@ import pytest
 from kazoo.exceptions import NoNodeError
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child
+from labsupport.checks.child import process
 from labsupport.checks.nats.commands import NatsDrivers
 from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
@@ -178,23 +179,6 @@ def test_a_repeated_request_is_counted_although_the_result_overtakes_it(monkeypa
     assert verdict.misconception == "asks_again", VerdictCard(verdict).text()
 
 
-@pytest.mark.xdist_group("04.1")
-def test_concurrent_calls_are_counted_although_their_reports_arrive_late(monkeypatch, judge):
-    handle_report, has_delayed = Child._handle_report, []
-
-    def handle_slowly(child, line):
-        if b'"begun"' in line and len(child.heard("begun")) in range(4, 7):  # The burst begins with the fourth call.
-            has_delayed.append(True)
-            time.sleep(0.3)
-        handle_report(child, line)
-
-    monkeypatch.setattr(Child, "_handle_report", handle_slowly)
-    verdict = verdict_on(TESTS / "wrong_answers" / "04.1" / "handles_in_background.py", judge)
-    assert has_delayed
-    assert verdict.misconception == "handles_in_background", VerdictCard(verdict).text()
-    assert "at the same time" in verdict.summary
-
-
 @pytest.mark.long
 @pytest.mark.xdist_group("04.3")
 def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(monkeypatch, judge):
@@ -203,3 +187,41 @@ def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(
     verdict = verdict_on(path, judge)
     assert not stalls
     assert judging.misconception(path) is None and verdict, VerdictCard(verdict).text()
+
+
+@pytest.mark.parametrize(
+    ("name", "full"),
+    [
+        pytest.param(
+            name,
+            full,
+            id=name,
+            marks=[pytest.mark.xdist_group(name[:4]), pytest.mark.long if full else pytest.mark.second],
+        )
+        for name, full in {
+            "04.1/handles_in_background": False,
+            "04.1/silence_ends_it-after_a_minute": True,
+            "04.1/unnamed-ready_after_a_timeout": True,
+            "04.3/work_longer_than_ack_wait": False,
+            "04.3/work_longer_than_ack_wait-prefetched": True,
+            "09.3/unnamed-gap_taken_for_its_turn": True,
+            "09.3/takes_waking_for_its_turn-woken_means_first": True,
+            "14.1/marked_before_confirmed-takes_it_out_first": True,
+        }.items()
+    ],
+)
+def test_a_mistake_is_diagnosed_although_the_reports_of_its_process_arrive_late(monkeypatch, judge, name, full):
+    delays, chance = [], random.Random(1)
+
+    class LateLines(process.Lines):
+        def read(self):
+            lines = super().read()
+            delays.append(chance.uniform(0.1, 0.5))
+            time.sleep(delays[-1])
+            return lines
+
+    monkeypatch.setattr(process, "Lines", LateLines)
+    path = TESTS / "wrong_answers" / f"{name}.py"
+    verdict = verdict_on(path, judge, full=full)
+    assert delays
+    assert judging.is_right(verdict, judging.misconception(path)), VerdictCard(verdict).text()

@@ -70,14 +70,15 @@ class NatsDrivers:
         """Run the command `do` in the child process `actor`, and return its result.
 
         The command must be quick. If it times out, the learner's answer fails for blocking the event loop.
-        After "turn", the check has read all earlier reports of `actor`, which travel apart from the result.
+        Afterward, the check has read all earlier reports of `actor`, which travel apart from the result.
         """
         if do in COMMAND_NOTES:
             self._stage.wire.show(COMMAND_NOTES[do].format(self._stage._names[actor]))
         self.is_flushing |= do == "flush"
-        turns = len(actor.heard("turned")) + (do == "turn")
+        report = f"obeyed {do}"
+        earlier = len(actor.heard(report))
         future = self.order(actor, do, *arguments)
-        if not self._stage.happens(lambda: is_obeyed(future) and len(actor.heard("turned")) >= turns, by=actor):
+        if not self._stage.happens(lambda: is_obeyed(future) and len(actor.heard(report)) > earlier, by=actor):
             stack = actor.where()
             self._stage.must(
                 False,

@@ -100,8 +100,8 @@ async def obeying(
         url: The server's URL.
         clock_users: The learner's functions, whose `Clock` the command "skip" advances.
         commands: Plain or ``async`` functions that the check can call by name. Four more commands always exist:
-            "turn" lets the event loop run and reports that, "flush" calls `round_trip`, and "skip" and "may_wake" call
-            the functions with these names.
+            "turn" only lets the event loop run, "flush" calls `round_trip`, and "skip" and "may_wake" call the
+            functions with these names.
     """
 
     async def report_error(error: Exception) -> None:
@@ -112,11 +112,13 @@ async def obeying(
         if not learner_frames(error):  # The record of the test case has all other exceptions.
             tell("complained", error=repr(error))
 
-    def in_event_loop(command: Callable[..., Any]) -> Callable[..., Any]:
+    def in_event_loop(name: str, command: Callable[..., Any]) -> Callable[..., Any]:
         async def execute(*arguments: Any) -> Any:
             try:
                 value = command(*arguments)
-                return await value if inspect.isawaitable(value) else value
+                value = await value if inspect.isawaitable(value) else value
+                tell(f"obeyed {name}")
+                return value
             except Exception as error:
                 tell.failed(error)
                 raise
@@ -136,9 +138,9 @@ async def obeying(
     loop = asyncio.get_running_loop()
     loop.set_task_factory(watched_task)
     connection = await nats.connect(url, connect_timeout=PATIENCE_S, error_cb=report_error)
-    commands |= {"turn": lambda: tell("turned"), "flush": functools.partial(round_trip, connection)}
+    commands |= {"turn": lambda: None, "flush": functools.partial(round_trip, connection)}
     clock = Clock(*clock_users, JetStreamContext, sleep=time.sleep)  # `fetch` reads the monotonic clock itself.
     commands["skip"] = functools.partial(skip, connection, clock)
     commands["may_wake"] = functools.partial(may_wake, clock_users)
-    check.offer({name: in_event_loop(command) for name, command in commands.items()})
+    check.offer({name: in_event_loop(name, command) for name, command in commands.items()})
     yield connection

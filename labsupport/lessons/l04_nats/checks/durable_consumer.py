@@ -6,13 +6,14 @@ Delivery and acknowledgements are described at https://docs.nats.io/nats-concept
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import itertools
 import json
 from collections.abc import Sequence
 from typing import Any
 
-from labsupport.checks.child import Child, Tell
+from labsupport.checks.child import Child, ChildEnded, Tell
 from labsupport.checks.child.peer import Peer
 from labsupport.checks.consumer import Job, Store
 from labsupport.checks.nats import StreamConsumer, Streams, obeying
@@ -211,6 +212,7 @@ class Billing(StreamConsumer):
         extended = self.job_outlasts_ack_wait(
             job, ACK_WAIT_S, acknowledged_early="ack_before_work", never_acknowledged="never_acks"
         )
+        self._hear_all_pricings()
         if extended and self.delivered(job) > 1 and pricings() > 1:
             self.run.unknown(TOO_LATE)
         what = f"price() took longer than the ack wait, and {job} was priced {pricings()} times"
@@ -231,11 +233,17 @@ class Billing(StreamConsumer):
         if self.run.full:
             self._must_price_backlog_once()
 
+    def _hear_all_pricings(self) -> None:
+        """Wait for the reports of the calls to `price` so far, which an acknowledgement can overtake."""
+        with contextlib.suppress(ChildEnded):
+            self.drivers.command(self.worker)
+
     def _must_price_backlog_once(self) -> None:
         """Require that the orders which a consumer has prefetched are not priced again after a slow one."""
         backlog = self.more(3)
         earlier = len(self.wire.events)
         extended = self.jobs_wait_behind_slow_job(backlog)
+        self._hear_all_pricings()
         events = self.wire.events[earlier:]
         priced = [event["id"] for event in self.worker.heard("pricing")]
         # A consumer that bills orders concurrently may price one again because its write has met a conflict.
