@@ -498,7 +498,10 @@ class ElectionQueueCheck(Stage):
             # The case's own diagnosis is in doubt if the rightful leader has hardly worked.
             may_follow_wrong_order = self.work_calls(candidate) < before[candidate] + 2
         else:
-            may_follow_wrong_order = len(working) < len(self.znodes())
+            # The rightful leader may have worked until the other znode appeared, and then begun to watch it.
+            requests = (event for event in self.events if event.who == candidate and event.kind == "command")
+            has_yielded = any(event.concerns([alphabetically_first]) for event in requests)
+            may_follow_wrong_order = has_yielded or len(working) < len(self.znodes())
         if may_follow_wrong_order and (owners & set(working)) - {candidate}:
             # The owner of the alphabetically first znode is working, instead of the lowest sequence number's owner.
             misconception = "compares_whole_names"
