@@ -142,6 +142,16 @@ class CallerStage(RpcStage):
             at=self.last_sent(about="find("),
         )
 
+    def must_send_request(self, server: ThriftServer, call: ShownCall) -> None:
+        """Wait for the first request, unless the call raises. After a timeout, the request may still be in flight."""
+
+        def has_raised() -> object:
+            return call.done() and call.exception() and "timeout" not in str(call.exception())
+
+        self.until(lambda: server.detected_pairs or has_raised(), what="your Caller to send a request")
+        if not server.detected_pairs:
+            self.value_of(call, "call")
+
     @starts_lane()
     @situation("sequential calls with each protocol and transport, starting with a slow reply", requirement=3)
     def sequential_calls(self) -> None:
@@ -151,7 +161,7 @@ class CallerStage(RpcStage):
             with self.new_server(pair) as server:
                 caller = self.new_caller(server, pair)
                 first = self.begin_call("call", caller, "find", "book")
-                self.until(lambda: server.detected_pairs, what="your Caller to send a request")
+                self.must_send_request(server, first)
                 must_use_pair(self, server.detected_pairs[-1], pair, who="your Caller")
                 self.within(SLOW_REPLY_S, first.done)
                 self.let_go(held)
