@@ -76,7 +76,9 @@ def run_audits(given: Any, tell: Tell, runs: list[Any]) -> list[dict[str, list[s
         audit = given.audit([(key, message, confirmed) for key, message, confirmed in sent], list(received))
         try:
             audits.append({name: sorted(map(str, set(audit[name]))) for name in REQUIREMENT_OF})
-        except (KeyError, TypeError):
+        except KeyError as missing:  # Naming the key lets a verdict point to a misspelled one.
+            audits.append(f"{reprlib.repr(audit)} (KeyError: {missing})")
+        except TypeError:
             audits.append(reprlib.repr(audit))
     return audits
 
