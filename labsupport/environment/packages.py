@@ -24,6 +24,7 @@ import shlex
 import shutil
 import sys
 import sysconfig
+import threading
 import urllib.parse
 import venv
 from collections.abc import Iterator, Sequence
@@ -71,6 +72,9 @@ EXTRA_OF_MODULE = {
     "pyspark": "spark",
     "thrift": "thrift",
 }
+# The lanes of a check call `has` at the same time. It parses requirements with `ast`, which can raise SystemError in
+# two threads of Python 3.11: https://github.com/python/cpython/issues/106905
+_PARSING = threading.RLock()
 
 
 def enter(argv: Sequence[str]) -> None:
@@ -149,6 +153,11 @@ def add(*names: str) -> None:
 
 def has(*names: str) -> bool:
     """Return whether the running Python has the packages of some extras."""
+    with _PARSING:
+        return _has(names)
+
+
+def _has(names: tuple[str, ...]) -> bool:
     user_packages.activate()  # Another process may have created the directory since this one started.
     table = extras() if names else {}
     if unknown := sorted(set(names) - set(table)):
