@@ -45,10 +45,12 @@ class Answer:
         in_process: Whether the children run in the check's own process instead. See `in_process.InProcessAnswer`.
         raised: The exceptions that did not end a child process, such as that of a simulated node's handler.
         detail: What each child records for display. `run_check` sets it.
+        has_clock: Whether each child gets a clock that the check controls, and a stall monitor. `Stage` sets it.
     """
 
     in_process = False
     detail = Detail.NOTHING
+    has_clock = False
 
     def __init__(
         self,
@@ -118,23 +120,24 @@ class Answer:
             number=len(self.children),
             files=self.files,
         )
-        if self.detail:
-            child = self._start_recorded(request, fds)
-        else:
-            child = Child(self.launch, request.encode() + self.data, fds, self.interrupted)
-        self.children.append(child)
-        return child
-
-    def _start_recorded(self, request: StartRequest, fds: Sequence[int]) -> Child:
-        ours, theirs = os.pipe()
+        ours: dict[str, int] = {}
+        theirs: dict[str, Any] = {}
         try:
-            request = dataclasses.replace(request, detail=self.detail, record_fd=theirs)
-            return Child(self.launch, request.encode() + self.data, [*fds, theirs], self.interrupted, record=ours)
+            if self.detail:
+                ours["record"], theirs["record_fd"] = os.pipe()
+            if self.has_clock:
+                theirs["clock_fd"], ours["clock"] = os.pipe()
+            stdin = dataclasses.replace(request, detail=self.detail, **theirs).encode() + self.data
+            child = Child(self.launch, stdin, [*fds, *theirs.values()], self.interrupted, **ours)
         except BaseException:
-            os.close(ours)
+            for fd in ours.values():
+                os.close(fd)
             raise
         finally:
-            os.close(theirs)
+            for fd in theirs.values():
+                os.close(fd)
+        self.children.append(child)
+        return child
 
     def bare(self) -> Answer:
         """Return an `Answer` without the learner's code, for running the course's own code in child processes.

@@ -1,7 +1,7 @@
 """Generate the counts, names and orders of a test case on real servers, and tell them in a failing verdict.
 
 An answer can pass a fixed example by accident, for example because the example has one account or twenty IDs. A case
-therefore takes such values from `Stage.inputs`, which derives them from the seed and enlarges them for grading.
+therefore takes such values from `Stage.inputs`, which derives them from the seed.
 """
 
 from __future__ import annotations
@@ -14,8 +14,6 @@ from labsupport.node.text import cut
 
 T = TypeVar("T")
 
-# At grading strength, "many" exceeds the sizes that are usual for a table of recent items, such as 100, 1,000 or 1,024.
-MANY = range(1_030, 1_100)
 MAX_TOLD_CHARACTERS = 120
 
 
@@ -36,12 +34,12 @@ class Inputs:
         self._run.scene.inputs.pop(name, None)
 
     def many(self, name: str, quick: int) -> int:
-        """Return the number that stands for "many" or "much later": `quick` in a notebook, and one of `MANY` else."""
-        return self.tell(name, self._run.random.choice(MANY) if self._run.full else quick)
+        """Return `quick`, the number that the statement gives for "many". This is the same as `tell`."""
+        return self.tell(name, quick)
 
     def several(self, name: str, candidates: Sequence[T], quick: int = 2) -> list[T]:
-        """Return distinct `candidates` in random order: `quick` of them in a notebook, and at least two for grading."""
-        count = max(quick, min(self._run.random.randint(2, 3), len(candidates))) if self._run.full else quick
+        """Return distinct `candidates` in random order: two or three of them, but at least `quick`."""
+        count = max(quick, min(self._run.random.randint(2, 3), len(candidates)))
         return self.tell(name, self._run.random.sample(candidates, count))
 
     def interleaved(self, name: str, *sequences: Iterable[T]) -> list[T]:

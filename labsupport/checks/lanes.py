@@ -3,6 +3,8 @@
 Cases against real servers spend most of their time waiting for a lease, a session or a timeout. A *lane* is a group of
 consecutive cases with its own thread, servers and learner processes, so that its waits overlap with those of the other
 lanes. The verdict comes from the first case in order that does not pass, no matter which lane finishes first.
+
+Without spare memory, and in grading, each lane starts when the previous one has ended. Its cases get the same inputs.
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ def can_use_lanes(run: Run) -> bool:
     return run.interactive and has_spare_memory()
 
 
-def play_concurrently(answer: Answer, run: Run, plans: Sequence[tuple[Sequence[str], Play]]) -> None:
+def play_lanes(answer: Answer, run: Run, plans: Sequence[tuple[Sequence[str], Play]]) -> None:
     """Run each group of test cases in its own thread. If several cases fail, raise the first-listed one's exception.
 
     Args:
@@ -50,16 +52,19 @@ def play_concurrently(answer: Answer, run: Run, plans: Sequence[tuple[Sequence[s
         with launch_lock:  # Start one process at a time, because `answer.launch` may not be thread-safe.
             return answer.launch(*arguments)
 
-    lanes = [_Lane(answer, run, launch, play) for _, play in plans]
+    is_concurrent = can_use_lanes(run)
+    lanes = [_Lane(answer, run, launch if is_concurrent else answer.launch, play) for _, play in plans]
     lane_of = {title: lane for lane, (titles, _) in zip(lanes, plans, strict=True) for title in titles}
     current = lanes[0]
     try:
-        for lane in lanes:
+        for lane in lanes if is_concurrent else lanes[:1]:
             lane.start()
         # Wait until the first group has listed its test cases, which it does only after its servers have started.
         current.wait_for(lambda: current.own_run.situations)
         for title in run.each(lane_of):
             current = lane_of[title]
+            if current.ident is None:
+                current.start()
             current.wait_for_case(title)
     finally:
         for lane in lanes:

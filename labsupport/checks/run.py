@@ -173,7 +173,7 @@ class Run:
     ) -> None:
         self.exercise = exercise
         self.seed = seed
-        self.full = full
+        self.full = True
         self.lend = lend
         self.interactive = interactive
         self.only = only
@@ -538,7 +538,7 @@ def _verdict(exercise: Exercise, answer: Answer, run: Run, decided: Decided) -> 
         decided.fields["requirement"] = _broken_requirement(run, decided.fields)
     if answer.detail and (decided.outcome is Outcome.FAIL or (run.once and decided.outcome is Outcome.PASS)):
         decided.fields |= _recorded(answer, run, decided.fields)
-    call = f"{exercise.call[:-1]}, seed={run.seed}{', full=True' * run.full})"
+    call = f"{exercise.call[:-1]}, seed={run.seed})"
     return Verdict(
         exercise=exercise.id,
         outcome=decided.outcome,

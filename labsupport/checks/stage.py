@@ -66,8 +66,11 @@ inspects those brokers. Follow these rules in every case:
 - Name a misconception only if the evidence allows no other explanation, and otherwise pass "". If two mistakes look
   alike, put a case first that only one of them fails, or give `must` each ID with the condition that proves it.
 - A tick must mean that the case happened. If a design can avoid the case's situation, report it with `reached`.
-- Take counts and orders from `inputs`, and crash points from `each_message`, so that grading tries more of them.
-- To test "much later", let the driver advance the answer's `Clock` instead of waiting.
+- Take counts and orders from `inputs`, and crash points from `each_message`.
+- Demand only what the statement says. It must give the number behind "many" or "much later".
+- To test "much later", call `Child.advance` instead of waiting.
+- Call `Child.sync` before you conclude that something has not happened.
+- If a stall can expire a session or a lease, use `excusing_stalls`.
 - Wait for a condition with `until` or `happens`, never for a fixed time.
 - Decide a race by holding a message, not by sleeping.
 - Release a held message promptly. Clients time out after 5 s (Redis, JetStream) or 10 s (NATS).
@@ -81,6 +84,7 @@ import contextlib
 import functools
 import itertools
 import socket
+import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, ClassVar, NoReturn, TypeVar
@@ -90,10 +94,9 @@ from labsupport.checks.child import Child, ChildEnded
 from labsupport.checks.child.failures import Interrupted
 from labsupport.checks.child.peer import Peer, run_with_peer
 from labsupport.checks.inputs import Inputs
-from labsupport.checks.lanes import can_use_lanes, play_concurrently
+from labsupport.checks.lanes import play_lanes
 from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, proved
 from labsupport.checks.wiretap import Kind, Stop, WireEvent, Wiretap
-from labsupport.processes import platforms
 
 T = TypeVar("T")
 Self = TypeVar("Self", bound="Stage")
@@ -106,8 +109,7 @@ SILENCE_S = 4.0
 PATIENCE_S = 20.0
 SERVERS_S = 60.0  # This is the timeout for requests from the check to a server, which normally take milliseconds.
 LOOK_S = 0.005  # This is the shortest interval between two polls of a condition.
-# If two polls are further apart than this, the check's own process was probably waiting for a CPU.
-MAX_POLL_GAP_S = 0.5
+PINGS_PER_STALL = 6  # `Stage.excusing_stalls` sends this many requests to the server in the time of one stall.
 # When a wait times out, it is extended once by this many seconds, in case a server has only just responded.
 GRACE_PERIOD_S = 0.5
 # If a server takes at least this long to respond, a timeout is blamed on the server and not on the learner's code.
@@ -121,8 +123,8 @@ def starts_lane(setup: Step = lambda stage: None) -> Callable[[Step], Step]:
 
     Such a group is called a *lane*.
 
-    An interactive check runs each lane on a new `Stage` object with its own servers. Grading runs all cases in order on
-    one `Stage` object, because other submissions already keep the processors busy.
+    Each lane runs on a new `Stage` object with its own servers. Grading runs the lanes one after another, because other
+    submissions already keep the processors busy.
 
     Args:
         setup: The method that prepares the new `Stage` object after `begin`. It must recreate the state that the
@@ -173,9 +175,10 @@ class Stage:
     def check(cls, answer: Answer, run: Run) -> str:
         """Run all test cases on the learner's code, and return the summary for a passing verdict."""
         lanes = cls._lanes(run)
-        if len(lanes) > 1 and can_use_lanes(run):
+        answer.has_clock = cls.needs_servers
+        if len(lanes) > 1:
             plans = [(titles, functools.partial(cls._play, titles, setup)) for titles, setup in lanes]
-            play_concurrently(answer, run, plans)
+            play_lanes(answer, run, plans)
         else:
             cls._play([title for titles, _ in lanes for title in titles], None, answer, run)
         return cls.passed
@@ -243,6 +246,8 @@ class Stage:
         """
         child = self.answer.start(driver, **args)
         self._names[child] = child.name = who
+        if self.needs_servers:
+            child._sources.append(self.wire._mark)
         return child
 
     def launch_peer(
@@ -259,6 +264,7 @@ class Stage:
             fd = theirs.fileno()
             child = self.launch(who, run_with_peer, path=path, fds=[fd], target=target, fd=fd, args=args)
         peer = Peer(ours)
+        child._sources.append(peer.inflow.mark)
         self._open.callback(peer.close)
         return child, peer
 
@@ -368,7 +374,14 @@ class Stage:
 
     # ---------------------------------------------------------------- waiting
 
-    def happens(self, condition: Callable[[], T], silence_s: float = 0.0, by: Child | None = None) -> T | None:
+    def happens(
+        self,
+        condition: Callable[[], T],
+        silence_s: float = 0.0,
+        by: Child | None = None,
+        *,
+        progress: Callable[[], object] = lambda: None,
+    ) -> T | None:
         """Return the first truthy result of `condition`, or None on timeout.
 
         The wait times out if the wiretap sees no traffic except heartbeats for `silence_s`, or after `PATIENCE_S` in
@@ -379,12 +392,14 @@ class Stage:
             condition: The function to poll.
             silence_s: Overrides `self.silence_s` for this wait.
             by: The process that is expected to act. The default is `self.worker`.
+            progress: Returns how much of a finite job is done. Both timeouts start again whenever that changes.
 
         Raises:
             ChildEnded: The process exited or raised an exception first.
         """
         actor = by or self.worker
         timer = self._progress_timer(actor, silence_s)
+        done = progress()
         for _ in self.run.polls(LOOK_S):
             # Check whether the process has exited before evaluating `condition`. In the opposite order, a process that
             # meets the condition and exits between the two tests would be reported as failing.
@@ -392,12 +407,17 @@ class Stage:
             failed = actor.failure is not None
             if exited:
                 actor.wait(DRAIN_TIMEOUT_S)
+            if exited or failed:
+                actor.sync()
             if result := condition():
                 return result
             if exited or failed:
                 self._raise_child_ended(actor, timer)
             self._reject_if_flooding()
 
+            if (done_now := progress()) != done:
+                done = done_now
+                timer = self._progress_timer(actor, silence_s)
             timer.update()
             if not timer.expired:
                 continue
@@ -405,6 +425,7 @@ class Stage:
                 timer = self._progress_timer(actor, silence_s)
             elif not timer.grant_grace_period():
                 break
+        actor.sync()
         return condition() or None
 
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None, *, requirement: Cited = "") -> T:
@@ -482,6 +503,42 @@ class Stage:
             self.run.wait_until(condition, what=what, timeout_s=SERVERS_S, every_s=LOOK_S)
         except TimeoutError as late:
             self.run.unknown(f"{late}; the machine may be too busy, so run the check again")
+
+    @contextlib.contextmanager
+    def excusing_stalls(self, limit_s: float, ping: Callable[[], object] = lambda: None) -> Iterator[None]:
+        """Turn a failure in a `with` block into *unknown* if a child, the check or the server has stalled in it.
+
+        A server cannot tell a stalled client from a crashed one. Once it has expired a session that the check meant to
+        keep, a right answer no longer does what the test cases expect. An answer's own sleep is not a stall.
+
+        Args:
+            limit_s: The longest harmless stall, such as half of a session's timeout.
+            ping: Sends a request to the server, and waits for the response.
+        """
+        responded_at = [time.monotonic()]
+        is_over = threading.Event()
+
+        def watch_server() -> None:
+            while not is_over.wait(limit_s / PINGS_PER_STALL):
+                with contextlib.suppress(Exception):  # A failed request only lengthens the gap.
+                    ping()
+                    responded_at.append(time.monotonic())
+
+        watcher = threading.Thread(target=watch_server, name="check-stalls", daemon=True)
+        watcher.start()
+        try:
+            yield
+        except Exception:
+            gaps_s = [after - before for before, after in itertools.pairwise([*responded_at, time.monotonic()])]
+            stall_s = max([*gaps_s, *(child.longest_stall_s(since=responded_at[0]) for child in self._names)])
+            if stall_s > limit_s and not (self.answer.not_started or self.answer.interrupted.is_set()):
+                self.run.unknown(
+                    f"a process stalled for {stall_s:.1f} s; the machine may be too busy, so run the check again"
+                )
+            raise
+        finally:
+            is_over.set()
+            watcher.join()
 
     def round_trip(self) -> None:
         """Send a request to the servers and wait for the response, so that `happens` can detect slow servers.
@@ -668,11 +725,12 @@ class _ProgressTimer:
         self._wire = wire
         self._who = who
         self._silence_s = silence_s
-        self._cpu_wait = platforms.CpuWait(actor.pid)
+        self._actor = actor
+        self._usable_s = actor.usable_s
+        self._starved_before_s = actor._stalls.starved_s
         self._events_seen = len(wire.events)
         # Ignore events from before this process started, because an earlier process may have had the same name.
         self._has_connected = any(event.who == who and event.at > actor.began for event in wire.events)
-        self._updated_at = time.monotonic()
         self._idle_s = 0.0
         self._grace_s = GRACE_PERIOD_S
 
@@ -684,11 +742,9 @@ class _ProgressTimer:
 
     def update(self) -> None:
         """Advance the timer by the time since the last call. Reset the idle time if there was new network traffic."""
-        now = time.monotonic()
-        starved_s = self._cpu_wait.read_s()
-        usable_s = max(0.0, min(now - self._updated_at, MAX_POLL_GAP_S) - (starved_s - self.starved_s))
-        self._updated_at = now
-        self.starved_s = starved_s
+        usable_s = self._actor.usable_s - self._usable_s
+        self._usable_s += usable_s
+        self.starved_s = self._actor._stalls.starved_s - self._starved_before_s
         self.elapsed_s += usable_s
 
         new_events = self._wire.events[self._events_seen :]

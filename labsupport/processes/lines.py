@@ -18,6 +18,7 @@ class Lines:
 
     def __init__(self, fd: int, longest: int = sys.maxsize) -> None:
         self._fd, self._longest, self._unread = fd, longest, b""
+        self.read_bytes = 0
 
     def read(self) -> list[bytes] | None:
         """Read from the pipe once, and return the completed lines without their newlines, or None at end of file.
@@ -30,8 +31,17 @@ class Lines:
             return []
         if not data:
             return None
+        self.read_bytes += len(data)
         *lines, self._unread = (self._unread + data).split(b"\n")
         if len(self._unread) > self._longest:
             lines.append(self._unread)
             self._unread = b""
         return lines
+
+
+def unread_bytes(fd: int) -> int:
+    """Return how many bytes the kernel holds for the reader of a pipe or a socket."""
+    import fcntl  # The browser edition lacks these modules.
+    import termios
+
+    return int.from_bytes(fcntl.ioctl(fd, termios.FIONREAD, bytes(4)), sys.byteorder)

@@ -84,8 +84,25 @@ def thread_states(*pids: int) -> set[str]:
         with contextlib.suppress(OSError):  # The process or a thread may exit at any moment.
             for thread in Path(f"/proc/{pid}/task").iterdir():
                 with contextlib.suppress(OSError, IndexError):
-                    states.add((thread / "stat").read_bytes().rpartition(b")")[2].split()[0].decode())
+                    states.add(_state_in(thread))
     return states
+
+
+def is_stopped(pid: int) -> bool:
+    """Return whether a signal such as SIGSTOP has suspended a process. This is cheap enough to poll."""
+    if PORTABLE:
+        import psutil
+
+        with contextlib.suppress(psutil.Error):
+            return psutil.Process(pid).status() == psutil.STATUS_STOPPED
+    else:
+        with contextlib.suppress(OSError, IndexError):
+            return _state_in(Path(f"/proc/{pid}")) in STOPPED
+    return False
+
+
+def _state_in(folder: Path) -> str:
+    return (folder / "stat").read_bytes().rpartition(b")")[2].split()[0].decode()
 
 
 class CpuWait:

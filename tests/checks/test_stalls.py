@@ -15,7 +15,7 @@ import pytest
 from kazoo.exceptions import NoNodeError
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import process
+from labsupport.checks.child import inflow
 from labsupport.checks.nats.commands import NatsDrivers
 from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
@@ -213,14 +213,14 @@ def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(
 def test_a_mistake_is_diagnosed_although_the_reports_of_its_process_arrive_late(monkeypatch, judge, name, full):
     delays, chance = [], random.Random(1)
 
-    class LateLines(process.Lines):
+    class LateLines(inflow.Lines):
         def read(self):
             lines = super().read()
             delays.append(chance.uniform(0.1, 0.5))
             time.sleep(delays[-1])
             return lines
 
-    monkeypatch.setattr(process, "Lines", LateLines)
+    monkeypatch.setattr(inflow, "Lines", LateLines)
     path = TESTS / "wrong_answers" / f"{name}.py"
     verdict = verdict_on(path, judge, full=full)
     assert delays

@@ -25,6 +25,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport import locations
+from labsupport.checks.child.clock import CLOCK
 from labsupport.checks.child.peer import run_with_peer
 from labsupport.checks.child.recording import hooks
 from labsupport.checks.child.recording.entries import Detail
@@ -50,6 +51,7 @@ class StartRequest:
         path: Directories to add to `sys.path`.
         number: The number of child processes that were started earlier for the same answer.
         detail, record_fd: What to record for display (a `Detail`), and the file descriptor to which to write it.
+        clock_fd: The pipe that carries the commands for the answer's clock. Without one, no clock is installed.
     """
 
     driver: str
@@ -62,6 +64,7 @@ class StartRequest:
     files: Mapping[str, str]
     detail: int = Detail.NOTHING
     record_fd: int = -1
+    clock_fd: int = -1
 
     def encode(self) -> bytes:
         """Return the request as one line of JSON."""
@@ -195,6 +198,8 @@ def main(report: int) -> int:
             importlib.import_module(module)
         write_files(request.files, pathlib.Path.cwd())
         pass_breakpoints()
+        if request.clock_fd >= 0:
+            CLOCK.install(tell, request.clock_fd)
         tracer = _start_recording(request, tell, check_module=module)
         tell(LOADING)
         given = load(request.kind, data, request.name, request.takes, request.number)

@@ -14,11 +14,14 @@ import contextlib
 import importlib
 import itertools
 import json
+import select
 import socket
 import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from typing import Any, NamedTuple
+
+from labsupport.checks.child.inflow import Inflow
 
 MAX_LINE_LENGTH = 1_000_000  # A longer line closes the connection. Normal calls carry only names and numbers.
 # The connection closes after this many characters in total, so that a flood cannot exhaust the check's memory.
@@ -68,10 +71,12 @@ class Peer:
 
     Attributes:
         over: An event that is set when the connection has closed.
+        inflow: The reading end of the connection, which `Child.sync` waits for.
     """
 
     def __init__(self, line: socket.socket) -> None:
         self.over = threading.Event()
+        self.inflow = Inflow(line.fileno(), MAX_LINE_LENGTH)
         self._socket = line
         self._functions: dict[str, Callable[..., Any]] = {}
         self._offered = threading.Event()
@@ -129,16 +134,27 @@ class Peer:
             self._fail_pending_calls()
 
     def _listen(self) -> None:
-        received = 0
-        with self._socket, self._socket.makefile("r", encoding="utf-8", errors="replace") as lines:
-            try:
-                while (line := lines.readline(MAX_LINE_LENGTH)).endswith("\n") and received < MAX_RECEIVED_LENGTH:
-                    received += len(line)
-                    self._dispatch(_parse(line))
-            except (ValueError, TypeError, LookupError, RecursionError, OSError):
-                pass  # The other side has broken the protocol, so the connection is closed.
+        with self._socket:
+            # These errors mean that the other side has broken the protocol, so the connection is closed.
+            with contextlib.suppress(ValueError, TypeError, LookupError, RecursionError, OSError):
+                self._dispatch_until_closed()
+            self.inflow.end()
         self._fail_pending_calls()
         self.over.set()
+
+    def _dispatch_until_closed(self) -> None:
+        received = 0
+        readable = select.poll()
+        readable.register(self._socket, select.POLLIN)
+        while readable.poll():
+            with self.inflow.handling() as lines:
+                if lines is None:
+                    return
+                for line in lines:
+                    if len(line) >= MAX_LINE_LENGTH or received >= MAX_RECEIVED_LENGTH:
+                        return
+                    received += len(line) + 1
+                    self._dispatch(_parse(line.decode(errors="replace")))
 
     def _fail_pending_calls(self) -> None:
         """Fail all pending calls, because no response can arrive anymore."""

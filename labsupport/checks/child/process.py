@@ -5,6 +5,8 @@ from __future__ import annotations
 import collections
 import contextlib
 import functools
+import json
+import math
 import os
 import pathlib
 import select
@@ -27,11 +29,13 @@ from labsupport.checks.child.failures import (
     Interrupted,
     Stuck,
 )
+from labsupport.checks.child.inflow import Inflow, Mark
 from labsupport.checks.child.tape import Tape
 from labsupport.node.case_record import EventKind
 from labsupport.processes import orphans, platforms
-from labsupport.processes.lines import READ_BYTES, Lines
+from labsupport.processes.lines import READ_BYTES
 from labsupport.processes.owned import OwnedProcess
+from labsupport.processes.stalls import StallMonitor
 
 MAX_REPORT_BYTES = 20_000_000  # A child that reports more than this is killed. A normal check needs far less.
 # When a child process's reports are counted toward `MAX_REPORT_BYTES`, each event costs this many extra bytes, because
@@ -50,6 +54,9 @@ TIMEOUT_FACTOR = 4  # A child that is waiting for a CPU gets its timeout extende
 # After a wait for a child process times out, wait this much longer in case its report is still in the pipe.
 GRACE_PERIOD_S = 1.0
 SLOW_START_S = 5.0  # A child that has not begun to load the answer after this long may have caused a timeout.
+STALL_SAMPLE_INTERVAL_S = 0.1
+SYNC_TIMEOUT_S = 60.0  # `sync` waits only for the check's own threads, which normally take under a millisecond.
+SYNC_POLL_INTERVAL_S = 0.001
 
 T = TypeVar("T")
 
@@ -111,6 +118,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         fds: Additional file descriptors that the process inherits.
         interrupted: When this event is set, every wait for the process raises `Interrupted`.
         record: The reading end of the pipe to which the process writes its record, if it has one.
+        clock: The writing end of the pipe that controls the answer's clock, if it has one.
 
     Attributes:
         name: The name that verdicts use for the process.
@@ -118,6 +126,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         told: The events that the driver has reported, except those that `expect` has returned.
         failure: The exception that the process reported, if any.
         noticed: The latest exceptions that the process reported with `Tell.noticed`.
+        sleeps: The sleeps of the learner's code that were skipped, or are at least a second long.
         has_started: Whether the process got as far as loading the answer.
         is_endless: Whether a wait timed out while the process kept using the CPU.
         may_crash: A check sets this if it provokes or tolerates the process's crash, which then explains no error.
@@ -130,6 +139,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         fds: Sequence[int],
         interrupted: threading.Event,
         record: int | None = None,
+        clock: int | None = None,
     ) -> None:
         self.began = time.monotonic()
         self.name = "your code"
@@ -142,6 +152,8 @@ class Child(contextlib.AbstractContextManager["Child"]):
         self.is_endless = False
         self.may_crash = False
         self.told: list[dict[str, Any]] = []
+        self.sleeps: list[reports.Sleep] = []
+        self._clock = clock
         self._lifetime_s = 0.0
         self._killed = False
         self._paused = False
@@ -167,6 +179,10 @@ class Child(contextlib.AbstractContextManager["Child"]):
         finally:
             os.close(child_report)
         self.pid = self._process.pid
+        self._stalls = StallMonitor(self.pid)
+        self._sampled_at = self.began
+        self._reports = Inflow(report, MAX_EVENT_BYTES)
+        self._sources: list[Mark] = [self._reports.mark]
         self._reader = threading.Thread(target=self._read, args=(report, record), name="answer-reader", daemon=True)
         self._reader.start()
         # If the process has already exited, the next method that waits for it will report the exit.
@@ -269,6 +285,65 @@ class Child(contextlib.AbstractContextManager["Child"]):
             text = text[:half] + b"\n[...]\n" + text[-half:]
         return text.decode(errors="replace")
 
+    # ---------------------------------------------------------------- order, time and stalls
+
+    def sync(self) -> None:
+        """Wait until the check has seen everything that the process has sent so far.
+
+        Reports, the results of calls and the wiretap's messages travel apart, and can overtake each other. Call this
+        after waiting for one of them, and before concluding from another that something has not happened. Data that is
+        queued behind a held message, or is still in a client library's buffer, stays unseen.
+        """
+        conditions = [mark() for mark in self._sources]
+        deadline = time.monotonic() + SYNC_TIMEOUT_S
+        while conditions := [has_caught_up for has_caught_up in conditions if not has_caught_up()]:
+            if self._interrupted.wait(SYNC_POLL_INTERVAL_S):
+                raise Interrupted
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"waited {SYNC_TIMEOUT_S:g} s to read what {self.name} had sent")
+
+    def advance(self, seconds: float) -> None:
+        """Move the clock of the learner's code forward. Libraries and servers keep the real time."""
+        self._command_clock("advance", seconds)
+
+    def skip_sleeps(self, seconds: float = math.inf) -> None:
+        """Let the next `seconds` of sleep in the learner's code only advance its clock. Pass 0 to end this.
+
+        Sleeps still take real time while another thread runs the learner's code.
+        """
+        self._command_clock("skip_sleeps", seconds)
+
+    def skipped_s(self, since: float = -math.inf) -> float:
+        """Return how much sleep has been skipped after the monotonic time `since`."""
+        return sum(sleep.skipped_s for sleep in self.sleeps if sleep.at > since)
+
+    @property
+    def usable_s(self) -> float:
+        """Read a stopwatch that stands still while the process or the check is waiting for a CPU."""
+        self._stalls.update()
+        return self._stalls.usable_s
+
+    def longest_stall_s(self, since: float = -math.inf) -> float:
+        """Return the longest period after the monotonic time `since` in which the process or the check could not run.
+
+        A `pause` does not count.
+        """
+        if not self._ended.is_set():
+            self._sample_stalls()
+        return self._stalls.longest_s(since)
+
+    def _sample_stalls(self) -> None:
+        self._sampled_at = time.monotonic()
+        self._stalls.update()
+        self._stalls.note_state(not self._paused and self.is_stopped)
+
+    def _command_clock(self, method: str, seconds: float) -> None:
+        if self._clock is None:
+            raise TypeError(f"{self.name} has no clock; start it with `Stage.launch` in a check with servers")
+        with self._updated, contextlib.suppress(BrokenPipeError):
+            if not self._ended.is_set():  # The pipe is closed from then on.
+                os.write(self._clock, json.dumps([method, seconds]).encode() + b"\n")
+
     # ---------------------------------------------------------------- controlling the process
 
     @property
@@ -283,7 +358,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
     @property
     def is_stopped(self) -> bool:
         """Return whether a signal such as SIGSTOP has suspended the process."""
-        return bool(platforms.thread_states(self.pid) & platforms.STOPPED)
+        return platforms.is_stopped(self.pid)
 
     def where(self) -> tuple[str, ...]:
         """Return a stack trace that shows which lines of the learner's code the child's main thread is executing.
@@ -401,7 +476,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
 
     def _read(self, report: int, record: int | None) -> None:
         """Read the child's reports and output until it exits, so that the child never blocks on a full pipe."""
-        reader = Lines(report, MAX_EVENT_BYTES)
+        is_monitored = self._clock is not None
         reported_bytes = 0
         stores: dict[int, Callable[[bytes], None]] = {self._process.stdout.fileno(): self._store_output}
         if self.tape and record is not None:
@@ -411,7 +486,9 @@ class Child(contextlib.AbstractContextManager["Child"]):
             for fd in (report, *stores):
                 selector.register(fd, selectors.EVENT_READ)
             while report in selector.get_map():
-                ready = selector.select(EXIT_POLL_INTERVAL_S)
+                ready = selector.select(STALL_SAMPLE_INTERVAL_S if is_monitored else EXIT_POLL_INTERVAL_S)
+                if is_monitored and time.monotonic() - self._sampled_at >= STALL_SAMPLE_INTERVAL_S:
+                    self._sample_stalls()
                 # Call `select` once more before giving up, in case the process wrote data just before it exited.
                 if not ready and self._process.poll() is not None and not selector.select(0):
                     break  # The child has exited, but one of its descendants keeps the pipe open.
@@ -421,15 +498,18 @@ class Child(contextlib.AbstractContextManager["Child"]):
                             stores[key.fd](data)
                         else:
                             selector.unregister(key.fd)
-                    elif (lines := reader.read()) is None:
-                        selector.unregister(report)
-                    else:
+                        continue
+                    with self._reports.handling() as lines:
+                        if lines is None:
+                            selector.unregister(report)
+                            continue
                         reported_bytes += sum(len(line) + EVENT_OVERHEAD_BYTES for line in lines)
                         if reported_bytes > MAX_REPORT_BYTES:
                             self._process.send_signal(signal.SIGKILL)
                             continue
                         for line in lines:
                             self._handle_report(line)
+        self._reports.end()
         os.close(report)
         self.exit_status = self._process.wait()
         for fd, store in stores.items():
@@ -440,6 +520,8 @@ class Child(contextlib.AbstractContextManager["Child"]):
         if not self._killed:
             self._note(EventKind.EXIT, str(self.exit_status))
         with self._updated:
+            if self._clock is not None:
+                os.close(self._clock)
             self._ended.set()
             self._updated.notify_all()
 
@@ -460,6 +542,8 @@ class Child(contextlib.AbstractContextManager["Child"]):
                 self.has_started = True
             elif isinstance(report, reports.Event) and report.name == reports.NOTICED:
                 self.noticed.append(Failure.of(**report.fields))
+            elif isinstance(report, reports.Event) and report.name == reports.SLEEP:
+                self.sleeps.append(reports.Sleep(**report.fields))
             elif isinstance(report, reports.Event):
                 with self._updated:
                     self.told.append(report.as_dict())

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 LOADING = "loading the answer"
 # This event describes an exception of the learner's code that a library has caught. It never decides a verdict.
 NOTICED = "noticed an exception"
+SLEEP = "began a sleep"  # This event has the fields of a `Sleep`.
 
 
 class Event(NamedTuple):
@@ -29,6 +30,15 @@ class Event(NamedTuple):
     def as_dict(self) -> dict[str, Any]:
         """Return the event in the form that a check reads: its fields, and its name under the key "event"."""
         return {"event": self.name, **self.fields}
+
+
+class Sleep(NamedTuple):
+    """The learner's code began to sleep for `seconds` at the real monotonic time `at`. See the module `clock`."""
+
+    at: float
+    seconds: float
+    skipped_s: float
+    is_main_thread: bool
 
 
 class Result(NamedTuple):

@@ -8,6 +8,7 @@ import dataclasses
 import functools
 import threading
 from collections.abc import Callable, Iterator
+from typing import Any
 from urllib.parse import urlsplit
 
 from labsupport.checks.wiretap.amqp import AmqpDecoder
@@ -255,6 +256,17 @@ class Wiretap(Relay):
         streams = [link.there for link in list(self.links)]
         return not any(isinstance(stream, _TappedStream) and stream.decoder.who == who for stream in streams)
 
+    def _mark(self) -> Callable[[], bool]:
+        """Return a condition that holds once the data that the clients have sent so far is recorded, or held up."""
+
+        def count_written_bytes() -> dict[Any, int]:
+            for accept_pending in self._acceptors.values():
+                accept_pending()
+            return {link.there: link.near.written_bytes for link in self.links | self._opening}
+
+        written = self.call(count_written_bytes)
+        return lambda: self.call(lambda: all(stream.has_recorded(size) for stream, size in written.items()))
+
     def close(self) -> None:
         """Release all messages that are being held back, stop listening and close all connections."""
         for stop in self._stops:
@@ -287,6 +299,13 @@ class _TappedStream(Stream):
         self.is_own = is_own
         self.offset = 0  # This is the position of the current message in the stream.
         self.waiting = b""  # These bytes have been received but not decoded yet.
+        self._recorded_bytes = 0
+
+    def has_recorded(self, size: int) -> bool:
+        """Return whether the first `size` bytes are recorded, or the stream cannot get that far at present."""
+        is_held = any(stop._stream is self and not stop._released.is_set() for stop in self.tap._stops)
+        is_congested = self.sink in self.link.open_sides and self.sink.writer.transport.get_write_buffer_size() > 0
+        return self._recorded_bytes >= size or is_held or is_congested or self.over or self.link.task.done()
 
     async def carry(self) -> None:
         while data := await self.source.read(KEPT_BYTES):
@@ -317,6 +336,7 @@ class _TappedStream(Stream):
                     self.sink.feed_data(answer)
                 else:
                     await self.send(self.decoder.rewrite(message))
+            self._recorded_bytes += len(data)
         if self.narrator.has_begun and not (self.link.there.over or self.link.back.over):
             self._show(self.tap._transcript.add(self.narrator.describe_close, self.sent))
 

@@ -37,6 +37,7 @@ import threading
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from labsupport.processes.lines import unread_bytes
 from labsupport.processes.loop import LoopThread
 
 Kind = TypeVar("Kind", bound="Relay")
@@ -62,6 +63,7 @@ class Side(asyncio.StreamReader):
     writer: asyncio.StreamWriter
     sock: socket.socket | None = None  # This is set once the connection has been accepted or established.
     broken = False
+    received_bytes = 0
 
     def __init__(self, relay: Relay) -> None:
         super().__init__(KEPT_BYTES // 2, relay.loop)
@@ -73,6 +75,16 @@ class Side(asyncio.StreamReader):
         transport, _ = await self.relay.loop.create_connection(lambda: protocol, **where)
         self.writer = asyncio.StreamWriter(transport, protocol, self, self.relay.loop)
         self.sock = self.sock or transport.get_extra_info("socket")
+
+    def feed_data(self, data: Any) -> None:
+        self.received_bytes += len(data)
+        super().feed_data(data)
+
+    @property
+    def written_bytes(self) -> int:
+        """The number of bytes that the peer has sent, including those that are still in this machine's kernel."""
+        is_open = self.sock is not None and self.sock.fileno() >= 0
+        return self.received_bytes + (unread_bytes(self.sock.fileno()) if self.sock and is_open else 0)
 
     def set_exception(self, error: BaseException) -> None:
         self.broken = True

@@ -24,7 +24,6 @@ import redis.lock
 from labsupport.checks.child import Child, ChildEnded, Tell
 from labsupport.checks.child.peer import Peer
 from labsupport.checks.clock import Clock, may_bypass_clock
-from labsupport.checks.inputs import MANY
 from labsupport.checks.ledger import HANDSHAKE
 from labsupport.checks.run import situation
 from labsupport.checks.stage import PATIENCE_S, Stage, starts_lane
@@ -42,7 +41,7 @@ WAIT_PER_SLEEP_S = 60.0  # For a process that waits "for long", each sleep appea
 EXPIRIES = 101  # At grading strength, one process loses its lock this often, which exceeds the usual retry limits.
 EXPIRIES_LIMIT_S = 10.0  # The expiries end after this time, in case the answer pauses in a way that cannot be skipped.
 # A process whose sleeps are skipped has waited for long after this many sleeps, or when they add up to this time.
-LONG_WAIT_SLEEPS = MANY.start
+LONG_WAIT_SLEEPS = 100
 LONG_WAIT_S = 60.0
 # A backoff such as `min(0.05, 0.001 * 2**n)` overflows when n is 1,024. So fewer sleeps suffice if they are this long.
 BACKOFF_SLEEPS = 1_010
