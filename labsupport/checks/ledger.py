@@ -10,13 +10,13 @@ from typing import Any
 import redis
 
 from labsupport.checks.consumer import Job, Store
+from labsupport.checks.consumer.base import ALMOST_AN_HOUR_S, MAX_CHECK_S
 from labsupport.checks.run import Run
 from labsupport.checks.wiretap import WireEvent
 from labsupport.services import Redis
 
 HANDSHAKE = ("HELLO", "AUTH", "CLIENT", "SELECT")
 NO_EXPIRY = -1  # TTL returns this for a key that exists and never expires.
-YEAR_S = 365 * 24 * 3600
 
 
 def preload_client() -> None:
@@ -63,7 +63,7 @@ class Ledger(Store):
         return not set(self.client.hkeys(self.entries)).issuperset(map(str, jobs))
 
     def may_forget(self) -> bool:
-        # Keys with a time to live do not count, because `expire_keys` deletes them anyway.
+        # Keys with a time to live do not count, because `expire_keys` tests them.
         return any(self.client.ttl(key) == NO_EXPIRY for key in self._own_keys())
 
     def is_fault_point(self, event: WireEvent, earlier: Sequence[WireEvent]) -> bool:
@@ -74,19 +74,21 @@ class Ledger(Store):
 
     def expire_keys(self) -> bool:
         keys = self._own_keys()
-        expiring = [key for key in (*keys, self.entries, "total") if self.client.ttl(key) > 0]
+        expiring = [key for key in (*keys, self.entries, "total") if 0 < self.client.ttl(key) < ALMOST_AN_HOUR_S]
         for key in keys:
             if self.client.type(key) == "zset":
                 self._age(key)
         return bool(expiring and self.client.delete(*expiring))
 
     def _age(self, key: str) -> None:
-        """Move the scores of a sorted set back by a year, if they are recent times in seconds or milliseconds."""
+        """Move the scores of a sorted set back by an hour, if they are recent times in seconds or milliseconds."""
         for per_s in (1, 1000):
             now = time.time() * per_s
-            recent = self.client.zrangebyscore(key, now - YEAR_S * per_s / 2, now + YEAR_S * per_s / 2, withscores=True)
+            recent = self.client.zrangebyscore(
+                key, now - MAX_CHECK_S * per_s, now + MAX_CHECK_S * per_s, withscores=True
+            )
             if recent:
-                self.client.zadd(key, {member: score - YEAR_S * per_s for member, score in recent})
+                self.client.zadd(key, {member: score - ALMOST_AN_HOUR_S * per_s for member, score in recent})
 
     def _own_keys(self) -> list[str]:
         """Return the keys that the learner's code keeps beside the ledger. Celery's task results are not among them."""

@@ -225,8 +225,8 @@ class QueueConsumer(Consumer):
             discarded: A malformed message disappeared instead of being dead-lettered.
         """
         poison = [Job(body, (body.decode(errors="replace"),)) for body in bodies]
-        # In grading, valid jobs are also mixed in, so that a rejection can hit one that is not yet acknowledged.
-        *mixed, valid = self.more(4 if self.run.full else 1)
+        # Valid jobs are mixed in, so that a rejection can hit one that is not yet acknowledged.
+        *mixed, valid = self.more(4)
         self.story(*(str(each) for each in poison))
         self.publish(*self.inputs.interleaved("published messages", poison, mixed), valid)
         expected = f"the message is moved to {self.dead}"

@@ -1,12 +1,13 @@
 """A jump of a NATS client's clock expires its idle waits, but never a round trip that the server is answering."""
 
 import asyncio
+import time
 
 import nats
 import pytest
 
 from labsupport import services
-from labsupport.checks.clock import Clock, may_bypass_clock
+from labsupport.checks.child.clock import Clock
 from labsupport.checks.nats import driver
 
 TIMEOUT_S = 1800
@@ -34,48 +35,22 @@ async def message_to_itself(nc):
 
 
 @pytest.mark.parametrize("round_trip", [flush, request, message_to_itself])
-def test_a_jump_waits_for_the_round_trips_of_the_client(url, round_trip):
+def test_a_jump_waits_for_the_round_trips_of_the_client(monkeypatch, url, round_trip):
+    clock = Clock()  # Installing it would change the time for all later tests in this process.
+    monkeypatch.setattr(driver, "CLOCK", clock)
+
     async def several(nc):
         for _ in range(5):
             await round_trip(nc)
 
     async def main():
+        asyncio.get_running_loop().time = lambda: time.monotonic() + clock.offset_s
         nc = await nats.connect(url)
         idle = asyncio.create_task(asyncio.sleep(TIMEOUT_S))
         busy = asyncio.create_task(several(nc))
-        await driver.skip(nc, Clock(), 2 * TIMEOUT_S, times=1, despite_requests=False)
+        await driver.skip(nc, 2 * TIMEOUT_S, times=1, despite_requests=False)
         assert idle.done()
         await busy
         await nc.close()
 
     asyncio.run(main())
-
-
-@pytest.mark.parametrize(("pause_s", "expected"), [(0, True), (0.01, True), (TIMEOUT_S, False)])
-def test_only_a_task_with_a_short_pause_may_wake(pause_s, expected):
-    async def polls():
-        while True:
-            await asyncio.sleep(pause_s)
-
-    async def main():
-        task = asyncio.create_task(polls())
-        assert await driver.may_wake([], TIMEOUT_S / 2) == expected
-        task.cancel()
-
-    asyncio.run(main())
-
-
-@pytest.mark.parametrize(
-    ("source", "expected"),
-    [
-        ("import time, threading\ndef answer(): return time.monotonic(), 'Timer'", False),
-        ("def answer():\n import time", True),
-        ("def answer():\n def inner():\n  from datetime import datetime", True),
-        ("class Helper:\n def now(self):\n  import time\ndef answer(): pass", True),
-        ("import threading\ndef answer(): threading.Timer(5, print)", True),
-    ],
-)
-def test_an_answer_with_its_own_timekeeping_is_recognized(source, expected):
-    namespace = {}
-    exec(source, namespace)
-    assert may_bypass_clock(namespace["answer"]) == expected

@@ -129,9 +129,19 @@ def stall_the_wire(monkeypatch, seconds: float, at) -> list[float]:
 
 @pytest.mark.xdist_group("04.2")
 def test_a_timeout_that_expires_during_a_stall_before_the_request_does_not_fail_a_right_client(monkeypatch, judge):
-    stalls = stall_the_wire(monkeypatch, 2 * workers.SHORT_TIMEOUT_S, at=lambda event: event.name == "SUB")
+    ask, stalls = workers.Jobs._ask, []
+
+    def stall_every_short_call(stage, timeout_s, *arguments):
+        if timeout_s != workers.SHORT_TIMEOUT_S:
+            return ask(stage, timeout_s, *arguments)
+        stalls.append(held := stage.wire.stop_at(lambda event: event.name == "PONG" and event.who == stage.worker.name))
+        call = ask(stage, timeout_s, *arguments)
+        call.outcome.add_done_callback(lambda _: held.release())
+        return call
+
+    monkeypatch.setattr(workers.Jobs, "_ask", stall_every_short_call)
     verdict = verdict_on(TESTS / "right_answers" / "04.2" / "deadline_covers_the_subscription.py", judge)
-    assert not stalls
+    assert stalls
     assert verdict, VerdictCard(verdict).text()
 
 

@@ -11,6 +11,7 @@ from typing import Protocol, TypeVar
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import Child, ChildEnded
+from labsupport.checks.child.clock import MUCH_LATER_S
 from labsupport.checks.run import Cited, Misconception, Run
 from labsupport.checks.stage import LOOK_S, Stage
 from labsupport.checks.wiretap import Kind, Stop, WireEvent
@@ -24,6 +25,9 @@ ACKNOWLEDGED = "each job is applied and then acknowledged"
 KEPT_IN_OUTAGE = "no job is dropped while a server fails"
 PREFETCH_LIMITED = "the prefetch is limited"
 
+# A consumer that remembers an ID for exactly one hour is right, so the simulated delay leaves room for the real time.
+MAX_CHECK_S = 300
+ALMOST_AN_HOUR_S = MUCH_LATER_S - MAX_CHECK_S
 MAX_UNACKED = 10  # The exercises allow a worker to hold at most this many unacknowledged jobs.
 # A worker fails if it requeues one job more often than this. The limit is generous, because some workers requeue a job
 # repeatedly while they wait for the database.
@@ -100,7 +104,7 @@ class Store:
         return True
 
     def expire_keys(self) -> bool:
-        """Delete the entries that have a time to live, such as locks. Return whether there were any."""
+        """Delete the entries that live for less than an hour, such as locks. Return whether there were any."""
         return False
 
     def facts(self, job_name: str) -> list[str]:
@@ -161,7 +165,7 @@ class ConsumerStage(Stage):
         has_expired = self.store.expire_keys()
         if has_expired:
             self.has_expired_keys = True
-            self.wire.show("check: lets time pass, so that every key with a time to live expires")
+            self.wire.show("check: lets time pass, so that every key that lives for less than an hour expires")
         return has_expired
 
     def facts(self) -> list[str]:
@@ -213,10 +217,9 @@ class ConsumerStage(Stage):
 
     def while_running(self, worker: Child, at_most_s: float, condition: Callable[[], object]) -> bool:
         """Wait as `within` does, but do not count the time in which `worker` waits for a CPU."""
-        timer = self._progress_timer(worker, at_most_s)
+        deadline_s = worker.usable_s + at_most_s
         for _ in self.run.polls(LOOK_S):
-            timer.update()
-            if condition() or timer.elapsed_s > at_most_s:
+            if condition() or worker.usable_s > deadline_s:
                 break
         return bool(condition())
 
@@ -245,7 +248,7 @@ class ConsumerStage(Stage):
         for _ in range(count):
             # Append each job before generating the next, because `draw` may inspect `self.jobs`.
             self.jobs.append(self.draw())
-        return self.jobs[-count:]
+        return self.jobs[len(self.jobs) - count :]
 
     def next_job(self) -> Job:
         """Generate and return one job. From now on, a failing verdict shows only the messages about this job."""

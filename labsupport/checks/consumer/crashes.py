@@ -177,7 +177,6 @@ class CrashCases(ConsumerStage):
 
         A crash leaves only the worker's writes and its acknowledgement behind. So the worker is killed at each message
         before which these have changed. The two cases above cover its first message and the acknowledgement itself.
-        A notebook's check leaves out the messages after the acknowledgement.
 
         Args:
             not_atomic: The misconception to report if the worker was killed between two writes.
@@ -188,7 +187,7 @@ class CrashCases(ConsumerStage):
             self.settles(functools.partial(self._earlier_commands_are_answered, held), what="the store to respond")
             writes = self.version() - version
             is_acknowledged = bool(self.settlement(job))
-            if (writes, is_acknowledged) in tried or (is_acknowledged and not self.run.full):
+            if (writes, is_acknowledged) in tried:
                 held.release()
                 self.wait_for(job)
                 self.within(LATE_WRITE_S, lambda: not self.fault())

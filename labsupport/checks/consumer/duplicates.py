@@ -2,28 +2,16 @@
 
 from __future__ import annotations
 
-import math
-import time
-
 from labsupport.checks.child import Child
 from labsupport.checks.consumer.base import Job
 from labsupport.checks.consumer.store_failures import StoreFailureCases
 from labsupport.checks.run import Misconception
 from labsupport.checks.wiretap import Stop
-from labsupport.checks.wiretap.tap import MAX_RECEIVED_BYTES
-from labsupport.processes import platforms
 
 # In a race between two workers, the check waits only this long for the second worker, which may be blocked by the first
 # worker's lock.
 SECOND_WORKER_TIMEOUT_S = 2.0
-BATCH_SIZE = 100  # Many jobs are published in batches of this size.
-# A right design can pause after each job or send all earlier IDs with it. The check then publishes fewer jobs, because
-# it stops after a batch that exceeds one of these limits. A busy machine brings neither of them closer.
-MAX_BULK_PAUSES_S = 60.0
-MAX_BULK_BYTES = MAX_RECEIVED_BYTES // 4
-# While the worker waits for a CPU, so do the check, the wiretap and the two servers.
-PARTIES = 5
-DUPLICATED_JOBS = 6  # Grading publishes this many of the earlier jobs again.
+DUPLICATED_JOBS = 6  # This many of the earlier jobs are published again.
 
 
 class DuplicateCases(StoreFailureCases):
@@ -52,24 +40,9 @@ class DuplicateCases(StoreFailureCases):
         self.process(*self.inputs.interleaved("published jobs", *twins))
         self.must_be_right("", "each job of a batch was published twice")
 
-    def many_jobs_pass(self, quick: int, max_cpu_s: float = math.inf) -> None:
-        """Let the worker finish more jobs than a table of recent IDs would hold, or `quick` jobs in a notebook.
-
-        For a worker that bypasses the wiretap, `max_cpu_s` takes the place of the limit on its traffic.
-        """
-        wanted = self.inputs.many("jobs in between", quick)
-        began = time.monotonic()
-        cpu_wait = platforms.CpuWait(self.worker.pid)
-        cpu_before_s = self.worker.worked_s
-        done = 0
-        while done < wanted:
-            batch = self.more(min(BATCH_SIZE, wanted - done))
-            self.process(*batch)
-            done = self.inputs.tell("jobs in between", done + len(batch))
-            cpu_s = self.worker.worked_s - cpu_before_s
-            paused_s = time.monotonic() - began - PARTIES * cpu_wait.read_s() - cpu_s
-            if cpu_s > max_cpu_s or paused_s > MAX_BULK_PAUSES_S or self.wire.heard > MAX_BULK_BYTES:
-                break
+    def many_jobs_pass(self, quick: int) -> None:
+        """Let the worker finish `quick` new jobs, which is more than a small table of recent IDs would hold."""
+        self.process(*self.more(self.inputs.tell("jobs in between", quick)))
 
     def old_jobs_are_duplicated(self, misconception: Misconception, what: str) -> None:
         """Publish the first job again much later, and a random choice of the others. None may be applied twice."""

@@ -9,9 +9,9 @@ from labsupport.checks.consumer.crashes import CrashCases
 from labsupport.checks.run import Misconception
 from labsupport.checks.wiretap import WireEvent
 
-# In grading, the store stays full for this many rejections or seconds, which outlasts a usual limit on retries.
+# The store stays full for this many rejections or seconds, which outlasts a usual limit on retries.
 MANY_REJECTIONS = 12
-MAX_OUTAGE_S = 8.0
+MAX_OUTAGE_S = 3.0
 
 
 class StoreFailureCases(CrashCases):
@@ -36,8 +36,7 @@ class StoreFailureCases(CrashCases):
             return sum(event.kind == "reply" and event.concerns([refusal]) for event in self.events)
 
         self.until(rejections, what=f"the worker to send {job} to the store")
-        if self.run.full:
-            self._outlast_retries(job, rejections)
+        self._outlast_retries(job, rejections)
         set_full(False)
         self.wire.note("check: the store accepts writes again")
         self.wait_for_recovery(job)
@@ -63,13 +62,11 @@ class StoreFailureCases(CrashCases):
             self.while_running(self.worker, MAX_OUTAGE_S, has_given_up)
 
     def store_connection_breaks(self, *, rejected_job: Misconception = "") -> None:
-        """Lose each of a job's commands to the database in turn, and each reply to a write. Only grading does this.
+        """Lose each of a job's commands to the database in turn, and each reply to a write.
 
         Args:
             rejected_job: The worker rejected the job permanently because of the broken connection.
         """
-        if not self.run.full:
-            return
         version = self.version()
         for job, held in self.each_step("command", "reply"):
             if held.event.sent or self.version() != version:

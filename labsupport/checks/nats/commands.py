@@ -11,12 +11,13 @@ from concurrent.futures import Future
 from typing import Any
 
 from labsupport.checks.child import Child, ChildEnded
+from labsupport.checks.child.clock import MUCH_LATER_S
 from labsupport.checks.child.peer import Peer
 from labsupport.checks.run import Misconception
 from labsupport.checks.stage import Stage
 
-HOUR_S = 3600
-IDLE_HOURS = 24  # This many timeouts in a row exceed a usual limit on empty polls.
+IDLE_TIMEOUTS = 24  # This many timeouts in a row exceed a usual limit on empty polls.
+EXIT_S = 0.1  # A function that a timeout has ended returns within this time.
 # These notes describe the commands that affect the learner's code.
 COMMAND_NOTES = {
     "shut": "check: blocks the processing of messages in {}",
@@ -52,12 +53,9 @@ class NatsDrivers:
         self._blocked_loop = blocked_loop
         self._peers: dict[Child, Peer] = {}
 
-    def connect(self, who: str, driver: Callable[..., Any], *, is_tapped: bool = True, **args: Any) -> Child:
-        """Start a child process that calls `driver` with a `url` argument.
-
-        That URL reaches NATS via the wiretap, or directly if `is_tapped` is false.
-        """
-        url = self._stage.wire.relay(self.url, who) if is_tapped else self.url
+    def connect(self, who: str, driver: Callable[..., Any], **args: Any) -> Child:
+        """Start a child process that calls `driver` with a `url` argument. That URL reaches NATS via the wiretap."""
+        url = self._stage.wire.relay(self.url, who)
         child, peer = self._stage.launch_peer(who, driver, url=url, **args)
         self._peers[child] = peer
         return child
@@ -70,15 +68,13 @@ class NatsDrivers:
         """Run the command `do` in the child process `actor`, and return its result.
 
         The command must be quick. If it times out, the learner's answer fails for blocking the event loop.
-        Afterward, the check has read all earlier reports of `actor`, which travel apart from the result.
+        Afterward, the check has seen everything that `actor` had sent before the result.
         """
         if do in COMMAND_NOTES:
             self._stage.wire.show(COMMAND_NOTES[do].format(self._stage._names[actor]))
         self.is_flushing |= do == "flush"
-        report = f"obeyed {do}"
-        earlier = len(actor.heard(report))
         future = self.order(actor, do, *arguments)
-        if not self._stage.happens(lambda: is_obeyed(future) and len(actor.heard(report)) > earlier, by=actor):
+        if not self._stage.happens(lambda: is_obeyed(future), by=actor):
             stack = actor.where()
             self._stage.must(
                 False,
@@ -88,14 +84,9 @@ class NatsDrivers:
                 got="a blocking call",
                 evidence=stack,
             )
+        actor.sync()
         self.is_flushing = False
         return future.result()
-
-    def may_wake(self, actor: Child, seconds: float) -> bool:
-        """Return whether a real wait of `seconds` could have another outcome in `actor` than a jump of its clocks."""
-        with contextlib.suppress(ChildEnded):
-            return bool(self.command(actor, "may_wake", seconds))
-        return True
 
     def skip(self, actor: Child, seconds: float, *, times: int = 1, despite_requests: bool = False) -> None:
         """Simulate a long wait by moving the clocks of the process `actor` forward. See `driver.skip`."""
@@ -106,10 +97,11 @@ class NatsDrivers:
         self.is_flushing = not despite_requests
         self.command(actor, "skip", seconds, times, despite_requests)
 
-    def idles_for_a_day(self, actor: Child) -> None:
-        """Let a series of timeouts expire in the process `actor`. Call `hears_nothing` next, which explains an exit."""
-        with contextlib.suppress(ChildEnded):
-            self.skip(actor, HOUR_S, times=IDLE_HOURS)
+    def must_outlast_idle_hour(self, actor: Child, misconception: Misconception) -> None:
+        """Let a series of timeouts expire in the process `actor`, and require it to keep running."""
+        with contextlib.suppress(ChildEnded):  # `hears_nothing` explains an exit.
+            self.skip(actor, MUCH_LATER_S / IDLE_TIMEOUTS, times=IDLE_TIMEOUTS)
+        self._stage.hears_nothing(actor, EXIT_S, misconception=misconception)
 
     def callback_errors(self) -> list[str]:
         """Return the errors that nats-py has reported outside the learner's code, without repetitions."""

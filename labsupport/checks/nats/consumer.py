@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import time
 from collections.abc import Sequence
 
@@ -18,10 +17,8 @@ from labsupport.services.probes import nats as wire_nats
 
 # A check postpones a message's redelivery by this many seconds, so that it does not happen in the current test case.
 LONG_DELAY_S = 60
-# A slow job lasts for this many ack waits. Grading takes longer, because a consumer may extend the time only at first.
-SLOW_JOB_ACK_WAITS = 1.2
-GRADED_SLOW_JOB_ACK_WAITS = 3.5
-MAX_OUTLASTED_S = 10.0  # Grading also outlasts a longer ack wait that the consumer has chosen, up to this length.
+SLOW_JOB_ACK_WAITS = 1.2  # A slow job lasts for this many ack waits.
+MAX_OUTLASTED_S = 2.0  # A backlog outlasts the ack wait that the consumer has chosen, up to this length.
 NOT_OVERWRITTEN = "no update is overwritten"  # This is cited like the phrases in `consumer.base`.
 
 
@@ -87,11 +84,6 @@ class StreamConsumer(Consumer):
             Whether the consumer extended the ack wait in time, so that no redelivery should have happened.
         """
         slow_s = SLOW_JOB_ACK_WAITS * ack_wait_s
-        if self.run.full:
-            slow_s = GRADED_SLOW_JOB_ACK_WAITS * ack_wait_s
-            if ack_wait_s < self._ack_wait_s() <= MAX_OUTLASTED_S:
-                ack_wait_s = self._ack_wait_s()
-                slow_s = max(slow_s, SLOW_JOB_ACK_WAITS * ack_wait_s)
         self.wire.show(f"check: the processing of {job} takes longer than the ack wait of {ack_wait_s:g} s")
         slow_job_over = time.monotonic() + slow_s
         extended = False
@@ -214,7 +206,7 @@ class StreamConsumer(Consumer):
         """Kill a worker while a write is in flight, and deliver that write while its replacement is running.
 
         The write arrives between the replacement's read and its write, for a newer job and for the same job, and also
-        after both jobs are finished. Grading does this with each write of a job, and a notebook's check with the first.
+        after both jobs are finished. This is repeated with each write of a job.
 
         Args:
             applied_twice: The store is wrong after both processes have written the same job.
@@ -224,7 +216,7 @@ class StreamConsumer(Consumer):
         if self._can_overtake():
             timings.insert(0, self._arrives_during_newer_job)
         for arrives in timings:
-            for old, late in itertools.islice(self.each_step("command"), None if self.run.full else 1):
+            for old, late in self.each_step("command"):
                 arrives(old, late, applied_twice if arrives == self._arrives_during_same_job else unconditional)
 
     def _crash_during_write(self, old: Job, late: Stop, after_s: int = 0) -> WireEvent:

@@ -9,16 +9,14 @@ import asyncio
 import contextlib
 import functools
 import inspect
-import time
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 import nats
-from nats.js import JetStreamContext
 
 from labsupport.checks.child import Tell, learner_frames
+from labsupport.checks.child.clock import CLOCK
 from labsupport.checks.child.peer import Peer
-from labsupport.checks.clock import Clock, may_bypass_clock
 from labsupport.checks.stage import PATIENCE_S
 
 # A jump of the clocks waits for at most this many round trips until the client has no outstanding request.
@@ -39,15 +37,13 @@ async def round_trip(nc: Any) -> None:
     await nc.flush()
 
 
-async def skip(nc: Any, clock: Clock, seconds: float, times: int, despite_requests: bool) -> None:
-    """Move `clock` and the event loop forward by `seconds`, `times` times in a row, so that timeouts expire at once.
+async def skip(nc: Any, seconds: float, times: int, despite_requests: bool) -> None:
+    """Move the event loop's clock forward by `seconds`, `times` times in a row, so that timeouts expire at once.
 
     A request that the server is about to answer must not time out, whether it is a flush, a request or a message to the
     client's own inbox. So each jump waits for a round trip during which the client has sent nothing, and nothing
     happens if a request stays outstanding. Set `despite_requests` if the check delays the responses on purpose.
     """
-    loop: Any = asyncio.get_running_loop()
-    loop.time = lambda: time.monotonic() + clock.offset_s
     answered = -1  # The server has responded to this many of the client's messages.
     for _ in range(times):
         await _let_tasks_run()
@@ -62,16 +58,8 @@ async def skip(nc: Any, clock: Clock, seconds: float, times: int, despite_reques
             answered = nc.stats["out_msgs"]
             await _round_trip_unless_closed(nc)
             await _let_tasks_run()
-        clock.advance(seconds)
+        CLOCK.advance(seconds)
     await _let_tasks_run()
-
-
-async def may_wake(users: Sequence[Any], seconds: float) -> bool:
-    """Return whether any code may run within `seconds` although no message arrives, such as a loop that polls."""
-    await _let_tasks_run()
-    loop: Any = asyncio.get_running_loop()
-    has_timer = any(timer.when() < loop.time() + seconds and not timer.cancelled() for timer in loop._scheduled)
-    return has_timer or bool(loop._ready) or any(map(may_bypass_clock, users))
 
 
 async def _let_tasks_run() -> None:
@@ -89,19 +77,15 @@ async def _round_trip_unless_closed(nc: Any) -> None:
 
 
 @contextlib.asynccontextmanager
-async def obeying(
-    tell: Tell, check: Peer, url: str, clock_users: Sequence[Any] = (), **commands: Callable[..., Any]
-) -> AsyncIterator[Any]:
+async def obeying(tell: Tell, check: Peer, url: str, **commands: Callable[..., Any]) -> AsyncIterator[Any]:
     """Connect a child process to NATS and yield the connection. Let the check call `commands` in the event loop.
 
     Args:
         tell: The function that reports events to the check. The driver receives it as an argument.
         check: The connection on which the check's commands arrive. The driver receives it too.
         url: The server's URL.
-        clock_users: The learner's functions, whose `Clock` the command "skip" advances.
-        commands: Plain or ``async`` functions that the check can call by name. Four more commands always exist:
-            "turn" only lets the event loop run, "flush" calls `round_trip`, and "skip" and "may_wake" call the
-            functions with these names.
+        commands: Plain or ``async`` functions that the check can call by name. Three more commands always exist:
+            "turn" only lets the event loop run, "flush" calls `round_trip`, and "skip" calls `skip`.
     """
 
     async def report_error(error: Exception) -> None:
@@ -112,13 +96,11 @@ async def obeying(
         if not learner_frames(error):  # The record of the test case has all other exceptions.
             tell("complained", error=repr(error))
 
-    def in_event_loop(name: str, command: Callable[..., Any]) -> Callable[..., Any]:
+    def in_event_loop(command: Callable[..., Any]) -> Callable[..., Any]:
         async def execute(*arguments: Any) -> Any:
             try:
                 value = command(*arguments)
-                value = await value if inspect.isawaitable(value) else value
-                tell(f"obeyed {name}")
-                return value
+                return await value if inspect.isawaitable(value) else value
             except Exception as error:
                 tell.failed(error)
                 raise
@@ -135,12 +117,11 @@ async def obeying(
         if not task.cancelled() and (error := task.exception()) and learner_frames(error):
             tell.noticed(error)
 
+    CLOCK.share_with("asyncio.base_events", "nats.js.client")  # `fetch` reads the monotonic clock itself.
     loop = asyncio.get_running_loop()
     loop.set_task_factory(watched_task)
     connection = await nats.connect(url, connect_timeout=PATIENCE_S, error_cb=report_error)
     commands |= {"turn": lambda: None, "flush": functools.partial(round_trip, connection)}
-    clock = Clock(*clock_users, JetStreamContext, sleep=time.sleep)  # `fetch` reads the monotonic clock itself.
-    commands["skip"] = functools.partial(skip, connection, clock)
-    commands["may_wake"] = functools.partial(may_wake, clock_users)
-    check.offer({name: in_event_loop(name, command) for name, command in commands.items()})
+    commands["skip"] = functools.partial(skip, connection)
+    check.offer({name: in_event_loop(command) for name, command in commands.items()})
     yield connection

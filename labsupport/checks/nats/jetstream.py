@@ -6,6 +6,7 @@ import base64
 import json
 from typing import Any
 
+from labsupport.checks.consumer.base import ALMOST_AN_HOUR_S
 from labsupport.checks.stage import SERVERS_S
 from labsupport.checks.wiretap import WireEvent, Wiretap, format_payloads
 from labsupport.services.probes import nats as wire_nats
@@ -42,14 +43,11 @@ class Streams:
         streams = self._ask("STREAM.LIST")["streams"]
         return sum(one["state"]["last_seq"] for one in streams if one["config"]["name"] != self.stream)
 
-    def names(self) -> list[str]:
-        """Return the names of all streams, including those of buckets."""
-        return self._ask("STREAM.NAMES")["streams"]
-
     def expire_buckets(self) -> bool:
-        """Empty the buckets whose keys have a time to live. Return whether they held any keys."""
+        """Empty the buckets whose keys live for less than an hour. Return whether they held any keys."""
         streams = self._ask("STREAM.LIST")["streams"]
-        expiring = [one["config"]["name"] for one in streams if one["config"]["max_age"] and one["state"]["messages"]]
+        configs = [one["config"] for one in streams if one["state"]["messages"]]
+        expiring = [config["name"] for config in configs if 0 < config["max_age"] / 1e9 < ALMOST_AN_HOUR_S]
         for name in expiring:
             self._ask(f"STREAM.PURGE.{name}")
         return bool(expiring)

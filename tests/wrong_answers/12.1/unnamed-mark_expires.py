@@ -1,4 +1,4 @@
-"""The ids that are done are remembered for a day."""
+"""The ids that are done are remembered for a minute."""
 
 import json
 import signal
@@ -7,7 +7,7 @@ import pika
 import redis
 
 BOOK = """
-if redis.call('SET', 'done:' .. ARGV[1], 1, 'NX', 'EX', 86400) then
+if redis.call('SET', 'done:' .. ARGV[1], 1, 'NX', 'EX', 60) then
     redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
     redis.call('INCRBY', KEYS[2], ARGV[2])
 end

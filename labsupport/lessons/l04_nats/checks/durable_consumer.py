@@ -6,16 +6,16 @@ Delivery and acknowledgements are described at https://docs.nats.io/nats-concept
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import functools
 import itertools
 import json
 from collections.abc import Sequence
 from typing import Any
 
-from labsupport.checks.child import Child, ChildEnded, Tell
+from labsupport.checks.child import Child, Tell
 from labsupport.checks.child.peer import Peer
 from labsupport.checks.consumer import Job, Store
+from labsupport.checks.consumer.base import ALMOST_AN_HOUR_S
 from labsupport.checks.nats import StreamConsumer, Streams, obeying
 from labsupport.checks.record.calls import call_in, shown_as
 from labsupport.checks.run import Cited, situation
@@ -24,15 +24,12 @@ from labsupport.checks.wiretap import WireEvent
 from labsupport.node.text import cut
 
 ACK_WAIT_S = 1.0
-ORDERS_BETWEEN_DUPLICATES = 20  # This is the number in a notebook's check.
+ORDERS_BETWEEN_DUPLICATES = 20
 DISTINCT_PRICES = 20  # The first orders cost different powers of two, so a total shows which of them were billed.
 CUSTOMERS = ("ann", "bob", "cid", "dee")
 MAX_SHOWN_CHARACTERS = 600
 NEW_ACCOUNT = b'{"total": 0, "orders": []}'
 REFUSAL = '"error"'  # This is part of the server's response to a write that it rejects.
-BULK_POLL_S = 0.02
-MAX_BULK_CPU_S = 4.0  # A right design can read the keys of all earlier orders for each new one.
-YEAR_S = 365 * 24 * 3600
 TOO_LATE = "your in_progress() reached the server too late, probably on a busy machine; run it again"
 BOOKED_TWICE = ("sequence_as_identity", "remembers_only_the_last", "not_idempotent")
 
@@ -57,7 +54,7 @@ async def run_billing(given: Any, tell: Tell, check: Peer, url: str, is_open: bo
         await gate.wait()
         return sum(order["items"])
 
-    async with obeying(tell, check, url, [given.billing], shut=gate.clear, open=gate.set) as nc:
+    async with obeying(tell, check, url, shut=gate.clear, open=gate.set) as nc:
         nc.request = functools.partial(patient_request, nc.request)
         await given.billing(nc, price, ACK_WAIT_S)
 
@@ -103,35 +100,6 @@ class Accounts(Store):
         """Leave out reads and pull requests."""
         return not event.concerns([".MSG.GET.", ".MSG.NEXT."])
 
-    def pad(self, name: str, job: Job, count: int) -> int:
-        """Surround the only entry in an account's `orders` with `count` copies on each side, which have other IDs.
-
-        Return the new number of entries, or 0 if the consumer records orders in a way that cannot be imitated.
-        """
-        account = self._decoded(name)
-        orders = account.get("orders")
-        entry = json.dumps(orders)[1:-1]
-        is_plain = isinstance(orders, list | dict) and len(orders) == 1 and str(job) in entry
-        if not is_plain or account.keys() != {"total", "orders"}:
-            return 0
-        entries = [entry.replace(str(job), f"{side}{number}") for side in "az" for number in range(count)]
-        entries.insert(count, entry)
-        template = "[{}]" if isinstance(orders, list) else "{{{}}}"
-        account["orders"] = json.loads(template.format(",".join(entries)))
-        self._streams.client.request(f"$KV.accounts.{name}", json.dumps(account).encode())
-        return len(entries)
-
-    def entries(self, name: str) -> int:
-        """Return the number of entries in an account's `orders`."""
-        orders = self._decoded(name).get("orders")
-        return len(orders) if isinstance(orders, list | dict) else 0
-
-    def _decoded(self, name: str) -> dict[str, Any]:
-        try:
-            return dict(json.loads(self._streams.value("accounts", name)))
-        except (ValueError, TypeError):
-            return {}
-
     def expire_keys(self) -> bool:
         return self._streams.expire_buckets()
 
@@ -141,7 +109,7 @@ class Accounts(Store):
 
 
 class Billing(StreamConsumer):
-    """The test cases of exercise 04.3, which send a series of orders for one or more accounts.
+    """The test cases of exercise 04.3, which send a series of orders for several accounts.
 
     Attributes:
         account: The account of the next orders, or "" if each has a random one.
@@ -155,10 +123,9 @@ class Billing(StreamConsumer):
     def begin(self) -> None:
         super().begin()
         names = [f"{customer}-{self.run.random.randrange(100, 1000)}" for customer in CUSTOMERS]
-        self.store = Accounts(self.source, self.inputs.several("accounts", names, quick=1))
+        self.store = Accounts(self.source, self.inputs.several("accounts", names))
         self.queue = self.subjects
         self.account = ""
-        self._is_tapped = True
 
     def before_each(self) -> None:
         self.account = ""
@@ -212,7 +179,7 @@ class Billing(StreamConsumer):
         extended = self.job_outlasts_ack_wait(
             job, ACK_WAIT_S, acknowledged_early="ack_before_work", never_acknowledged="never_acks"
         )
-        self._hear_all_pricings()
+        self.worker.sync()
         if extended and self.delivered(job) > 1 and pricings() > 1:
             self.run.unknown(TOO_LATE)
         what = f"price() took longer than the ack wait, and {job} was priced {pricings()} times"
@@ -230,20 +197,14 @@ class Billing(StreamConsumer):
             sentence="your consumer uses the default ack wait of 30 s",
             expected="ack_wait_s",
         )
-        if self.run.full:
-            self._must_price_backlog_once()
-
-    def _hear_all_pricings(self) -> None:
-        """Wait for the reports of the calls to `price` so far, which an acknowledgement can overtake."""
-        with contextlib.suppress(ChildEnded):
-            self.drivers.command(self.worker)
+        self._must_price_backlog_once()
 
     def _must_price_backlog_once(self) -> None:
         """Require that the orders which a consumer has prefetched are not priced again after a slow one."""
         backlog = self.more(3)
         earlier = len(self.wire.events)
         extended = self.jobs_wait_behind_slow_job(backlog)
-        self._hear_all_pricings()
+        self.worker.sync()
         events = self.wire.events[earlier:]
         priced = [event["id"] for event in self.worker.heard("pricing")]
         # A consumer that bills orders concurrently may price one again because its write has met a conflict.
@@ -269,16 +230,13 @@ class Billing(StreamConsumer):
             requirement=5 if is_overwritten else "",
         )
 
-    @starts_lane(setup=bill_first_order)
     @situation("a period with no orders", requirement=7)
     def stream_is_idle(self) -> None:
-        idle_s = 5.5 if self.run.full else 1.3  # The client's timeouts default to 5 s or 1 s.
-        if self.run.full:
-            self.drivers.idles_for_a_day(self.worker)
-        self.hears_nothing(self.worker, idle_s, misconception="silence_ends_it")
-        if self.run.full:
-            self.process(*self.more())
+        """End the lane, because the server still serves the pull requests that have timed out in the client."""
+        self.drivers.must_outlast_idle_hour(self.worker, misconception="silence_ends_it")
+        self.process(*self.more())
 
+    @starts_lane(setup=bill_first_order)
     @situation("an order that is redelivered after another process crashed", requirement=3)
     def redelivered_after_crash(self) -> None:
         self.old_job_is_redelivered(newer=0, skipped="trusts_redelivered")
@@ -332,18 +290,13 @@ class Billing(StreamConsumer):
             misconception="sequence_as_identity",
             what="the shop published its latest order a second time",
         )
-        if self.run.full:
-            self.new_jobs_are_duplicated(*self._varied_orders())
         self.account = _account(self.jobs[0])
-        if not self.run.full:
-            self.many_jobs_pass(ORDERS_BETWEEN_DUPLICATES)
-        else:
-            if not self._keeps_a_long_history():
-                self._bill_many_orders()
-            self.drivers.skip(self.worker, YEAR_S)
+        self.many_jobs_pass(ORDERS_BETWEEN_DUPLICATES)
+        self.drivers.skip(self.worker, ALMOST_AN_HOUR_S)
         self.old_jobs_are_duplicated(
             misconception="remembers_only_the_last", what="the shop published old orders a second time"
         )
+        self.new_jobs_are_duplicated(*self._varied_orders())
 
     @situation("a delayed write from a crashed process", requirement=5)
     def write_delayed_past_crash(self) -> None:
@@ -353,60 +306,12 @@ class Billing(StreamConsumer):
 
     # ---------------------------------------------------------------- workers and orders
 
-    def _keeps_a_long_history(self) -> bool:
-        """Return whether the consumer evidently remembers every order, so that billing many of them can be saved.
-
-        This imitates a long history in a spare account. The consumer did not write it, so it never fails the answer.
-        """
-        if len(self.source.names()) > 2:  # The consumer has a bucket or a stream of its own.
-            return False
-        self.source.publish("$KV.accounts.spare", NEW_ACCOUNT)
-        old = _order("order-old", "spare", 1)
-        self.process(old)
-        entries = self.store.pad("spare", old, self.inputs.many("orders in the account spare", 0))
-        if not entries:
-            return False
-        new = _order("order-new", "spare", 1)
-        self.story(str(new))
-        self.publish(new)
-        self.wait_for_recovery(new)  # A consumer that caches the account meets a conflict.
-        total = self.store.total("spare")
-        self.process(old)
-        return self.store.total("spare") == total and self.store.entries("spare") == entries + 1
-
-    def _bill_many_orders(self) -> None:
-        """Let another process bill many orders.
-
-        It bypasses the wiretap, because it may read and write the IDs of all earlier orders each time.
-        """
-        self.kill(self.worker, None, why="another process bills the next orders")
-        self._is_tapped = False
-        self.next_worker()
-        self.many_jobs_pass(ORDERS_BETWEEN_DUPLICATES, MAX_BULK_CPU_S)
-        self.kill(self.worker, None, why="it has billed all orders")
-        self._is_tapped = True
-        self.must_be_right(misconception="", what="your consumer acknowledged a long series of orders", requirement=3)
-        self.next_worker()
-        self.process(*self.more())
-
     def start(self, who: str, queue: str) -> Child:
-        return self.drivers.connect(who, run_billing, is_tapped=self._is_tapped, is_open=not self.starts_blocked)
+        return self.drivers.connect(who, run_billing, is_open=not self.starts_blocked)
 
     def publish(self, *jobs: Job, queue: str = "") -> None:
         for account, orders in itertools.groupby(jobs, key=_account):
             super().publish(*orders, queue=f"orders.{account}")
-
-    def process(self, *jobs: Job) -> None:
-        if self._is_tapped:
-            super().process(*jobs)
-            return
-        self.publish(*jobs)
-        while left := self.source.waiting(self.queue):
-            self.until(functools.partial(self._has_fewer_than, left), what="an order to be acknowledged", requirement=2)
-            self.sleep(BULK_POLL_S)
-
-    def _has_fewer_than(self, count: int) -> bool:
-        return self.source.waiting(self.queue) < count
 
     def draw(self) -> Job:
         number = len(self.jobs)
@@ -441,7 +346,6 @@ def _account(job: Job) -> str:
     return job.marks[1]
 
 
-@functools.lru_cache(maxsize=4096)
 def _price(job: Job) -> int:
     return sum(json.loads(job.body)["items"])
 

@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import itertools
 import re
+from collections.abc import Callable
 from typing import Any
 
 from labsupport.checks.child import Child, ChildEnded, Tell
@@ -20,9 +21,8 @@ from labsupport.checks.run import production_case, situation
 from labsupport.checks.wiretap import Kind, WireEvent, format_payloads
 
 IDLE_PERIOD_S = 1.3  # This is longer than the default timeout of next_msg in nats-py, which is one second.
-BURST_SIZE = 300  # This is the size in a notebook's check.
-HOUR_S = 3600
-# Grading lets a call to `handle` take this long during the shutdown. `drain` of a connection allows 30 s by default.
+BURST_SIZE = 300
+# A call to `handle` takes this long during the shutdown. `drain` of a connection allows 30 s by default.
 SLOW_SHUTDOWN_S = 16
 REACTION_S = 0.3  # A subscriber that polls has started its next wait after this time.
 # Several timeouts expire on the stalled network, but not the two minutes after which the client sends its own PING.
@@ -46,7 +46,7 @@ async def run_subscriber(given: Any, tell: Tell, check: Peer, url: str, prefix: 
         await asyncio.sleep(0.01 if stop.is_set() else 0)
         tell("handled", text=message.data.decode())
 
-    async with obeying(tell, check, url, [given.subscriber], stop=stop.set, shut=gate.clear, open=gate.set) as nc:
+    async with obeying(tell, check, url, stop=stop.set, shut=gate.clear, open=gate.set) as nc:
         await given.subscriber(nc, prefix, handle, lambda: tell("ready", **shown_as("ready()")), stop)
         tell("returned")
         await asyncio.Event().wait()
@@ -119,15 +119,11 @@ class Listening(NatsStage):
             requirement=3,
         )
         self._must_handle([payloads[subject] for subject in subjects if subject in inside])
-        if self.run.full:
-            self._must_handle_equal_messages(inside)
+        self._must_handle_equal_messages(inside)
 
     @situation("a period with no messages", requirement=5)
     def idle_period(self) -> None:
-        if self.run.full or self._drivers.may_wake(self.worker, IDLE_PERIOD_S):
-            self.hears_nothing(self.worker, IDLE_PERIOD_S, misconception="silence_ends_it")
-        self._drivers.idles_for_a_day(self.worker)
-        self.hears_nothing(self.worker, 0.1, misconception="silence_ends_it")
+        self._drivers.must_outlast_idle_hour(self.worker, misconception="silence_ends_it")
 
     @situation("a burst of messages while another subscriber is running", requirement=3)
     def burst_with_second_subscriber(self) -> None:
@@ -139,7 +135,7 @@ class Listening(NatsStage):
         for subject, queue in groups:
             self.wire.show(f"check: another subscriber joins the queue group {queue} on {subject}")
         self.command(self.worker, "shut")
-        size = self.inputs.many("messages", BURST_SIZE)
+        size = self.inputs.tell("messages", BURST_SIZE)
         payloads = self._publish(f"{self.prefix}.line3.burst") + self._publish(f"{self.prefix}.burst", size - 1)
         delivered = len(self._delivered_subjects())
         self.must(
@@ -158,8 +154,6 @@ class Listening(NatsStage):
             misconception="silence_ends_it",
             sentence="your subscriber did not handle new messages after a quiet period",
         )
-        if self.run.full:
-            self.skip(self.worker, HOUR_S)  # A subscriber must not give up on a slow call to `handle`.
         for _ in range(3):  # Each command runs the event loop, so any pending task gets to start.
             self.command(self.worker)
         running = len(self._reported("begun", payloads))
@@ -186,18 +180,15 @@ class Listening(NatsStage):
         sent_before = len(self.said(self.worker, *CLIENT_EVENT_KINDS))
         self.command(self.worker, "stop")
         # The first message is still being handled. The time is too short for a delayed flush to time out.
-        if self._drivers.may_wake(self.worker, IDLE_PERIOD_S):
-            self.within(IDLE_PERIOD_S, lambda: self.worker.returned)
-        else:
-            self.skip(self.worker, IDLE_PERIOD_S, despite_requests=True)
+        self.skip(self.worker, IDLE_PERIOD_S, despite_requests=True)
         self.command(self.worker, "open")
         # A subscriber that drains its subscription now sends a command to the server. Any other subscriber returns.
-        self.until(
+        self._must_shut_down(
             lambda: len(self.said(self.worker, *CLIENT_EVENT_KINDS)) > sent_before or self.worker.returned,
-            what="your function to start shutting down after stop was set",
+            step="start shutting down",
         )
         held.release()
-        self.until(lambda: self.worker.returned, what="your function to return after stop was set")
+        self._must_shut_down(lambda: self.worker.returned, step="return")
         self.wire.show("check: your function has returned")
         lost = {text for text in buffered + in_flight if not self._reported("handled", [text])}
         received = {*buffered, *self._reported("begun", in_flight)}
@@ -209,8 +200,7 @@ class Listening(NatsStage):
             expected="all messages are handled before it returns",
         )
         self._must_have_handled_in_turn(buffered + in_flight)
-        if self.run.full:
-            self._must_outwait_slow_shutdown()
+        self._must_outwait_slow_shutdown()
 
     @situation("startup while only the SUB command is delayed", requirement=2)
     def startup_with_delayed_sub(self) -> None:
@@ -227,8 +217,7 @@ class Listening(NatsStage):
             by=subscriber,
             requirement=6,
         )
-        if self.run.full:
-            self._must_outwait_slow_network()
+        self._must_outwait_slow_network()
 
     @production_case("messages arrive while the UNSUB command is in flight")
     def shutdown_with_delayed_unsub(self) -> None:
@@ -241,7 +230,7 @@ class Listening(NatsStage):
         self.within(IDLE_PERIOD_S, lambda: self.worker.returned)
         payloads = self._publish(f"{self.prefix}.late", FINAL_BATCH_SIZE)
         held.release()
-        self.until(lambda: self.worker.returned, what="your function to return after stop was set")
+        self._must_shut_down(lambda: self.worker.returned, step="return")
         lost = len(payloads) - len(self._reported("handled", payloads))
         self.must(
             not lost,
@@ -307,7 +296,7 @@ class Listening(NatsStage):
         self.skip(self.worker, REACTION_S)
         self.skip(self.worker, SLOW_SHUTDOWN_S)
         self.command(self.worker, "open")
-        self.until(lambda: self.worker.returned, what="your function to return after stop was set")
+        self._must_shut_down(lambda: self.worker.returned, step="return")
         lost = len(set(payloads).difference(self._reported("handled", payloads)))
         self.must(
             not lost,
@@ -386,9 +375,27 @@ class Listening(NatsStage):
         wanted = set(payloads)
         return [event["text"] for event in before_return if event["text"] in wanted]
 
+    def _count_handled(self) -> int:
+        """Return the number of different messages that `handle` has finished, which grows without network traffic."""
+        return len({event["text"] for event in self.worker.heard("handled")})
+
+    def _must_shut_down(self, condition: Callable[[], object], step: str) -> None:
+        """Wait for a step of the shutdown for as long as the subscriber is working through its backlog."""
+        if not self.happens(condition, progress=self._count_handled):
+            self.must(
+                False,
+                misconception="",
+                sentence=f"the check timed out waiting for your function to {step} after stop was set",
+                expected="your function handles the remaining messages and returns",
+                evidence=self.worker.where(),
+            )
+
     def _must_handle(self, payloads: list[str]) -> None:
         """Require every delivered message to be passed to `handle` once, in order."""
-        self.happens(lambda: len(self._reported("handled", payloads)) >= len(payloads) or self.worker.returned)
+        self.happens(
+            lambda: len(self._reported("handled", payloads)) >= len(payloads) or self.worker.returned,
+            progress=self._count_handled,
+        )
         self._must_be_running()
         sentence = f"your subscriber received {len(payloads)} messages but did not pass each to handle() once, in order"
         handled = self._reported("handled", payloads)

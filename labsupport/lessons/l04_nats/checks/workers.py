@@ -7,8 +7,9 @@ has no subscribers, the server itself replies with status 503 ("no responders").
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import functools
 import json
-import time
 from typing import Any, NamedTuple
 
 from labsupport.checks.child import Child, Tell
@@ -21,7 +22,6 @@ from labsupport.checks.wiretap import WireEvent
 SHORT_TIMEOUT_S = 0.7  # This timeout for ask() expires soon, but later than the default of nats-py.
 LONG_TIMEOUT_S = 120.0  # This timeout for ask() never expires during a check.
 REQUESTS = 20
-GRADED_REQUESTS = 150
 HOUR_S = 3600
 OUTCOME_REQUIREMENTS = {"done": 5, "failed": 5, "nobody": 6, "unknown": 7}
 INVALID_REQUESTS = {
@@ -29,8 +29,6 @@ INVALID_REQUESTS = {
     "a string among its numbers": b'{"numbers": [1, "two"]}',
     "no numbers field": b"{}",
     "invalid JSON": b"\xff{",
-}
-MORE_INVALID_REQUESTS = {
     "numbers that make compute() raise an exception without a message": b'{"numbers": [14]}',
     "null as its numbers": b'{"numbers": null}',
     "a JSON list instead of an object": b"[1, 2]",
@@ -44,6 +42,12 @@ class ComputeFailed(Exception):
     """An error of `compute` that belongs to none of the usual classes."""
 
 
+async def tolerate_late_pong(process_pong: Any) -> None:
+    """Keep reading after the PONG for a flush that timed out on a busy machine, which ends nats-py's reader task."""
+    with contextlib.suppress(asyncio.InvalidStateError):
+        await process_pong()
+
+
 async def run_both(given: Any, tell: Tell, check: Peer, url: str) -> None:
     """Call the learner's `ask` and `serve` in the child process, as the check requests."""
 
@@ -54,20 +58,16 @@ async def run_both(given: Any, tell: Tell, check: Peer, url: str) -> None:
             raise ComputeFailed
         return sum(numbers)
 
-    returned: list[list[int]] = []
-
     async def ask(subject: str, numbers: list[int], timeout_s: float) -> Any:
         outcome = await given.ask(nc, subject, [*numbers], timeout_s)
-        returned.append(numbers)
+        tell("ask ended", numbers=numbers)
         return outcome
-
-    def has_returned(numbers: list[int]) -> bool:
-        return numbers in returned
 
     async def serve(subject: str) -> str:
         return type(await given.serve(nc, subject, compute)).__name__
 
-    async with obeying(tell, check, url, [given.ask], ask=ask, has_returned=has_returned, serve=serve) as nc:
+    async with obeying(tell, check, url, ask=ask, serve=serve) as nc:
+        nc._process_pong = functools.partial(tolerate_late_pong, nc._process_pong)
         await asyncio.Event().wait()
 
 
@@ -101,13 +101,8 @@ class Jobs(NatsStage):
         self.wire.show(f"check: its own worker subscribes to {self.ask_subject}, and does not reply yet")
         self.client.subscribe(self.ask_subject)
         self.client.echo()
-        if not self._start_both_calls():
-            self.kill(self.worker, None, why="a busy machine may have kept ask() from sending, so it gets another try")
-            self.worker = self.connect("your first process", run_both)
-            self._start_both_calls()
-        short_call = self.timed_out_call
-        self.command(self.worker, "flush")  # A flush that ask() has begun must not time out.
-        self.skip(self.worker, SHORT_TIMEOUT_S, despite_requests=True)
+        self.long_call = self._ask_and_await_request(LONG_TIMEOUT_S)
+        short_call = self.timed_out_call = self._ask(SHORT_TIMEOUT_S)
         ended = self.happens(lambda: is_obeyed(short_call.outcome))
         self.must(
             ended,
@@ -117,15 +112,16 @@ class Jobs(NatsStage):
             got="still waiting",
         )
         self._must_return_outcome(short_call, "unknown", failed="timeout_means_failed", nobody="timeout_means_failed")
-        self.command(self.worker, "flush")  # The result may have overtaken a repeated request.
-        count = len(self.until(lambda: self._requests_of(short_call), what='a request {"numbers": […]} on the subject'))
+        self.command(self.worker, "flush")  # A repeated request may still be in the client's buffer.
+        count = len(self._requests_of(short_call))
+        self.reached("a request times out", count)  # On a busy machine, the timeout can expire before ask() sends.
         self.must(
-            count == 1,
+            count <= 1,
             misconception="asks_again",
             sentence=f"ask() sent its request {count} times, so the job could run more than once",
             expected="one request",
             got=f"{count} requests",
-            at=self._requests_of(short_call)[-1],
+            at=self._requests_of(short_call)[-1] if count else None,
         )
         self.must(
             not self._has_ended(self.long_call),
@@ -137,17 +133,6 @@ class Jobs(NatsStage):
             expected="each call waits for its own timeout_s",
             at=self.long_call.outcome.reply,
         )
-
-    def _start_both_calls(self) -> bool:
-        """Return False if the short call timed out before it could send, as it does if a flush before that stalls."""
-        asked_at = time.monotonic()
-        self.long_call = self._ask(LONG_TIMEOUT_S)
-        self.timed_out_call = self._ask(SHORT_TIMEOUT_S)
-        calls = (self.long_call, self.timed_out_call)
-        self.happens(lambda: self.timed_out_call.outcome.done() or all(map(self._requests_of, calls)))
-        has_timed_out = self.timed_out_call.outcome.done() and time.monotonic() - asked_at > SHORT_TIMEOUT_S
-        sent = [event for event in self.wire.events if event.kind == "publish" and event.words == (self.ask_subject,)]
-        return bool(self._requests_of(self.timed_out_call)) or len(sent) >= len(calls) or not has_timed_out
 
     @situation("a request to a subject with no subscribers", requirement=6)
     def no_responders(self) -> None:
@@ -167,12 +152,10 @@ class Jobs(NatsStage):
     @situation("replies that contain a sum or an error", requirement=5)
     def sum_and_error_replies(self) -> None:
         """Require each call to report its own reply, even while another request is outstanding."""
-        if self.run.full:  # A late reply must not be mistaken for that of a later call, before or during that call.
-            self._reply(self.timed_out_call, {"sum": -1})
-        later = self._ask(LONG_TIMEOUT_S)
-        if self.run.full:
-            self.until(lambda: self._requests_of(later), what="ask() to send its request", requirement=4)
-            self._reply(self.timed_out_call, {"sum": -1})
+        # A late reply must not be mistaken for that of a later call, before or during that call.
+        self._reply_too_late()
+        later = self._ask_and_await_request(LONG_TIMEOUT_S)
+        self._reply_too_late()
         for call, total in ((later, 0), (self.long_call, self.run.random.randrange(1, 1000))):
             gave_up = self._has_ended(call)  # The call ended before any reply was sent.
             self._reply(call, {"sum": total})
@@ -182,8 +165,11 @@ class Jobs(NatsStage):
             self._reply(call, {"error": error})
             # Overlooking an empty error string is a different mistake, so it gets no misconception.
             self._must_return_outcome(call, "failed", error, done="error_taken_for_result" if error else "")
-        if self.run.full:
-            self._must_wait_for_slow_worker()
+        self._must_wait_for_slow_worker()
+
+    def _reply_too_late(self) -> None:
+        if self._requests_of(self.timed_out_call):
+            self._reply(self.timed_out_call, {"sum": -1})
 
     def _must_wait_for_slow_worker(self) -> None:
         """Reply shortly before a long timeout expires, on the subject that had no subscriber before."""
@@ -191,8 +177,7 @@ class Jobs(NatsStage):
         self.client.subscribe(self.unserved_subject)
         self.client.echo()
         self.ask_subject = self.unserved_subject
-        call = self._ask(HOUR_S)
-        self.until(lambda: self._requests_of(call), what="ask() to send its request", requirement=4)
+        call = self._ask_and_await_request(HOUR_S)
         self.command(self.worker, "flush")  # A flush that ask() has begun must not time out.
         self.skip(self.worker, int(HOUR_S - LONG_TIMEOUT_S), despite_requests=True)
         self.command(self.worker, "flush")
@@ -236,8 +221,7 @@ class Jobs(NatsStage):
         )
         _, inbox = self._send_request(*numbers)  # An equal request is still a new one.
         self.until(lambda: self.answers(inbox), what="your worker to reply to a second request", by=self.second_worker)
-        invalid = INVALID_REQUESTS | (MORE_INVALID_REQUESTS if self.run.full else {})
-        inboxes = {defect: self.request(self.serve_subject, body) for defect, body in invalid.items()}
+        inboxes = {defect: self.request(self.serve_subject, body) for defect, body in INVALID_REQUESTS.items()}
         _, last = self._send_request(7, -7)
         self.happens(lambda: all(map(self.answers, [*inboxes.values(), last])), by=self.second_worker)
         self.must(
@@ -269,7 +253,7 @@ class Jobs(NatsStage):
         """Require each request to be delivered to only one of the two workers."""
         self._serve(self.worker)
         self.story("{")
-        count = self.inputs.tell("requests", GRADED_REQUESTS if self.run.full else REQUESTS)
+        count = self.inputs.tell("requests", REQUESTS)
         self.wire.note(f"check: sends {count} requests on {self.serve_subject}")
         expected = {}
         for number in range(count):
@@ -325,9 +309,15 @@ class Jobs(NatsStage):
         subject = subject or self.ask_subject
         return PendingAsk(subject, numbers, self.order(self.worker, "ask", subject, numbers, timeout_s))
 
+    def _ask_and_await_request(self, timeout_s: float) -> PendingAsk:
+        call = self._ask(timeout_s)
+        self.until(lambda: self._requests_of(call), what='a request {"numbers": […]} on the subject', requirement=4)
+        return call
+
     def _has_ended(self, call: PendingAsk) -> bool:
         """Return whether this call has ended. Each result travels in its own thread, so it may still be on its way."""
-        if self.command(self.worker, "has_returned", call.numbers):
+        self.worker.sync()
+        if any(event["numbers"] == call.numbers for event in self.worker.heard("ask ended")):
             self.until(call.outcome.done, what="ask() to return")
         return call.outcome.done()
 

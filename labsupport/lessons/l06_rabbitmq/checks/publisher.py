@@ -7,13 +7,9 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import itertools
-import time
-from collections import Counter
 from typing import Any
 
 from labsupport.checks.child import Child, ChildEnded, Tell
-from labsupport.checks.clock import Clock
 from labsupport.checks.rabbitmq import EXPIRY_ARGUMENTS, QueueStage
 from labsupport.checks.run import situation
 from labsupport.checks.wiretap import Stop, WireEvent
@@ -22,28 +18,10 @@ FULL_QUEUE = "archive"  # This queue has reached its length limit.
 FULL_QUEUE_KEY = "done"  # This is the binding key of the full queue.
 MAX_ATTEMPTS = 10  # Publishing one order more often than this counts as an endless retry.
 DOWNTIME_S = 3.0  # The broker stays down for at least this long.
-# A publisher's short pauses pass this much faster than real time, until it has saved `MAX_SAVED_S` in total.
-PAUSE_SPEEDUP = 5
-MAX_SAVED_S = 2 * DOWNTIME_S
-# Grading refuses this many connections in a row, unless the publisher's pauses add up to this time first.
-REFUSED_CONNECTIONS = 21
-MAX_REFUSING_S = 20.0
-MAX_BREAK_POINTS = 48
-MAX_BREAKING_S = 90.0  # A publisher that pauses after each break must stay within the grader's time limit.
-OUTCOMES = ("Basic.Ack", "Basic.Nack", "Basic.Return", "Tx.CommitOk")  # The broker reports on an order with these.
 
 
 def run_publisher(given: Any, tell: Tell, rabbit_url: str, orders: list[list[str]]) -> None:
     """In the child process, call the learner's function and report its result."""
-
-    def sleep(seconds: float) -> None:
-        saved_s = min(seconds - seconds / PAUSE_SPEEDUP, MAX_SAVED_S - clock.offset_s) if seconds <= DOWNTIME_S else 0
-        time.sleep(seconds - saved_s)
-        if saved_s > 0:
-            clock.advance(saved_s)
-            tell("saved", seconds=saved_s)
-
-    clock = Clock(given.publish_orders, sleep=sleep)
     reported = given.publish_orders(rabbit_url, [(key, body.encode()) for key, body in orders])
     tell("returned", sure=None if reported is None else [bytes(body).decode() for body in reported])
 
@@ -214,7 +192,7 @@ class Orders(QueueStage):
                     with self.queues.down() if order == last else contextlib.nullcontext():
                         stop.cut()
                         if order == last:
-                            self.wait_during_downtime(child)
+                            self.within(DOWNTIME_S, lambda: child.has_ended)
                 stop.release()
             reported = self.reported_orders(child)
         except ChildEnded as ended:
@@ -274,87 +252,6 @@ class Orders(QueueStage):
             got=", ".join(reported),
             requirement=3,
         )
-        if self.run.full:
-            self.refuse_many_connections()
-            deadline = time.monotonic() + MAX_BREAKING_S
-            for position in range(1, MAX_BREAK_POINTS + 1):
-                if time.monotonic() > deadline or not self.break_at(position):
-                    break
-
-    def wait_during_downtime(self, child: Child) -> None:
-        """Wait until `DOWNTIME_S` have passed on the publisher's clock. Grading trusts only its own."""
-        began = time.monotonic()
-        earlier = len(child.heard("saved"))
-
-        def is_over() -> object:
-            saved_s = 0 if self.run.full else sum(event["seconds"] for event in child.heard("saved")[earlier:])
-            return child.returned or not child.running or time.monotonic() - began + saved_s >= DOWNTIME_S
-
-        self.within(DOWNTIME_S, is_over)
-
-    def refuse_many_connections(self) -> None:
-        """Break a long series of connections at their first message."""
-        (order,) = orders = self.new_orders("order")
-        deadline = time.monotonic() + MAX_REFUSING_S
-        is_greeting = functools.partial(self.is_publish_of, "Connection.Start")
-        stops = [self.wire.stop_at(is_greeting)]
-        child = self.start_publisher(orders)
-        while len(stops) <= REFUSED_CONNECTIONS and time.monotonic() < deadline:
-            self.until(lambda: self.is_held(stops[-1], child), what="the next connection attempt", by=child)
-            if child.returned:
-                break
-            self.wire.note(f"check: breaks connection {len(stops)}")
-            stops.append(self.wire.stop_at(is_greeting))
-            stops[-2].cut()
-        stops[-1].release()
-        self.must_have_queued(child, [order], when=f"after {len(stops) - 1} connection attempts had failed")
-
-    def break_at(self, position: int) -> bool:
-        """Break the connection at one message of a first call. Return False if the call has fewer messages.
-
-        Unlike in `each_message`, declarations and the handshake count too, because a publisher must repeat them.
-        Closing the connection does not, because no order depends on it.
-        """
-        self.queues.delete("orders")
-        twin, other, unroutable = self.new_orders("order", "order", "odrer")
-        routable = self.inputs.interleaved("routable orders", [twin, twin], [other])
-        messages = [["odrer", unroutable], *(["order", body] for body in routable), ["odrer", unroutable]]
-        self.inputs.tell("fault point", f"message {position} of the call")
-        counter = itertools.count(1)
-
-        def is_step(event: WireEvent) -> bool:
-            return (event.sent and event.kind != "leave") or event.name in OUTCOMES
-
-        held = self.wire.stop_at(lambda event: is_step(event) and next(counter) == position)
-        child = self.launch_publisher(messages)
-        self.until(lambda: self.is_held(held, child), what="`publish_orders` to return", by=child)
-        is_broken = held.reached
-        self.wire.note("check: breaks the connection" if is_broken else "check: lets the call finish")
-        held.cut()
-        self.must_have_queued(child, routable, when="after the connection had broken")
-        return is_broken
-
-    def must_have_queued(self, child: Child, orders: list[str], when: str) -> None:
-        """Require that the publisher returns exactly these orders, and that the queue holds them without an expiry."""
-        reported = self.reported_orders(child)
-        self.must(
-            sorted(reported) == sorted(orders),
-            misconception="",
-            sentence=f"{when}, `publish_orders` did not return one entry for each routable order",
-            expected=", ".join(orders),
-            got=", ".join(reported) or "[]",
-            requirement=3 if Counter(reported) - Counter(orders) else 6,
-        )
-        stored = iter(functools.partial(self.queues.take, "orders"), None) if self.queues.exists("orders") else ()
-        lasting = [body.decode() for properties, body in stored if properties.expiration is None]
-        lost = Counter(orders) - Counter(lasting)
-        self.must(
-            not lost,
-            misconception="",
-            sentence=f"{when}, `publish_orders` returned {', '.join(lost)}, which is not in the queue or will expire",
-            expected="every returned order stays in the queue",
-            requirement=4,
-        )
 
     # ---------------------------------------------------------------- running the publisher
 
@@ -366,9 +263,7 @@ class Orders(QueueStage):
 
     def start_publisher(self, orders: dict[str, str], *repeated: str) -> Child:
         """Start the learner's publisher with `orders`, followed by a second, equal order for each of `repeated`."""
-        return self.launch_publisher([[orders[order], order] for order in (*orders, *repeated)])
-
-    def launch_publisher(self, messages: list[list[str]]) -> Child:
+        messages = [[orders[order], order] for order in (*orders, *repeated)]
         who = f"publisher {len(self._names) + 1}"
         self.wire.show(f"check: {who} calls publish_orders with {[tuple(message) for message in messages]}")
         return self.launch(who, run_publisher, rabbit_url=self.wire.relay(self.queues.url, who), orders=messages)

@@ -26,9 +26,9 @@ SUBSCRIPTIONS = {
     "europe": lambda region, kind, severity, *_: region == "eu",
     "on-call": lambda region, kind, severity, *_: severity == "error" or kind == "fire",
 }
-BACKLOG_SIZE = 110  # This many events arrive while no worker is connected, in a notebook's check.
+BACKLOG_SIZE = 110  # This many events arrive while no worker is connected.
 END_MARKER = b"the end"  # The check sends this message to each worker after a series of events.
-# Grading also puts the significant words, and words that resemble them, in every position of a key.
+# The check puts the significant words, and words that resemble them, in every position of a key.
 WORDS = ("eu", "payment", "fire", "error", "europe")
 MAX_EXTRA_WORDS = 6
 
@@ -106,11 +106,10 @@ class Departments(QueueStage):
         self.publish_and_check(*unwanted, if_extra="hash_for_one_word")
         longer = ("eu.login.info.app", "us.payment.info.card.visa", "asia.login.error.app", "us.fire.info.app")
         self.publish_and_check(*longer, if_missing="star_for_many_words")
-        if self.run.full:
-            draw = self.run.random
-            triples = itertools.product(WORDS, repeat=3)
-            keys = [".".join([*words, *draw.choices(WORDS, k=draw.randint(0, MAX_EXTRA_WORDS))]) for words in triples]
-            self.publish_and_check(*keys)
+        draw = self.run.random
+        triples = itertools.product(WORDS, repeat=3)
+        keys = [".".join([*words, *draw.choices(WORDS, k=draw.randint(0, MAX_EXTRA_WORDS))]) for words in triples]
+        self.publish_and_check(*keys)
 
     @situation("each department has two workers", requirement=4)
     def two_workers_per_department(self) -> None:
@@ -127,7 +126,7 @@ class Departments(QueueStage):
             what="the broker to notice that the workers have disconnected",
         )
         self.worker_queues.clear()
-        events = self.publish(*["eu.payment.error"] * self.inputs.many("events", BACKLOG_SIZE))
+        events = self.publish(*["eu.payment.error"] * self.inputs.tell("events", BACKLOG_SIZE))
         has_backlog = all(map(self.queues.waiting, queues))
         self.start_workers()
         self.check_deliveries(events, if_missing="" if has_backlog else "gone_with_its_readers")
@@ -146,8 +145,8 @@ class Departments(QueueStage):
         since = len(self.wire.events)
         who = f"workers {len(self.processes) + 1}"
         names = list(SUBSCRIPTIONS)
-        if self.run.full:  # Any department can be the first to start.
-            names = self.inputs.several("order of the departments", names, len(names))
+        # Any department can be the first to start.
+        names = self.inputs.several("order of the departments", names, len(names))
         urls = [(name, self.wire.relay(self.queues.url, name, process=who)) for name in names]
         self.wire.show(f"check: calls subscribe for {', '.join(names)}, and consumes from each returned queue")
         process = self.launch(who, run_workers, urls=urls)

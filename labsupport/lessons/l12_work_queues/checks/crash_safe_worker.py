@@ -3,24 +3,29 @@
 from __future__ import annotations
 
 import json
-import sys
-import time
 from collections.abc import Callable
 from typing import Any
 
-import redis
-
 from labsupport.checks.child import Child
-from labsupport.checks.clock import Clock
 from labsupport.checks.consumer import Job
 from labsupport.checks.ledger import Ledger, preload_client
 from labsupport.checks.rabbitmq import QueueConsumer
 from labsupport.checks.run import production_case, situation
 
 MAX_SUM = 10**12
-MAX_BACKOFF_S = 0.1
-MALFORMED = (b"sum of \xbd and 2", b'{"id": "job-torn", "a": 1}', b'{"a": 4, "b": 6}', b"4.6")
-MORE_MALFORMED = (b'{"id": "job-half", "b": 1}', b'["id", "a", "b"]', b'"id a b"', b"null", b"{", b"")
+JOBS_BETWEEN_DUPLICATES = 30
+MALFORMED = (
+    b"sum of \xbd and 2",
+    b'{"id": "job-torn", "a": 1}',
+    b'{"a": 4, "b": 6}',
+    b"4.6",
+    b'{"id": "job-half", "b": 1}',
+    b'["id", "a", "b"]',
+    b'"id a b"',
+    b"null",
+    b"{",
+    b"",
+)
 
 
 def preload() -> None:
@@ -29,14 +34,7 @@ def preload() -> None:
 
 
 def run_worker(given: Any, tell: Callable[..., None], rabbit_url: str, store_url: str, queue: str) -> None:
-    """Run the learner's worker in the child process. A long pause after a Redis error only advances its clock."""
-
-    def sleep(seconds: float) -> None:
-        real_s = min(seconds, MAX_BACKOFF_S) if isinstance(sys.exc_info()[1], redis.RedisError) else seconds
-        time.sleep(real_s)
-        clock.advance(seconds - real_s)
-
-    clock = Clock(given.worker, sleep=sleep)
+    """Run the learner's worker in the child process."""
     given.worker(rabbit_url, store_url, queue)
 
 
@@ -79,17 +77,15 @@ class Sums(QueueConsumer):
         self.job_is_duplicated(
             self.jobs[0], misconception="", what="a job that had already been processed was published again"
         )
-        if self.run.full:
-            self.new_jobs_are_duplicated(*self._varied_jobs())
-            if self.store.may_forget():
-                self.many_jobs_pass(quick=0)
-            self.old_jobs_are_duplicated(misconception="", what="old jobs were published again much later")
+        self.new_jobs_are_duplicated(*self._varied_jobs())
+        if self.store.may_forget():
+            self.many_jobs_pass(JOBS_BETWEEN_DUPLICATES)
+        self.old_jobs_are_duplicated(misconception="", what="old jobs were published again almost an hour later")
 
     @situation("malformed messages arrive", requirement=5)
     def malformed_messages(self) -> None:
         self.poison_messages_arrive(
             *MALFORMED,
-            *(MORE_MALFORMED if self.run.full else ()),
             crashed="dies_of_poison",
             requeued="requeues_poison_for_ever",
             discarded="discards_poison",

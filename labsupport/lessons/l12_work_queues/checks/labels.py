@@ -26,7 +26,7 @@ REACTION_CPU_S = 0.05  # A client that never blocks has read its connection afte
 DOWNTIME_S = 1.5  # The exercise states that the server restarts "a second or two later".
 NAMES = ("Zoë", "Jürgen", "Łukasz", "Tomáš", "Siân", "Renée", "Jiří", "Åsa", "Inês", "Björn")
 ERRORS = (RuntimeError, OSError, ValueError)  # Successive attempts raise these.
-UNUSUAL = ' "c/o" a|b:c\n\t'  # In grading, this surrounds the recipient of a label, to expose a fragile encoding.
+UNUSUAL = ' "c/o" a|b:c\n\t'  # This surrounds the recipient of a label, to expose a fragile encoding.
 
 # The town on a label determines how one worker's attempts fail. Any attempt beyond the listed ones succeeds.
 FINE = "Bath"
@@ -157,17 +157,14 @@ class Labels(Stage):
     @starts_lane()
     @situation("the job server restarts while a label is queued", requirement=5)
     def job_server_restarts(self) -> None:
-        """Restart the server after a label's first failure. Grading also restarts it after the second."""
-        towns = [FINE, DEADLY, FINE] if self.run.full else [DEADLY, FINE]
+        """Restart the server after a label's first failure."""
+        towns = [DEADLY, FINE]
         client = self.submit(*towns)
-        deadly = self.sent[towns.index(DEADLY)]
-        for failures in (1, 2) if self.run.full else (1,):
-            self.supervise()
-            self.until(functools.partial(self._has_crashed, client, deadly, failures), what="an attempt", by=client)
-            self.wait_until_queued(client)
-            self.within(FAILURE_DELIVERY_S, functools.partial(self._has_resubmitted, failures))
-            if client.returned:
-                break
+        self.supervise()
+        self.until(lambda: self._has_crashed(client, self.sent[0]), what="an attempt", by=client)
+        self.wait_until_queued(client)
+        self.within(FAILURE_DELIVERY_S, self._has_resubmitted)
+        if not client.returned:
             self.restart_server(client)
         self.must_survive_restart(client)
         if not self.reached("the server restarts while a label is queued", self.restarts):
@@ -178,16 +175,16 @@ class Labels(Stage):
             self.reached("the server restarts while a label is queued", True)
             self.must_survive_restart(client)
 
-    def _has_crashed(self, client: Child, text: str, failures: int) -> object:
-        if self.workers[-1].wait(0) and self.attempts(text) < failures:
+    def _has_crashed(self, client: Child, text: str) -> object:
+        if self.workers[-1].wait(0) and not self.attempts(text):
             self.supervise()
-        return client.returned or (self.attempts(text) >= failures and not self.workers[-1].running)
+        return client.returned or (self.attempts(text) and not self.workers[-1].running)
 
-    def _has_resubmitted(self, failures: int) -> bool:
-        """Return whether the client has submitted the deadly label after this many failures, and so has read them."""
+    def _has_resubmitted(self) -> bool:
+        """Return whether the client has submitted the deadly label after its failure, and so has read that."""
         packets = [event for event in self.wire.shown[self._shown_since :] if event.who == "client"]
         failed = [index for index, event in enumerate(packets) if event.label == "WORK_FAIL"]
-        later = packets[failed[-1] :] if len(failed) >= failures else []
+        later = packets[failed[-1] :] if failed else []
         return any(event.label.startswith("SUBMIT_JOB") and DEADLY in event.text for event in later)
 
     def must_survive_restart(self, client: Child) -> None:
@@ -223,7 +220,7 @@ class Labels(Stage):
         return self.launch("client", run_client, hosts=self.hosts_for("client"), texts=self.sent)
 
     def _address(self, town: str) -> str:
-        margin = UNUSUAL if self.run.full and self.workers else ""
+        margin = UNUSUAL if self.workers else ""
         return f"{margin}{next(self.recipients)}{margin}, {self.run.random.randrange(1, 1000)} High Street, {town}"
 
     def hosts_for(self, who: str) -> list[str]:

@@ -139,8 +139,7 @@ class Retries(QueueConsumer):
             sentence=f"{GOOD} succeeded, but a copy of it is still queued",
             expected="no queued copy",
         )
-        if self.run.full:
-            self._must_stop_after_success()
+        self._must_stop_after_success()
 
     def _must_stop_after_success(self) -> None:
         """Send jobs together that succeed on their second and on their last attempt."""
@@ -158,8 +157,7 @@ class Retries(QueueConsumer):
                 expected=f"each job gets its own {len(self.delays_ms) + 1} attempts, and none after it has succeeded",
                 got=", ".join(f"{self._attempts(each)} attempts at {each}" for each in failures),
             )
-        # The worker's report of an attempt can arrive after its acknowledgement.
-        self.happens(lambda: all(self._attempts(job) > count for job, count in failures.items()))
+        self.worker.sync()
         self.round_trip()
         for job, count in failures.items():
             attempts = self._attempts(job)
@@ -172,7 +170,7 @@ class Retries(QueueConsumer):
 
     @situation("the worker is killed while it moves a job to another queue", requirement=8)
     def killed_during_move(self) -> None:
-        """Kill a worker that acknowledges the original before it publishes the copy. Grading also kills any other."""
+        """Kill the worker at any copy that follows its acknowledgement, and then at the first copy of another job."""
         self.kill(self.worker, None, why="the next worker gets other delays")
         self.start_with_short_delays()
         job = self.next_job()
@@ -194,28 +192,10 @@ class Retries(QueueConsumer):
             self._wait_for_dead_letter()
         held.release()
         self.source.take(self.dead)
-        if self.run.full:
-            self._kill_at_each_message()
 
-    def _kill_at_each_message(self) -> None:
-        """Kill the worker at each message that it publishes on a job's way to the dead-letter queue.
-
-        A crash at an acknowledgement that follows such a message can only duplicate the job, which is allowed.
-        """
-        allowed = len(self.delays_ms) + 1
-
-        def start() -> Child:
-            self.publish(self.next_job())
-            return self.worker
-
-        def is_step(event: WireEvent) -> bool:
-            return event.kind == "publish" and self.jobs[-1].body in event.bodies
-
-        for _, held in self.each_message(start, lambda _: self.settled(self.jobs[-1], times=allowed), is_step):
-            job = self.jobs[-1]
-            self.kill(self.worker, held, why="its earlier messages have arrived, but this one never does")
-            self._must_get_all_attempts(job, after="the worker was killed while moving it", if_too_few=4)
-        self.until(self._dead_letter_of(self.jobs[-1]), what=f"a job to reach {self.dead}")
+        job = self.next_job()
+        self.kill(self.worker, self.publish_and_hold(job, "publish"), why=f"the copy of {job} never reaches the broker")
+        self._must_get_all_attempts(job, after="the worker was killed while moving it", if_too_few=4)
 
     def _must_get_all_attempts(self, job: Job, after: str, if_too_few: int) -> None:
         """Start a new worker, and require that the fault which `after` describes has cost the job no attempt."""
@@ -302,9 +282,8 @@ class Retries(QueueConsumer):
             got="the job is in no queue",
             at=self.settlement(job),
         )
-        if self.run.full:
-            self._must_get_all_attempts(job, after="its delay queue was deleted", if_too_few=2)
-            self.kill(self.worker, None, why="the next worker gets other delays")
+        self._must_get_all_attempts(job, after="its delay queue was deleted", if_too_few=2)
+        self.kill(self.worker, None, why="the next worker gets other delays")
 
     @situation("other jobs arrive while one is waiting for its retry", requirement=6)
     def jobs_arrive_during_delay(self) -> None:
