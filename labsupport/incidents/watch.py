@@ -9,18 +9,17 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from labsupport.errors import ServiceError
 from labsupport.incidents.deployment import Deployment
 from labsupport.incidents.traffic import Burst
 from labsupport.node.verdict import Outcome
-from labsupport.processes.platforms import CpuWait
+from labsupport.processes.stalls import StallMonitor
 
 NEW_ORDERS = 10
 POLL_INTERVAL_S = 0.2
-MAX_POLL_GAP_S = 0.4  # A longer gap between two polls means that this process did not run.
 MAX_STALL_FACTOR = 3  # The verdict is unknown if a stall lasts this many times its limit, mostly without a processor.
 SLOW_SERVER_S = 2.0
 TIMEOUT_S = 180.0
@@ -34,40 +33,14 @@ class Observation(NamedTuple):
     text: str
 
 
-class StallTimer:
-    """A stopwatch for the time without progress.
-
-    Attributes:
-        elapsed_s: The time since the last `reset`.
-        usable_s: The part of it in which none of the processes was waiting for a processor.
-    """
-
-    def __init__(self, pids: Iterable[int]) -> None:
-        self._waited_s = {CpuWait(pid): 0.0 for pid in pids}
-        self._updated_at = time.monotonic()
-        self.reset()
-
-    def reset(self) -> None:
-        self.elapsed_s = 0.0
-        self.usable_s = 0.0
-
-    def update(self) -> None:
-        now = time.monotonic()
-        waited_s = {wait: wait.read_s() for wait in self._waited_s}
-        starved_s = max(waited_s[wait] - before_s for wait, before_s in self._waited_s.items())
-        self.elapsed_s += now - self._updated_at
-        self.usable_s += max(0.0, min(now - self._updated_at, MAX_POLL_GAP_S) - starved_s)
-        self._waited_s = waited_s
-        self._updated_at = now
-
-
 def watch(system: Deployment) -> Observation:
     """Submit new orders, and watch until they and the backlog are complete, or the system stalls."""
     scenario, traffic = system.scenario, system.traffic
     if down := _down(system):
         return Observation(Outcome.FAIL, down)
     nodes = [*system.nodes, *(scenario.server.nodes if scenario.server else ())]
-    timer = StallTimer([os.getpid(), *(pid for node in nodes if (pid := node.pid))])
+    pids = [os.getpid(), *(pid for node in nodes if (pid := node.pid))]
+    timer = StallMonitor(*pids)
     backlog = list(traffic.waiting())
     burst = traffic.burst(NEW_ORDERS)
     deadline = time.monotonic() + TIMEOUT_S

@@ -17,18 +17,24 @@ class StallMonitor:
     """A stopwatch for some processes and their observer. Call `update` several times per second, from any thread.
 
     Attributes:
-        usable_s: The time in which neither the processes nor the observer had to wait for a CPU.
-        starved_s: The time in which one of the processes was waiting for a CPU.
+        elapsed_s: The time since the last `reset`.
+        usable_s: The part of it in which neither the processes nor the observer had to wait for a CPU.
+        starved_s: The part in which one of the processes was waiting for a CPU.
     """
 
     def __init__(self, *pids: int) -> None:
-        self.usable_s = 0.0
-        self.starved_s = 0.0
+        self.reset()
         self._waited_s = {platforms.CpuWait(pid): 0.0 for pid in pids}
         self._updated_at = time.monotonic()
         self._stalls: list[tuple[float, float]] = []
         self._stopped_at: float | None = None
         self._lock = threading.RLock()
+
+    def reset(self) -> None:
+        """Set the three times to zero."""
+        self.elapsed_s = 0.0
+        self.usable_s = 0.0
+        self.starved_s = 0.0
 
     def update(self) -> None:
         """Account for the time since the last update."""
@@ -37,6 +43,7 @@ class StallMonitor:
             gap_s = now - self._updated_at
             waited_s = {wait: wait.read_s() for wait in self._waited_s}
             starved_s = max((waited_s[wait] - before_s for wait, before_s in self._waited_s.items()), default=0.0)
+            self.elapsed_s += gap_s
             self.usable_s += max(0.0, min(gap_s, MAX_UPDATE_GAP_S) - starved_s)
             self.starved_s += starved_s
             if gap_s > MAX_UPDATE_GAP_S or starved_s > STALLED_SHARE * gap_s:

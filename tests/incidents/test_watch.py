@@ -66,6 +66,7 @@ def test_only_a_stall_with_enough_processor_time_fails(script, outcome, monkeypa
             self.read_s = lambda: script.now * script.starved_share
 
     monkeypatch.setattr(watch, "time", SimpleNamespace(monotonic=lambda: script.now, sleep=script.sleep))
-    monkeypatch.setattr(watch, "CpuWait", CpuWait)
+    monkeypatch.setattr("labsupport.processes.stalls.time", watch.time)
+    monkeypatch.setattr("labsupport.processes.platforms.CpuWait", CpuWait)
     system = SimpleNamespace(scenario=script, traffic=script, nodes=[], programs={})
     assert watch.watch(system).outcome is outcome
