@@ -31,7 +31,7 @@ judge = judging.judge
 EXERCISES = {one.id: one for lesson in catalogue.lessons() for one in lesson.exercises if one.needs_servers}
 SAMPLE = {"02.1-SayHelloInEach", "04.2-handle_request", "08.1-update", "12.1-process", "04.1", "08.1"}
 ERROR = "ZeroDivisionError: inserted"  # No reference names this class.
-NOW = "__import__('time').monotonic()"
+NOW = "__import__('inspect').unwrap(__import__('time').monotonic)()"  # The answer's own clock can be ahead.
 SESSION = "__import__('os').getsid(0)"  # A forked process and a Spark executor are in the session of their child.
 
 

@@ -67,13 +67,22 @@ def test_lanes_overlap_and_each_has_its_own_stage():
 
 
 @pytest.mark.parametrize("reason", ["grading", "little memory"])
-def test_cases_share_one_stage_where_lanes_are_not_used(monkeypatch, reason):
+def test_lanes_that_run_in_turn_get_the_same_setup_and_inputs(monkeypatch, reason):
+    def draws(interactive):
+        drawn = {}
+
+        def draw(name):
+            return lambda stage: drawn.update({name: stage.run.random.random()})
+
+        assert verdict_on(*map(draw, ["first", "second", "third", "setup"]), interactive=interactive)
+        return drawn
+
+    concurrent = draws(interactive=True)
     if reason == "little memory":
         monkeypatch.setattr(lanes, "SPARE_MEMORY_MB", 10**9)
-    stages, setups = [], []
-    verdict = verdict_on(*[stages.append] * 3, setup=setups.append, interactive=reason != "grading")
-    assert verdict.outcome is Outcome.PASS
-    assert stages == [stages[0]] * 3 and not setups
+    in_turn = draws(interactive=reason != "grading")
+    assert in_turn == concurrent
+    assert list(in_turn) == ["first", "setup", "second", "third"]
 
 
 def test_the_first_failing_case_decides_even_if_a_later_one_fails_sooner():

@@ -30,9 +30,12 @@ from labsupport.processes.lines import Lines
 
 MUCH_LATER_S = 3600  # The statements that ask for a lasting memory name this period.
 READERS = ("time", "monotonic", "perf_counter")
+STARTERS = ("threading", "runpy", "__main__")  # These modules' frames precede the function that a thread runs.
 MIN_SLEEP_S = 0.001  # This much of each sleep is real, so that other threads run and a retry loop cannot spin.
 LONG_SLEEP_S = 1.0  # A shorter sleep is reported only if it is skipped.
 MAX_REPORTED_SLEEPS = 10_000  # A child that reports too much is killed.
+
+_driver_files: set[str] = set()  # An instructor's driver can lie outside this package.
 
 
 class Clock:
@@ -55,8 +58,9 @@ class Clock:
         self._reported = 0
         self._lock = threading.RLock()  # A signal handler can read the time while its thread holds the lock.
 
-    def install(self, tell: Tell, commands: int) -> None:
+    def install(self, tell: Tell, commands: int, driver_file: str) -> None:
         """Replace the process's time functions, and obey the commands from the pipe `commands` from now on."""
+        _driver_files.add(driver_file)
         self._tell = tell
         os.set_blocking(commands, False)
         self._commands = Lines(commands)
@@ -187,7 +191,8 @@ def _other_stacks() -> list[list[FrameType]]:
 
 def _only_serves_the_check(stack: list[FrameType]) -> bool:
     """Return whether a thread is one of the course's, unlike a library's thread, which may run a callback."""
-    is_ours = any(frame.f_code.co_filename.startswith(FOREIGN[0]) for frame in stack)
+    files = [frame.f_code.co_filename for frame in reversed(stack) if frame.f_globals.get("__name__") not in STARTERS]
+    is_ours = all(file.startswith(FOREIGN[0]) or file in _driver_files for file in files[:1])
     return is_ours and not any(map(_is_learners, stack))
 
 
@@ -197,7 +202,8 @@ def _is_learners(frame: FrameType) -> bool:
         if frame.f_back is None:
             return False
         frame = frame.f_back
-    return not frame.f_code.co_filename.startswith(FOREIGN)
+    file = frame.f_code.co_filename
+    return not file.startswith(FOREIGN) and file not in _driver_files
 
 
 CLOCK = Clock()

@@ -199,7 +199,7 @@ def main(report: int) -> int:
         write_files(request.files, pathlib.Path.cwd())
         pass_breakpoints()
         if request.clock_fd >= 0:
-            CLOCK.install(tell, request.clock_fd)
+            CLOCK.install(tell, request.clock_fd, driver_file=str(sys.modules[module].__file__))
         tracer = _start_recording(request, tell, check_module=module)
         tell(LOADING)
         given = load(request.kind, data, request.name, request.takes, request.number)
