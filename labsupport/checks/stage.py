@@ -97,6 +97,7 @@ from labsupport.checks.inputs import Inputs
 from labsupport.checks.lanes import play_lanes
 from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, proved
 from labsupport.checks.wiretap import Kind, Stop, WireEvent, Wiretap
+from labsupport.processes.stalls import MAX_UPDATE_GAP_S
 
 T = TypeVar("T")
 Self = TypeVar("Self", bound="Stage")
@@ -264,7 +265,7 @@ class Stage:
             fd = theirs.fileno()
             child = self.launch(who, run_with_peer, path=path, fds=[fd], target=target, fd=fd, args=args)
         peer = Peer(ours)
-        child._sources.append(peer.inflow.mark)
+        child._sources.append(peer.mark)
         self._open.callback(peer.close)
         return child, peer
 
@@ -538,7 +539,7 @@ class Stage:
             raise
         finally:
             is_over.set()
-            watcher.join()
+            watcher.join(DRAIN_TIMEOUT_S)  # A client that is reconnecting can block in `ping`.
 
     def round_trip(self) -> None:
         """Send a request to the servers and wait for the response, so that `happens` can detect slow servers.
@@ -742,8 +743,9 @@ class _ProgressTimer:
 
     def update(self) -> None:
         """Advance the timer by the time since the last call. Reset the idle time if there was new network traffic."""
-        usable_s = self._actor.usable_s - self._usable_s
-        self._usable_s += usable_s
+        before_s = self._usable_s
+        self._usable_s = self._actor.usable_s
+        usable_s = min(self._usable_s - before_s, MAX_UPDATE_GAP_S)  # A longer poll has waited for a slow server.
         self.starved_s = self._actor._stalls.starved_s - self._starved_before_s
         self.elapsed_s += usable_s
 

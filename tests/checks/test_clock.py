@@ -118,8 +118,10 @@ def test_sleeps_are_skipped_until_the_allowance_is_used_up(sleep):
         "Thread(target=lambda: (done.set(), Event().wait())).start(); done.wait(); time.sleep(0.05)",
         "Timer(600, print).start(); time.sleep(0.05)",
         "pool = ThreadPoolExecutor(1); pool.submit(time.sleep, 0.2); pool.submit(done.set); assert done.wait(600)",
+        "gate = Barrier(2); ThreadPoolExecutor().submit(list, map(Barrier.wait, [gate] * 2)); gate.wait(); "
+        "time.sleep(0.05)",
     ],
-    ids=["thread", "timer", "callback of a library"],
+    ids=["thread", "timer", "callback of a library", "job of an executor"],
 )
 def test_no_time_is_skipped_that_another_thread_needs(lines):
     def case(stage, child, call):

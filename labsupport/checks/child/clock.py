@@ -6,6 +6,7 @@ recording keep the real time, so a jump breaks no connection.
 
 A check controls the clock with `Child.advance` and `Child.skip_sleeps`. Their commands wait in a pipe, which the clock
 empties before each reading, so they take effect at once and need no thread. A driver can also call `CLOCK` directly.
+The commands do not reach a process that the child starts, such as a worker of Celery or Spark.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from labsupport.processes.lines import Lines
 
 MUCH_LATER_S = 3600  # The statements that ask for a lasting memory name this period.
 READERS = ("time", "monotonic", "perf_counter")
+TIMING_LIBRARIES = ("sched", "tenacity", "backoff", "cachetools")  # These only measure time on behalf of their caller.
 STARTERS = ("threading", "runpy", "__main__")  # These modules' frames precede the function that a thread runs.
 MIN_SLEEP_S = 0.001  # This much of each sleep is real, so that other threads run and a retry loop cannot spin.
 LONG_SLEEP_S = 1.0  # A shorter sleep is reported only if it is skipped.
@@ -53,7 +55,7 @@ class Clock:
         self.on_sleep: Callable[[float], object] = lambda seconds: None
         self._offset_s = 0.0
         self._allowance_s = 0.0
-        self._modules: set[str] = set()
+        self._modules = set(TIMING_LIBRARIES)
         self._commands: Lines | None = None
         self._reported = 0
         self._lock = threading.RLock()  # A signal handler can read the time while its thread holds the lock.
@@ -93,7 +95,10 @@ class Clock:
 
     def applies_to(self, frame: FrameType | None) -> bool:
         """Return whether the code that runs in `frame` uses this clock."""
-        return frame is not None and (_is_learners(frame) or frame.f_globals.get("__name__") in self._modules)
+        if frame is None:
+            return False
+        module = str(frame.f_globals.get("__name__"))
+        return module in self._modules or module.partition(".")[0] in self._modules or _is_learners(frame)
 
     def _obey(self) -> None:
         with self._lock:
@@ -177,9 +182,13 @@ class _TimeFunction:
 
 
 def is_answer_running_elsewhere() -> bool:
-    """Return whether another thread is inside the learner's code, or a `Timer` may enter it."""
+    """Return whether another thread runs the learner's code or an executor's job, or a `Timer` is pending."""
     has_timer = any(isinstance(thread, threading.Timer) for thread in threading.enumerate())
-    return has_timer or any(_is_learners(frame) for stack in _other_stacks() for frame in stack)
+    return has_timer or any(_is_learners(frame) or _runs_a_job(frame) for stack in _other_stacks() for frame in stack)
+
+
+def _runs_a_job(frame: FrameType) -> bool:
+    return frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread"
 
 
 def _other_stacks() -> list[list[FrameType]]:

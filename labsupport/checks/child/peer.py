@@ -71,12 +71,12 @@ class Peer:
 
     Attributes:
         over: An event that is set when the connection has closed.
-        inflow: The reading end of the connection, which `Child.sync` waits for.
     """
 
     def __init__(self, line: socket.socket) -> None:
         self.over = threading.Event()
-        self.inflow = Inflow(line.fileno(), MAX_LINE_LENGTH)
+        self._inflow = Inflow(line.fileno(), MAX_LINE_LENGTH)
+        self._is_saturated = False
         self._socket = line
         self._functions: dict[str, Callable[..., Any]] = {}
         self._offered = threading.Event()
@@ -120,6 +120,11 @@ class Peer:
 
         return call
 
+    def mark(self) -> Callable[[], bool]:
+        """Return a condition that holds once the results sent so far have arrived, and the calls have their threads."""
+        has_caught_up = self._inflow.mark()
+        return lambda: has_caught_up() or self._is_saturated
+
     def close(self) -> None:
         """Close the connection. Calls that are still pending fail with EOFError."""
         with contextlib.suppress(OSError):  # The other side may have closed it already.
@@ -138,7 +143,7 @@ class Peer:
             # These errors mean that the other side has broken the protocol, so the connection is closed.
             with contextlib.suppress(ValueError, TypeError, LookupError, RecursionError, OSError):
                 self._dispatch_until_closed()
-            self.inflow.end()
+            self._inflow.end()
         self._fail_pending_calls()
         self.over.set()
 
@@ -147,7 +152,7 @@ class Peer:
         readable = select.poll()
         readable.register(self._socket, select.POLLIN)
         while readable.poll():
-            with self.inflow.handling() as lines:
+            with self._inflow.handling() as lines:
                 if lines is None:
                     return
                 for line in lines:
@@ -167,7 +172,10 @@ class Peer:
             if message.id is None:
                 self._functions[message.function](*message.arguments)
             else:
-                self._call_slots.acquire()
+                if not self._call_slots.acquire(blocking=False):
+                    self._is_saturated = True
+                    self._call_slots.acquire()
+                    self._is_saturated = False
                 threading.Thread(target=self._serve, args=message, name=str(message.function), daemon=True).start()
             return
         future = self._pending.pop(message.id, None)

@@ -292,7 +292,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
 
         Reports, the results of calls and the wiretap's messages travel apart, and can overtake each other. Call this
         after waiting for one of them, and before concluding from another that something has not happened. Data that is
-        queued behind a held message, or is still in a client library's buffer, stays unseen.
+        queued behind a held message, or is still in the sender's buffers, stays unseen.
         """
         conditions = [mark() for mark in self._sources]
         deadline = time.monotonic() + SYNC_TIMEOUT_S

@@ -174,7 +174,9 @@ def text_of(error: BaseException) -> str:
 
 def _nature(error: BaseException, source: str) -> Nature:
     """Classify an exception. `source` is the learner's line at which it arose."""
-    *_, (innermost, _) = traceback.walk_tb(error.__traceback__)
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    # The clock only passes on the errors of `time.sleep`.
+    *_, innermost = (frame for frame in frames if frame.f_globals.get("__name__") != "labsupport.checks.child.clock")
     is_injected = innermost.f_code.co_filename.startswith(PACKAGE) and not isinstance(error, TypeError)
     is_abort = type(error) is Exception and not error.args  # gRPC's `abort` raises this.
     if is_injected or is_abort or not isinstance(error, Exception):
