@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import site
 import sysconfig
 import threading
 import traceback
@@ -11,7 +12,7 @@ from typing import Any
 
 from labsupport.checks.child import reports
 from labsupport.checks.child.recording.recorder import Recorder
-from labsupport.copying.own_modules import INSTALLED, is_compiled_source
+from labsupport.copying.own_modules import is_compiled_source
 
 # A child process reports at most this many frames from the end of a traceback. Further frames usually just repeat a
 # recursive call.
@@ -20,7 +21,8 @@ MAX_FRAMES = 12
 FOREIGN = (
     str(pathlib.Path(os.path.abspath(__file__)).parents[2]),
     *{sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")},
-    *INSTALLED,
+    *site.getsitepackages(),
+    *filter(None, [site.USER_SITE]),
     "<frozen",
 )
 
