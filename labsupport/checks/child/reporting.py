@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import site
 import sysconfig
 import threading
 import traceback
@@ -20,6 +21,8 @@ MAX_FRAMES = 12
 FOREIGN = (
     str(pathlib.Path(os.path.abspath(__file__)).parents[2]),
     *{sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")},
+    *site.getsitepackages(),
+    *filter(None, [site.USER_SITE]),
     "<frozen",
 )
 
