@@ -233,6 +233,8 @@ class Billing(StreamConsumer):
     @situation("a period with no orders", requirement=7)
     def stream_is_idle(self) -> None:
         """End the lane, because the server still serves the pull requests that have timed out in the client."""
+        if not self.workers_started:  # This case has been selected alone.
+            self.bill_first_order()
         self.drivers.must_outlast_idle_hour(self.worker, misconception="silence_ends_it")
         self.process(*self.more())
 

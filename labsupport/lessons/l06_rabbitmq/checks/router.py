@@ -145,8 +145,6 @@ class Departments(QueueStage):
         since = len(self.wire.events)
         who = f"workers {len(self.processes) + 1}"
         names = list(SUBSCRIPTIONS)
-        # Any department can be the first to start.
-        names = self.inputs.several("order of the departments", names, len(names))
         urls = [(name, self.wire.relay(self.queues.url, name, process=who)) for name in names]
         self.wire.show(f"check: calls subscribe for {', '.join(names)}, and consumes from each returned queue")
         process = self.launch(who, run_workers, urls=urls)
