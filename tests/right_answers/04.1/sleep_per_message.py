@@ -3,6 +3,7 @@
 import asyncio
 import logging
 
+
 async def subscriber(nc, prefix, handle, ready, stop):
     async def on_message(message):
         logging.info("received %s", message.subject)

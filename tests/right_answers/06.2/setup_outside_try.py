@@ -4,6 +4,7 @@ import time
 
 import pika
 
+
 def connect(rabbit_url):
     while True:
         try:
@@ -16,6 +17,7 @@ def connect(rabbit_url):
     channel.queue_declare("orders", durable=True)
     channel.queue_bind("orders", "shop", "order")
     return channel
+
 
 def publish_orders(rabbit_url, orders):
     queued = []

@@ -7,6 +7,7 @@ import time
 from nats.js.api import ConsumerConfig
 from nats.js.errors import KeyWrongLastSequenceError
 
+
 async def next_message(subscription):
     while True:
         try:
@@ -14,6 +15,7 @@ async def next_message(subscription):
         except asyncio.TimeoutError:
             continue
         return messages[0]
+
 
 async def billing(nc, price, ack_wait_s):
     js = nc.jetstream()
