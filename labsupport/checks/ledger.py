@@ -24,6 +24,20 @@ def preload_client() -> None:
     redis.Connection()
 
 
+def _locks(events: Sequence[WireEvent]) -> set[str]:
+    """Return the keys that were set outside a transaction or a script, which cannot be a safe record of a job."""
+    keys: set[str] = set()
+    in_transaction: dict[str, bool] = {}
+    for event in events:
+        if event.kind != "command":
+            continue
+        if event.name in ("MULTI", "EXEC", "DISCARD"):
+            in_transaction[event.who] = event.name == "MULTI"
+        elif event.name in ("SET", "SETNX", "SETEX", "PSETEX") and not in_transaction.get(event.who):
+            keys.update(event.words[1:2])
+    return keys
+
+
 class Ledger(Store):
     """A ledger in Redis: a hash that maps each job's name to its amount, and the key `total` for the sum.
 
@@ -72,9 +86,11 @@ class Ledger(Store):
         brackets = [name for name in names if name in ("MULTI", "EXEC", "DISCARD")]
         return event.name not in HANDSHAKE and brackets[-1:] != ["MULTI"]
 
-    def expire_keys(self) -> bool:
+    def expire_keys(self, events: Sequence[WireEvent]) -> bool:
         keys = self._own_keys()
-        expiring = [key for key in (*keys, self.entries, "total") if 0 < self.client.ttl(key) < ALMOST_AN_HOUR_S]
+        locks = _locks(events)
+        ttls = {key: self.client.ttl(key) for key in (*keys, self.entries, "total")}
+        expiring = [key for key, ttl in ttls.items() if ttl > 0 and (ttl < ALMOST_AN_HOUR_S or key in locks)]
         for key in keys:
             if self.client.type(key) == "zset":
                 self._age(key)

@@ -103,8 +103,8 @@ class Store:
         """Return False for a message at which a fault has the same effect as at one of its neighbors."""
         return True
 
-    def expire_keys(self) -> bool:
-        """Delete the entries that live for less than an hour, such as locks. Return whether there were any."""
+    def expire_keys(self, events: Sequence[WireEvent]) -> bool:
+        """Expire the locks taken in `events` and the entries that live for under an hour. Return whether any did."""
         return False
 
     def facts(self, job_name: str) -> list[str]:
@@ -162,10 +162,10 @@ class ConsumerStage(Stage):
 
     def time_passes(self) -> bool:
         """Simulate a long delay by deleting the database entries that would expire. Return whether there were any."""
-        has_expired = self.store.expire_keys()
+        has_expired = self.store.expire_keys(self.wire.events)
         if has_expired:
             self.has_expired_keys = True
-            self.wire.show("check: lets time pass, so that every key that lives for less than an hour expires")
+            self.wire.show("check: lets time pass, so that locks and keys that live for less than an hour expire")
         return has_expired
 
     def facts(self) -> list[str]:

@@ -100,7 +100,7 @@ class Accounts(Store):
         """Leave out reads and pull requests."""
         return not event.concerns([".MSG.GET.", ".MSG.NEXT."])
 
-    def expire_keys(self) -> bool:
+    def expire_keys(self, events: Sequence[WireEvent]) -> bool:
         return self._streams.expire_buckets()
 
     def facts(self, job_name: str) -> list[str]:
