@@ -215,6 +215,7 @@ class Stage:
                 stage.before_each()
                 stage._goals.clear()
                 getattr(stage, name)()
+                stage._end_if_undecoded()
                 run.record_goals(title, all(stage._goals.values()))
 
     def __enter__(self: Self) -> Self:
@@ -225,6 +226,13 @@ class Stage:
     def __exit__(self, *error: Any) -> None:
         # Pass the exception to the servers' context managers, so that a server that may be broken is not reused.
         self._open.__exit__(*error)
+        if isinstance(error[1], Exception):
+            self._end_if_undecoded()
+
+    def _end_if_undecoded(self) -> None:
+        """End the check as *unknown* if the wiretap has missed a message, which could decide the verdict either way."""
+        if self.needs_servers and self.wire._undecoded:
+            self.run.unknown(f"{self.wire._undecoded}; your code was not judged, so try the client's default settings")
 
     def begin(self) -> None:
         """Start servers and prepare state before the first test case. The default does nothing."""
@@ -413,6 +421,7 @@ class Stage:
                 return result
             if exited or failed:
                 self._raise_child_ended(actor, timer)
+            self._end_if_undecoded()
             self._reject_if_flooding()
 
             if (done_now := progress()) != done:

@@ -15,6 +15,8 @@ from labsupport.checks import stage
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check, situation
 from labsupport.checks.stage import Stage
+from labsupport.checks.wiretap.reader import MalformedMessage, UnreadableMessage
+from labsupport.checks.wiretap.resp import RespDecoder
 from labsupport.errors import ServiceError
 from labsupport.node.verdict import Outcome
 from labsupport.processes import platforms
@@ -63,6 +65,48 @@ def test_a_silent_program_times_out_and_the_evidence_shows_its_current_line(tmp_
     )
     assert verdict.outcome is Outcome.FAIL and "a second key" in verdict.summary
     assert any("time.sleep(60)" in line for line in verdict.evidence)
+
+
+def waits_for_a_key(actors: Stage, worker) -> None:
+    actors.until(lambda: asked(actors, "key"), "a key", by=worker)
+
+
+def demands_a_key(actors: Stage, worker) -> None:
+    worker.wait(stage.SERVERS_S)
+    actors.must(asked(actors, "key"), misconception="known", sentence="no key was set")
+
+
+def forbids_a_key(actors: Stage, worker) -> None:
+    worker.wait(stage.SERVERS_S)
+    actors.must(not asked(actors, "key"), misconception="known", sentence="a key was set")
+
+
+@pytest.mark.parametrize(
+    ("play", "error", "is_sent", "explanation"),
+    [
+        (waits_for_a_key, UnreadableMessage("it is compressed"), True, "worker to Redis, because it is compressed"),
+        (demands_a_key, MalformedMessage("a new type"), False, "from Redis to worker"),
+        (forbids_a_key, KeyError(7), True, "the decoder raised KeyError(7)"),
+    ],
+)
+def test_a_message_that_is_not_decoded_gives_unknown(tmp_path, store, monkeypatch, play, error, is_sent, explanation):
+    decode = RespDecoder._decode
+
+    def fail_in_one_direction(self, data, sent):
+        if sent == is_sent:
+            raise error
+        return decode(self, data, sent)
+
+    monkeypatch.setattr(RespDecoder, "_decode", fail_in_one_direction)
+    verdict = verdict_on(tmp_path, store, "store.set('key', 1)", play)
+    assert verdict.outcome is Outcome.UNKNOWN and explanation in verdict.summary
+
+
+def test_a_message_that_the_program_has_malformed_still_fails(tmp_path, store):
+    lines = r"raw = store.client().connection; raw.send_packed_command([b'*x\r\n']); raw.read_response()"
+    verdict = verdict_on(tmp_path, store, lines, waits_for_a_key)
+    assert verdict.outcome is Outcome.FAIL
+    assert any("worker sent the invalid length 'x'" in line for line in verdict.evidence)
 
 
 def test_a_program_whose_response_has_just_arrived_gets_extra_time(tmp_path, store, monkeypatch):

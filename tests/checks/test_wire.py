@@ -14,7 +14,8 @@ import threading
 import pika.frame
 import pika.spec
 import pytest
-from cassandra.protocol import ExecuteMessage
+from cassandra.protocol import BatchMessage, ExecuteMessage, ProtocolHandler
+from cassandra.query import BatchType
 
 from labsupport.checks.wiretap import ANSWER, JOINS, Wiretap
 from labsupport.checks.wiretap.amqp import AmqpDecoder
@@ -322,9 +323,16 @@ def test_a_kafka_produce_request_reports_its_acks_setting_and_transaction(versio
     assert kafka.split(answer, False) == (len(answer), [])  # No pending request matches this second response.
 
 
-def test_a_kafka_join_group_request_reports_the_max_poll_interval():
-    times = struct.pack(">ii", 6_000, 300_000)
-    body = struct.pack(">hhih", 11, 5, 7, 3) + b"lab" + b"\0\6ledger" + times + b"\0\0"
+@pytest.mark.parametrize(
+    ("api_key", "version", "fields"),
+    [
+        pytest.param(11, 5, b"\0\6ledger" + struct.pack(">i", 6_000), id="JoinGroup"),
+        pytest.param(11, 9, b"\0\7ledger" + struct.pack(">i", 6_000), id="flexible JoinGroup"),
+        pytest.param(68, 1, b"\0\7ledger\3me" + bytes(6), id="ConsumerGroupHeartbeat"),
+    ],
+)
+def test_a_kafka_join_group_request_reports_the_max_poll_interval(api_key, version, fields):
+    body = struct.pack(">hhih", api_key, version, 7, 3) + b"lab" + fields + struct.pack(">i", 300_000)
     size, (event,) = KafkaDecoder("worker").split(struct.pack(">i", len(body)) + body, True)
     assert (size, event.name, event.words) == (4 + len(body), JOINS, ("max.poll.interval.ms", "300000"))
 
@@ -346,3 +354,12 @@ def test_a_cql_prepared_statement_is_described_by_its_bound_values():
     assert (size, asked.kind, asked.words) == (len(frame), "command", ("a prepared statement with 12A, , ada",))
     _, (answer,) = cassandra.split(struct.pack(">BBHBI", 0x84, 0, 7, 8, 0), False)
     assert (answer.kind, answer.words) == ("reply", asked.words)
+
+
+def test_a_cql_batch_with_tracing_and_a_custom_payload_is_a_command():
+    batch = BatchMessage(BatchType.LOGGED, [(False, "INSERT 1", []), (True, b"its number", [b"ada"])], 1)
+    batch.tracing = True
+    batch.update_custom_payload({"tenant": b"a"})
+    frame = ProtocolHandler.encode_message(batch, 7, 4, compressor=None, allow_beta_protocol_version=False)
+    _, (event,) = CqlDecoder("worker").split(frame, True)
+    assert (event.kind, event.words) == ("command", ("INSERT 1; a prepared statement with ada",))

@@ -21,6 +21,7 @@ from hypothesis import strategies as st
 
 from labsupport.checks.wiretap import DECODERS, Caption, MalformedMessage, WireEvent
 from labsupport.checks.wiretap.narrators import NARRATORS, Transcript
+from labsupport.checks.wiretap.reader import UnreadableMessage
 
 Turn = tuple[bool, bytes]  # The flag is true if the client sends the bytes.
 CLIENT = True
@@ -125,15 +126,19 @@ def zookeeper(name: str, payload: bytes) -> list[Turn]:
     return [
         (CLIENT, sized(bytes(44))),
         (SERVER, sized(bytes(36))),
-        (CLIENT, sized(struct.pack(">ii", 1, 1) + path + sized(payload)) + sized(struct.pack(">ii", -2, 11))),
+        (
+            CLIENT,
+            sized(struct.pack(">ii", 1, 1) + path + sized(payload) + bytes(8)) + sized(struct.pack(">ii", -2, 11)),
+        ),
         (SERVER, sized(struct.pack(">iqi", 1, 7, 0) + path) + sized(struct.pack(">iqiii", -1, -1, 0, 2, 3) + path)),
     ]
 
 
-def postgres(name: str, payload: bytes) -> list[Turn]:
-    def typed(message_type: bytes, body: bytes) -> bytes:
-        return message_type + struct.pack(">i", len(body) + 4) + body
+def typed(message_type: bytes, body: bytes = b"") -> bytes:
+    return message_type + struct.pack(">i", len(body) + 4) + body
 
+
+def postgres(name: str, payload: bytes) -> list[Turn]:
     statement = name.encode() + b"\0"
     bind = b"\0" + statement + struct.pack(">HHH", 1, 0, 1) + sized(payload) + struct.pack(">H", 0)
     return [
@@ -174,7 +179,7 @@ CONVERSATIONS: dict[str, tuple[Callable[[str, bytes], list[Turn]], str]] = {
 
 @dataclasses.dataclass
 class Decoded:
-    """The events and captions of a conversation, and how it ended: "complete", "waiting" or "malformed"."""
+    """The events and captions of a conversation, and its ending: "complete", "waiting", "malformed" or "unreadable"."""
 
     events: list[WireEvent]
     captions: list[Caption]
@@ -200,6 +205,8 @@ def decode(scheme: str, turns: Sequence[Turn], sizes: Sequence[int] = (1_000_000
                     size, new_events = dialect.split(waiting[sent], sent)
                 except MalformedMessage:
                     return Decoded(events, captions, "malformed")
+                except UnreadableMessage:
+                    return Decoded(events, captions, "unreadable")
                 # Every message must consume input, or the tap's loop would never end.
                 assert 0 <= size <= len(waiting[sent])
                 if not size:
@@ -296,7 +303,7 @@ def test_random_bytes_raise_only_malformed_message(
         pytest.param("http", b"GET / HTTP/1.1\r\nContent-Length: -99\r\n\r\n", id="http-negative-length"),
         pytest.param("cassandra", b"\4\0\0\1\x0a" + sized(b"\0\2id"), id="cassandra-no-flags"),
         pytest.param("kafka", sized(b"\0\0\0\7") + bytes(20), id="kafka-short-header"),
-        pytest.param("zookeeper", sized(b"") + sized(struct.pack(">iii", 1, 1, 99)), id="zookeeper-short-path"),
+        pytest.param("zookeeper", sized(bytes(44)) + sized(struct.pack(">iii", 1, 1, 99)), id="zookeeper-short-path"),
     ],
 )
 def test_an_invalid_message_is_reported_as_malformed(scheme: str, data: bytes) -> None:
@@ -320,7 +327,7 @@ def test_an_http_reply_is_shown_with_its_status_first() -> None:
 )
 def test_the_words_of_a_zookeeper_response_end_with_its_error(opcode: int, error_code: int, shown: str) -> None:
     handshake = [(CLIENT, sized(bytes(44))), (SERVER, sized(bytes(36)))]
-    request = sized(struct.pack(">ii", 1, opcode) + sized(b"/a"))
+    request = sized(struct.pack(">ii", 1, opcode) + sized(b"/a") + bytes(12))
     response = sized(struct.pack(">iqi", 1, 7, error_code))
     *_, reply = decode("zookeeper", [*handshake, (CLIENT, request), (SERVER, response)]).events
     assert " ".join(reply.words) == shown
@@ -330,3 +337,59 @@ def test_the_words_of_a_zookeeper_response_end_with_its_error(opcode: int, error
 def test_an_unexpected_http_body_is_decoded_unchanged_and_left_to_the_server(body: bytes) -> None:
     (request,) = decode("http", [(CLIENT, http_message(b"POST /v3/kv/put HTTP/1.1", body))]).events
     assert (request.name, request.bodies) == ("kv/put", (body,))
+
+
+def replies(decoded: Decoded) -> list[str]:
+    assert decoded.ending == "complete"
+    return [" ".join(event.words) for event in decoded.events if event.kind == "reply"]
+
+
+def test_resp_attributes_belong_to_the_value_that_follows_them() -> None:
+    attributes = b"|1\r\n+ttl\r\n:9\r\n"
+    responses = attributes + b"*1\r\n" + attributes + b":1\r\n-NO\r\n"
+    decoded = decode("redis", [(CLIENT, b"MGET a\r\nGET b\r\n"), (SERVER, responses)], sizes=[1])
+    assert replies(decoded) == ["MGET a", "GET b NO"]
+    assert decoded.captions[2].text == "[1] (for MGET a)"
+
+
+@pytest.mark.parametrize("kind", [b"*", b">"], ids=["RESP2", "RESP3"])
+def test_the_first_confirmation_is_the_reply_to_a_subscription(kind: bytes) -> None:
+    confirmations = b"".join(kind + b"3\r\n+subscribe\r\n+%c\r\n:1\r\n" % channel for channel in b"abc")
+    turns = [(CLIENT, b"SUBSCRIBE a b\r\nSUBSCRIBE c\r\nGET k\r\n"), (SERVER, confirmations + b"-NO\r\n")]
+    decoded = decode("redis", turns)
+    assert replies(decoded) == ["SUBSCRIBE a b", "SUBSCRIBE c", "GET k NO"]
+    assert decoded.captions[-1].text == "(error) NO (for GET k)"
+
+
+def test_the_frames_of_two_amqp_channels_may_be_interleaved() -> None:
+    frames = [
+        *(pika.frame.Method(channel, pika.spec.Basic.Publish()) for channel in (1, 2)),
+        *(pika.frame.Header(channel, 5, pika.spec.BasicProperties()) for channel in (1, 2)),
+        *(pika.frame.Body(channel, b"job %d" % channel) for channel in (1, 2)),
+    ]
+    decoded = decode("amqp", [(CLIENT, b"".join(frame.marshal() for frame in frames))], sizes=[3])
+    assert [event.bodies for event in decoded.events] == [(b"job 1",), (b"job 2",)]
+
+
+@pytest.mark.parametrize("completed", [b"", typed(b"1") + typed(b"2")], ids=["Parse", "Execute"])
+def test_an_error_in_a_postgresql_pipeline_names_the_statement_that_failed(completed: bytes) -> None:
+    execution = typed(b"B", bytes(8)) + typed(b"E", bytes(5))
+    pipeline = b"".join(typed(b"P", b"\0SELECT %d\0\0\0" % number) + execution for number in (1, 2, 3))
+    error = typed(b"E", b"Mno\0\0") + typed(b"Z", b"I")
+    turns = [
+        *conversation("postgresql")[:4],
+        (CLIENT, pipeline + typed(b"S") + typed(b"Q", b"SELECT 4\0")),
+        (SERVER, typed(b"1") + typed(b"2") + typed(b"C", b"SELECT 1\0") + completed + error + error),
+    ]
+    assert replies(decode("postgresql", turns)) == ["SELECT 2 ERROR: no", "SELECT 4 ERROR: no"]
+
+
+@pytest.mark.parametrize(
+    ("scheme", "turns"),
+    [
+        pytest.param("cassandra", [(CLIENT, b"\4\1\0\1\7" + sized(b"lz4"))], id="compressed"),
+        pytest.param("postgresql", [conversation("postgresql")[0], (SERVER, b"S")], id="encrypted"),
+    ],
+)
+def test_a_valid_message_that_cannot_be_read_is_not_malformed(scheme: str, turns: list[Turn]) -> None:
+    assert decode(scheme, turns).ending == "unreadable"

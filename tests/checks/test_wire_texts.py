@@ -206,6 +206,13 @@ def test_zookeeper_shows_paths_errors_and_watch_events(tap):
         client.delete(path)
         client.exists(path)
         assert notified.wait(WAIT_S)
+        before = len(tap.events)
+        for deleted in ("/a", "/missing"):
+            with client.transaction() as transaction:
+                transaction.check("/", -1)
+                transaction.set_data("/", b"x")
+                transaction.create("/a")
+                transaction.delete(deleted)
         client.stop()
         client.close()
     assert_shows(
@@ -216,6 +223,11 @@ def test_zookeeper_shows_paths_errors_and_watch_events(tap):
         f"ZooKeeper -> worker: watch event NodeDeleted {path}",
         f"ZooKeeper -> worker: NONODE (for exists {path})",
     )
+    assert [" ".join([event.kind, *event.words]) for event in tap.events[before:]] == [
+        *("command create /a", "command delete /a", "reply create /a", "reply delete /a"),
+        *("command create /a", "command delete /missing"),
+        *("reply create /a rolled back", "reply delete /missing NONODE"),
+    ]
 
 
 def test_gearman_shows_a_failed_job_and_the_tap_can_refuse_connections(tap):
@@ -287,9 +299,12 @@ def test_kafka_shows_keys_partitions_offsets_and_transactions(tap):
 
 
 @pytest.mark.long
-def test_cassandra_shows_bound_values_consistency_levels_and_whether_a_write_was_applied(tap):
+def test_cassandra_shows_bound_values_consistency_levels_and_whether_a_write_was_applied(tap, monkeypatch):
+    from cassandra.connection import locally_supported_compressions
+
     from labsupport.services.cassandra import open_session
 
+    monkeypatch.setitem(locally_supported_compressions, "lz4", (bytes, bytes))  # Pretend that lz4 is installed.
     with services.Cassandra() as server:
         from cassandra import ConsistencyLevel
 

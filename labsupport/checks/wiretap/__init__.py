@@ -21,21 +21,22 @@ The tap classifies the messages of all protocols with the same `Kind` values:
     command                                  PUB to a key of a bucket       any command
     reply                                    the response to that PUB       the response to a command
 
-Checks judge by `Wiretap.events`. For Kafka, it has only Produce requests, their responses and JoinGroup requests. For
+Checks judge by `Wiretap.events`. For Kafka, it has only Produce requests, their responses and requests to join. For
 PostgreSQL, its only replies are errors, and it has no messages of Gearman. A learner sees `Wiretap.shown`, which has
 every message with its values (see `narrators`), and what the check did to it.
 
 To support another protocol, add a subclass of `decoder.Decoder` to `DECODERS`. A narrator is optional.
 
 A decoder's result does not depend on how TCP divides the stream. Given any bytes, it returns a complete message, waits
-for more data, or raises `MalformedMessage`. After that error the next message boundary is unknown, so the tap records
-the error in the history and ends that direction of the connection.
+for more data, or raises an exception, at which the tap ends that direction of the connection. If the learner's code has
+sent a `MalformedMessage`, the tap notes that in the history, and the check continues. After any other exception, the
+history may lack a valid message, so `Stage` ends the check as *unknown*.
 """
 
-from labsupport.checks.wiretap.decoder import MalformedMessage
 from labsupport.checks.wiretap.events import Caption, Kind, WireEvent, one_line
 from labsupport.checks.wiretap.kafka import ANSWER, JOINS
 from labsupport.checks.wiretap.narrators.fields import format_payloads
+from labsupport.checks.wiretap.reader import MalformedMessage
 from labsupport.checks.wiretap.tap import DECODERS, Stop, Wiretap
 
 __all__ = [

@@ -6,13 +6,68 @@ See section 4.2 of https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf.
 from __future__ import annotations
 
 import collections
+import dataclasses
 from typing import Any
 
 import pika
 import pika.frame
 
-from labsupport.checks.wiretap.decoder import Decoder, MalformedMessage
+from labsupport.checks.wiretap.decoder import Decoder
 from labsupport.checks.wiretap.events import Kind, WireEvent
+from labsupport.checks.wiretap.reader import (
+    MalformedMessage,
+)
+
+METHODS_WITH_CONTENT = ("Basic.Publish", "Basic.Deliver", "Basic.GetOk", "Basic.Return")
+
+
+@dataclasses.dataclass
+class Message:
+    """A method, with its content's header frame and body if it has any."""
+
+    channel: int
+    method: Any
+    header: Any = None
+    body: bytes = b""
+
+    @property
+    def is_complete(self) -> bool:
+        if self.header is None:
+            return self.method.NAME not in METHODS_WITH_CONTENT
+        return len(self.body) >= self.header.body_size
+
+
+def read_messages(data: bytes) -> tuple[int, list[Message]]:
+    """Read frames until no message is incomplete, and return their size and messages. The size is 0 if data is missing.
+
+    A heartbeat has no message. There are several if the frames of different channels are interleaved.
+    """
+    size = 0
+    messages = []
+    incomplete: dict[int, Message] = {}
+    while incomplete or not size:
+        try:
+            used, frame = pika.frame.decode_frame(data[size:])
+        except Exception as error:  # pika does not validate its input, so a bad frame can raise almost anything.
+            raise MalformedMessage("an invalid AMQP frame") from error
+        if not used:
+            return 0, []
+        size += used
+        message = incomplete.pop(getattr(frame, "channel_number", 0), None)
+        if message is None:
+            if not isinstance(frame, pika.frame.Method):
+                continue
+            message = Message(frame.channel_number, frame.method)
+            messages.append(message)
+        elif message.header is None and isinstance(frame, pika.frame.Header):
+            message.header = frame
+        elif message.header is not None and isinstance(frame, pika.frame.Body):
+            message.body += frame.fragment
+        else:
+            raise MalformedMessage("an AMQP method without its content frames")
+        if not message.is_complete:
+            incomplete[message.channel] = message
+    return size, messages
 
 
 class AmqpDecoder(Decoder):
@@ -28,58 +83,25 @@ class AmqpDecoder(Decoder):
     }
 
     def _decode(self, data: bytes, sent: bool) -> tuple[int, list[WireEvent]]:
-        size, frame = self._frame(data)
-        if not isinstance(frame, pika.frame.Method):
-            return size, []
-        method: Any = frame.method
-        bodies: tuple[bytes, ...] = ()
+        size, messages = read_messages(data)
+        return size, [self._event(message, sent) for message in messages]
+
+    def _event(self, message: Message, sent: bool) -> WireEvent:
+        method = message.method
+        bodies: tuple[bytes, ...] = (message.body,) if message.header else ()
         name = method.__class__.__name__
-        if name in ("Publish", "Deliver", "GetOk", "Return"):
-            size, body = self._content(data, size)
-            if not size:
-                return 0, []
-            bodies = (body,)
         kind = self.kinds.get(name, "other")
         if kind == "deliver":
-            (self.unacknowledged[frame.channel_number, method.delivery_tag],) = bodies
+            (self.unacknowledged[message.channel, method.delivery_tag],) = bodies
         if sent and name in ("Ack", "Nack", "Reject"):
-            bodies = self._take_settled(frame.channel_number, method)
+            bodies = self._take_settled(message.channel, method)
             if name != "Ack":
                 kind = "retry" if method.requeue else "refuse"
         # pika returns a string as bytes if it is not valid UTF-8.
         words = tuple(
             word.decode(errors="replace") if isinstance(word, bytes) else word for word in _arguments_of(method)
         )
-        return size, [WireEvent(self.who, kind, sent, method.NAME, words, bodies)]
-
-    @staticmethod
-    def _frame(data: bytes) -> tuple[int, Any]:
-        """Parse the first AMQP frame in `data`. Return (size, frame), or (0, None) if the frame is incomplete."""
-        try:
-            return pika.frame.decode_frame(data)
-        except Exception as error:  # pika does not validate its input, so a bad frame can raise almost anything.
-            raise MalformedMessage("an invalid AMQP frame") from error
-
-    def _content(self, data: bytes, start: int) -> tuple[int, bytes]:
-        """Parse the content frames at offset `start`, and return their end offset and the message body.
-
-        The end offset is 0 if the frames are incomplete.
-        """
-        end = start
-        body = b""
-        body_size: int | None = None
-        while body_size is None or len(body) < body_size:
-            used, frame = self._frame(data[end:])
-            if not used:
-                return 0, b""
-            end += used
-            if body_size is None and isinstance(frame, pika.frame.Header):
-                body_size = frame.body_size
-            elif body_size is not None and isinstance(frame, pika.frame.Body):
-                body += frame.fragment
-            elif not isinstance(frame, pika.frame.Heartbeat):
-                raise MalformedMessage("an AMQP method without its content frames")
-        return end, body
+        return WireEvent(self.who, kind, sent, method.NAME, words, bodies)
 
     def _take_settled(self, channel: int, method: Any) -> tuple[bytes, ...]:
         """Return the payloads of the deliveries that an Ack, Nack or Reject refers to, and stop tracking them."""

@@ -1,18 +1,13 @@
-"""Define the base class of protocol decoders, and helpers for length-prefixed fields."""
+"""Define the base class of protocol decoders."""
 
 from __future__ import annotations
 
 import collections
-import re
 import struct
 from typing import Any
 
 from labsupport.checks.wiretap.events import WireEvent
-from labsupport.node.text import cut
-
-
-class MalformedMessage(ValueError):
-    """The bytes on a connection are not a valid message of its protocol."""
+from labsupport.checks.wiretap.reader import MalformedMessage
 
 
 class Decoder:
@@ -45,6 +40,7 @@ class Decoder:
 
         Raises:
             MalformedMessage: The first message is invalid.
+            UnreadableMessage: It is valid, but its fields cannot be read.
         """
         try:
             return self._decode(data, sent)
@@ -58,33 +54,3 @@ class Decoder:
     def rewrite(self, message: bytes) -> bytes:
         """Return the bytes to forward in place of `message`. A subclass may change the content, but not the length."""
         return message
-
-
-def sized_field(message: bytes, at: int) -> bytes:
-    """Return the field whose four-byte length prefix is at offset `at`. Return b"" if the length is negative (null)."""
-    (length,) = struct.unpack_from(">i", message, at)
-    (field,) = struct.unpack_from(f"{max(length, 0)}s", message, at + 4)
-    return field
-
-
-def parse_length(text: str, base: int = 10) -> int:
-    """Parse a length field. Reject a sign, because a negative length would move the decoder backward in its stream."""
-    if not re.fullmatch("[0-9]{1,18}" if base == 10 else "[0-9a-fA-F]{1,16}", text):
-        raise MalformedMessage(f"the invalid length {cut(text, 20)!r}")
-    return int(text, base)
-
-
-def payload_end(data: bytes, start: int, length: int) -> int:
-    """Return the position after a payload and its closing CRLF, or 0 if they are incomplete."""
-    end = start + length + 2
-    if len(data) < end:
-        return 0
-    if data[end - 2 : end] != b"\r\n":
-        raise MalformedMessage(f"a payload that does not end after its declared length of {length} bytes")
-    return end
-
-
-def sized_message(data: bytes) -> bytes:
-    """Return the first message including its four-byte size prefix, or b"" if it is incomplete."""
-    size = 4 + int.from_bytes(data[:4], "big")
-    return data[:size] if len(data) >= size else b""

@@ -7,9 +7,57 @@ An acknowledgement is a message to the delivery's reply subject, `$JS.ACK.…`, 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
-from labsupport.checks.wiretap.decoder import Decoder, MalformedMessage, parse_length, payload_end
+from labsupport.checks.wiretap.decoder import Decoder
 from labsupport.checks.wiretap.events import Kind, WireEvent
+from labsupport.checks.wiretap.reader import (
+    MalformedMessage,
+    parse_length,
+    payload_end,
+)
+
+VERBS_WITH_PAYLOAD = ("PUB", "HPUB", "MSG", "HMSG")
+
+
+class Message(NamedTuple):
+    """A control line with its payload. `words` follow the verb, and begin with the subject if there is a payload."""
+
+    size: int
+    verb: str
+    words: list[str]
+    reply: str = ""
+    headers: bytes = b""
+    body: bytes = b""
+
+
+def read_message(data: bytes, sent: bool) -> Message | None:
+    """Read the first message in `data`, or return None if it is incomplete."""
+    end = data.find(b"\r\n") + 2
+    if end < 2:
+        return None
+    fields = [field.decode(errors="replace") for field in data[:end].split()]
+    if not fields:
+        raise MalformedMessage("an empty NATS control line")
+    verb = fields[0].upper()
+    words = fields[1:]
+    if verb not in VERBS_WITH_PAYLOAD:
+        return Message(end, verb, words)
+    has_headers = verb.startswith("H")
+    if len(words) < (3 if has_headers else 2):
+        raise MalformedMessage(f"a NATS {verb} without a subject or a size")
+    size = parse_length(words.pop())
+    headers = parse_length(words.pop()) if has_headers else 0
+    if headers > size:
+        raise MalformedMessage(f"a NATS {verb} whose headers are longer than the whole message")
+    whole = payload_end(data, end, size)
+    if not whole:
+        return None
+    body = data[end + headers : whole - 2]
+    # A delivery has a subscription ID between the subject and the optional reply subject.
+    has_reply = len(words) == (2 if sent else 3)
+    reply = words[-1] if has_reply else ""
+    return Message(whole, verb, words, reply, data[end : end + headers], body)
 
 
 class NatsDecoder(Decoder):
@@ -18,35 +66,16 @@ class NatsDecoder(Decoder):
     ack_kinds: Mapping[bytes, Kind] = {b"": "ack", b"+ACK": "ack", b"-NAK": "retry", b"+TERM": "refuse"}
 
     def _decode(self, data: bytes, sent: bool) -> tuple[int, list[WireEvent]]:
-        end = data.find(b"\r\n") + 2
-        if end < 2:
+        message = read_message(data, sent)
+        if message is None:
             return 0, []
-        fields = [field.decode(errors="replace") for field in data[:end].split()]
-        if not fields:
-            raise MalformedMessage("an empty NATS control line")
-        verb = fields[0].upper()
-        words = fields[1:]
-        if verb not in ("PUB", "HPUB", "MSG", "HMSG"):
+        size, verb, words, reply, headers, body = message
+        if verb not in VERBS_WITH_PAYLOAD:
             kind: Kind = "leave" if verb == "UNSUB" else "other"
-            return end, [WireEvent(self.who, kind, sent, verb, tuple(words))]
-        has_headers = verb.startswith("H")
-        if len(words) < (3 if has_headers else 2):
-            raise MalformedMessage(f"a NATS {verb} without a subject or a size")
-        size = parse_length(words.pop())
-        headers = parse_length(words.pop()) if has_headers else 0
-        if headers > size:
-            raise MalformedMessage(f"a NATS {verb} whose headers are longer than the whole message")
-        whole = payload_end(data, end, size)
-        if not whole:
-            return 0, []
-        subject = words[0]
-        body = data[end + headers : whole - 2]
-        # A delivery has a subscription ID between the subject and the optional reply subject.
-        has_reply = len(words) == (2 if sent else 3)
-        reply = words[-1] if has_reply else ""
+            return size, [WireEvent(self.who, kind, sent, verb, tuple(words))]
         if sent:
-            return whole, [self._publish(verb, subject, reply, body, data[end : end + headers])]
-        return whole, [self._deliver(verb, subject, reply, body)]
+            return size, [self._publish(verb, words[0], reply, body, headers)]
+        return size, [self._deliver(verb, words[0], reply, body)]
 
     def _publish(self, verb: str, subject: str, reply: str, body: bytes, headers: bytes) -> WireEvent:
         if subject in self.unacknowledged:

@@ -2,12 +2,44 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import NamedTuple
 
-from labsupport.checks.wiretap.decoder import Decoder, MalformedMessage, parse_length, payload_end
+from labsupport.checks.wiretap.decoder import Decoder
 from labsupport.checks.wiretap.events import WireEvent
+from labsupport.checks.wiretap.reader import (
+    MalformedMessage,
+    parse_length,
+    payload_end,
+)
 
 MAX_RESP_DEPTH = 32  # This limits the recursion of the parser. Real Redis replies nest only a few levels deep.
+AGGREGATES = {b"*": 1, b"~": 1, b">": 1, b"%": 2, b"|": 2}  # Each element of these types has this many values.
+
+
+class Value(NamedTuple):
+    """A value with its type byte. An aggregate has `items`, where a map's keys and values alternate."""
+
+    kind: bytes
+    text: bytes = b""
+    items: tuple[Value, ...] = ()
+
+    @property
+    def is_error(self) -> bool:
+        return self.kind in (b"-", b"!")
+
+    def is_reply_to(self, command: list[bytes]) -> bool:
+        """Return whether this value is the reply to the oldest pending command, and not a push message.
+
+        SUBSCRIBE and its relatives are confirmed once for each channel. The first confirmation counts as the reply.
+        """
+        name = command[0].lower()
+        if name.endswith(b"subscribe") and self.items:
+            confirmation = [name, *command[1:2]]
+            return [item.text for item in self.items[: len(confirmation)]] == confirmation
+        return self.kind != b">"
+
+
+NULL = Value(b"_")
 
 
 class RespDecoder(Decoder):
@@ -15,63 +47,58 @@ class RespDecoder(Decoder):
 
     def _decode(self, data: bytes, sent: bool) -> tuple[int, list[WireEvent]]:
         if sent:
-            size, words = self._command(data)
-            if not words:
+            size, arguments = read_command(data)
+            if not arguments:
                 return size, []  # The command is incomplete, or it is empty and the server ignores it.
-            self.pending_in_order.append(words)
-            return size, [WireEvent(self.who, "command", True, words[0].upper(), words)]
-        size, value = _parse_value(data)
-        if not size or data[:1] == b">" or not self.pending_in_order:
-            return size, []  # The reply is incomplete, or it is a push message that belongs to no command.
-        words = self.pending_in_order.popleft()
-        if data[:1] == b"-":
-            words = (*words, value)
-        return size, [WireEvent(self.who, "reply", False, words[0].upper(), words)]
-
-    @staticmethod
-    def _command(data: bytes) -> tuple[int, tuple[str, ...]]:
-        """Parse the first Redis command in `data`. Return its size and its words, or size 0 if it is incomplete.
-
-        The command can be a RESP array or an inline command.
-        """
-        if not data.startswith(b"*"):
-            size = data.find(b"\n") + 1
-            return size, tuple(data[:size].decode(errors="replace").split())
-        size, words = _parse_value(data)
-        if not size:
-            return 0, ()
-        if not all(isinstance(word, str) for word in words):
-            raise MalformedMessage("a RESP command with a nested array")
-        return size, tuple(words)
+            self.pending_in_order.append(arguments)
+        else:
+            size, value = read_value(data)
+            if not (size and self.pending_in_order and value.is_reply_to(self.pending_in_order[0])):
+                return size, []
+            arguments = self.pending_in_order.popleft()
+            if value.is_error:
+                arguments.append(value.text)
+        words = tuple(argument.decode(errors="replace") for argument in arguments)
+        return size, [WireEvent(self.who, "command" if sent else "reply", sent, words[0].upper(), words)]
 
 
-def _parse_value(data: bytes, start: int = 0, depth: int = 0) -> tuple[int, Any]:
-    """Parse the RESP value at offset `start`, and return its end offset and its content (a string or a list).
+def read_command(data: bytes) -> tuple[int, list[bytes]]:
+    """Read an array or an inline command, and return its size and its words. The size is 0 if it is incomplete."""
+    if not data.startswith(b"*"):
+        size = data.find(b"\n") + 1
+        return size, data[:size].split()
+    size, command = read_value(data)
+    if any(item.kind in AGGREGATES for item in command.items):
+        raise MalformedMessage("a RESP command with a nested array")
+    return size, [item.text for item in command.items]
 
-    The end offset is 0 if the value is incomplete.
-    """
+
+def read_value(data: bytes, start: int = 0, depth: int = 0) -> tuple[int, Value]:
+    """Read the value at offset `start`, and return it after its end offset, which is 0 if it is incomplete."""
     if depth > MAX_RESP_DEPTH:
         raise MalformedMessage(f"a RESP value that is nested more than {MAX_RESP_DEPTH} levels deep")
     line_end = data.find(b"\r\n", start)
     if line_end < 0:
-        return 0, None
+        return 0, NULL
     kind = data[start : start + 1]
     text = data[start + 1 : line_end]
     end = line_end + 2
-    is_null = text == b"-1"
-    if kind in (b"$", b"=", b"!") and not is_null:
+    if kind in (b"$", b"*") and text == b"-1":
+        return end, NULL
+    if kind in (b"$", b"=", b"!"):
         payload_start = end
         end = payload_end(data, payload_start, parse_length(text.decode("latin-1")))
         if not end:
-            return 0, None
+            return 0, NULL
         text = data[payload_start : end - 2]
-    elif kind in (b"*", b"~", b">", b"%"):
-        count = 0 if is_null else parse_length(text.decode("latin-1"))
+    elif kind in AGGREGATES:
         values = []
-        for _ in range(2 * count if kind == b"%" else count):
-            end, value = _parse_value(data, end, depth + 1)
+        for _ in range(AGGREGATES[kind] * parse_length(text.decode("latin-1"))):
+            end, value = read_value(data, end, depth + 1)
             if not end:
-                return 0, None
+                return 0, NULL
             values.append(value)
-        return end, values
-    return end, text.decode(errors="replace")
+        if kind == b"|":  # Attributes only annotate the value that follows them.
+            return read_value(data, end, depth + 1)
+        return end, Value(kind, items=tuple(values))
+    return end, Value(kind, text)

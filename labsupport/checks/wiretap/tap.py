@@ -13,14 +13,15 @@ from urllib.parse import urlsplit
 
 from labsupport.checks.wiretap.amqp import AmqpDecoder
 from labsupport.checks.wiretap.cql import CqlDecoder
-from labsupport.checks.wiretap.decoder import Decoder, MalformedMessage
-from labsupport.checks.wiretap.events import Caption, WireEvent, documented_name
+from labsupport.checks.wiretap.decoder import Decoder
+from labsupport.checks.wiretap.events import Caption, WireEvent, documented_name, one_line
 from labsupport.checks.wiretap.gearman import GearmanDecoder
 from labsupport.checks.wiretap.http import HttpDecoder
 from labsupport.checks.wiretap.kafka import KafkaDecoder
 from labsupport.checks.wiretap.narrators import NARRATORS, Narrator, Transcript
 from labsupport.checks.wiretap.nats import NatsDecoder
 from labsupport.checks.wiretap.postgres import PostgresDecoder
+from labsupport.checks.wiretap.reader import MalformedMessage, UnreadableMessage
 from labsupport.checks.wiretap.resp import RespDecoder
 from labsupport.checks.wiretap.zookeeper import ZooKeeperDecoder
 from labsupport.services.network import ports
@@ -126,6 +127,7 @@ class Wiretap(Relay):
         self.is_own: Callable[[WireEvent], bool] = lambda event: False
         self.is_routine: Callable[[WireEvent, WireEvent], bool | None] = lambda event, request: None
         self.heard = 0
+        self._undecoded = ""  # If a message could not be decoded, so that `events` is incomplete, this says why.
         self._transcript = Transcript()
         self._clients: dict[str, set[str]] = {}  # This holds the names of the clients in each process.
         # For each port that `refusing` closes, this holds the task that listens and the function that opens it again.
@@ -316,9 +318,8 @@ class _TappedStream(Stream):
                     return
                 try:
                     size, events = self.decoder.split(self.waiting, self.sent)
-                except MalformedMessage as error:
-                    sender = self.decoder.who if self.sent else f"the server of {self.decoder.who}"
-                    self.tap.note(f"check: closes the connection because {sender} sent {error}")
+                except Exception as error:
+                    self._report(error)
                     return
                 if not size:
                     break  # The message is incomplete, so more data is needed.
@@ -340,6 +341,17 @@ class _TappedStream(Stream):
         if self.narrator.has_begun and not (self.link.there.over or self.link.back.over):
             self._show(self.tap._transcript.add(self.narrator.describe_close, self.sent))
 
+    def _report(self, error: Exception) -> None:
+        """Record a decoder's exception. Only a malformed message from the learner's code is the answer's fault."""
+        who = self.decoder.who
+        if isinstance(error, MalformedMessage) and self.sent and not self.is_own:
+            self.tap.note(f"check: closes the connection because {who} sent {error}")
+        elif not self.tap._undecoded:
+            server = self.decoder.server_name or self.narrator.peer
+            route = f"from {who} to {server}" if self.sent else f"from {server} to {who}"
+            reason = str(error) if isinstance(error, UnreadableMessage) else f"the decoder raised {error!r}"
+            self.tap._undecoded = f"the check could not decode a message {route}, because {one_line(reason)}"
+
     def as_shown(self, event: WireEvent) -> WireEvent:
         """Return an event under the name of its process. If that has several clients, the text names the client."""
         if not self.process:
@@ -360,6 +372,8 @@ class _TappedStream(Stream):
         caption = self.tap._transcript.add(self.narrator.describe, message, self.sent)
         if is_shown and not events:
             self._show(caption)
+        if len(events) > 1:  # Repeating the caption would look like a retry, so each event shows its own words.
+            return [self._for_display(event, None) for event in events]
         return [self._for_display(event, self._with_override(event, caption)) for event in events]
 
     def _with_override(self, event: WireEvent, caption: Callable[[], Caption]) -> Callable[[], Caption]:

@@ -1,8 +1,8 @@
 """Describe protocol messages for the learner, with the values that decide what happens next.
 
-A decoder finds the message boundaries and the few fields by which checks judge. A *narrator* turns the same bytes into
-a `Caption`, which is only displayed. The two are separate so that a narrator cannot change a verdict: it runs only when
-a caption is read, which a passing check never does, and an error in it affects only that caption.
+Each protocol has one reader, in its decoder's module. The decoder turns what it reads into the events by which checks
+judge. A *narrator* turns it into a `Caption`, and reads any further fields that are only displayed. It cannot change a
+verdict: it runs only when a caption is read, which a passing check never does, and an error affects only that caption.
 """
 
 from labsupport.checks.wiretap.narrators.amqp import AmqpNarrator

@@ -7,11 +7,11 @@ import dataclasses
 import re
 from typing import Any
 
-import pika.frame
-
+from labsupport.checks.wiretap.amqp import Message, read_messages
 from labsupport.checks.wiretap.events import Caption, documented_name
-from labsupport.checks.wiretap.narrators.fields import as_text, fit, listed, settings
+from labsupport.checks.wiretap.narrators.fields import fit, listed, settings
 from labsupport.checks.wiretap.narrators.narrator import Narrator
+from labsupport.checks.wiretap.reader import as_text
 
 # These fields of a method are always shown.
 FIELDS = {
@@ -65,24 +65,26 @@ class AmqpNarrator(Narrator):
         self._channels: dict[int, _Channel] = collections.defaultdict(_Channel)
 
     def describe(self, message: bytes, sent: bool) -> Caption:
-        first, *content = _frames(message)
-        if not isinstance(first, pika.frame.Method):
-            name = "heartbeat" if isinstance(first, pika.frame.Heartbeat) else "protocol header"
+        _, messages = read_messages(message)
+        if not messages:
+            name = "protocol header" if message.startswith(b"AMQP") else "heartbeat"
             return Caption(name, name, is_routine=True)
-        method: Any = first.method
+        captions = [self._caption(each, sent) for each in messages]  # Each one updates the state of its channel.
+        return captions[0]
+
+    def _caption(self, message: Message, sent: bool) -> Caption:
+        method = message.method
         name = documented_name(method.NAME)
         values = {field: getattr(method, field) for field in FIELDS.get(name, "").split()}
         values |= {flag: True for flag in FLAGS if getattr(method, flag, False)}
         values |= getattr(method, "arguments", None) or {}
         if not sent:
             values.pop("requeue", None)  # The field has no meaning in a publisher confirm.
-        for frame in content:
-            if isinstance(frame, pika.frame.Header):
-                values |= _properties(frame.properties, sent)
-        if first.channel_number > 1:
-            values["channel"] = first.channel_number
-        body = as_text(b"".join(frame.fragment for frame in content if isinstance(frame, pika.frame.Body)))
-        payloads = self._track(first.channel_number, name, method, sent, body)
+        if message.header:
+            values |= _properties(message.header.properties, sent)
+        if message.channel > 1:
+            values["channel"] = message.channel
+        payloads = self._track(message.channel, name, method, sent, as_text(message.body))
         self.expects_close |= name == "connection.close"
         is_reply = name.endswith("-ok") and name != "basic.get-ok"
         is_routine = is_reply or name in (*HANDSHAKE, "basic.get", "basic.get-empty")
@@ -110,15 +112,6 @@ class AmqpNarrator(Narrator):
             settled = listed([unsettled.pop(tag) for tag in tags if tag in unsettled])
             return settled if sent else f"(publisher confirm) {settled}"
         return body
-
-
-def _frames(message: bytes) -> list[Any]:
-    frames = []
-    while message:
-        size, frame = pika.frame.decode_frame(message)
-        frames.append(frame)
-        message = message[size or len(message) :]
-    return frames
 
 
 def _properties(properties: Any, sent: bool) -> dict[str, Any]:

@@ -9,28 +9,12 @@ import re
 import uuid
 from typing import Any, NamedTuple
 
+from labsupport.checks.wiretap.cql import STATEMENT_REQUESTS, Request, Statement, read_frame, read_request
 from labsupport.checks.wiretap.events import Caption
-from labsupport.checks.wiretap.narrators.fields import MAX_ITEMS, Reader, as_text, fit, listed
+from labsupport.checks.wiretap.narrators.fields import MAX_ITEMS, fit, listed
 from labsupport.checks.wiretap.narrators.narrator import Narrator
+from labsupport.checks.wiretap.reader import Reader, as_text
 
-OPCODES = {
-    0x00: "ERROR",
-    0x01: "STARTUP",
-    0x02: "READY",
-    0x03: "AUTHENTICATE",
-    0x05: "OPTIONS",
-    0x06: "SUPPORTED",
-    0x07: "QUERY",
-    0x08: "RESULT",
-    0x09: "PREPARE",
-    0x0A: "EXECUTE",
-    0x0B: "REGISTER",
-    0x0C: "EVENT",
-    0x0D: "BATCH",
-    0x0E: "AUTH_CHALLENGE",
-    0x0F: "AUTH_RESPONSE",
-    0x10: "AUTH_SUCCESS",
-}
 CONSISTENCY_LEVELS = "ANY ONE TWO THREE QUORUM ALL LOCAL_QUORUM EACH_QUORUM SERIAL LOCAL_SERIAL LOCAL_ONE"
 ERRORS = {
     0x1000: "Unavailable",
@@ -70,21 +54,14 @@ class CqlNarrator(Narrator):
         self._pending: dict[bytes, tuple[_Prepared, bool]] = {}  # The flag is true if the request is routine.
 
     def describe(self, message: bytes, sent: bool) -> Caption:
-        name = OPCODES[message[4]]
-        stream = message[2:4]
-        reader = Reader(message, 9)
-        if name in ("QUERY", "PREPARE", "EXECUTE"):
-            return self._request(name, stream, reader)
+        name, stream, reader = read_frame(message, sent)
         if name == "BATCH":
-            return self._batch(reader)
+            return self._batch(read_request(name, reader))
+        if name in (*STATEMENT_REQUESTS, "PREPARE"):
+            return self._request(name, stream, read_request(name, reader))
         if name not in ("ERROR", "RESULT"):
             return Caption(name, name, is_routine=True)
         request, is_routine = self._pending.pop(stream, (_Prepared("", [], []), False))
-        if message[1] & 0x02:  # Skip the tracing ID.
-            reader.take(16)
-        if message[1] & 0x08:  # Skip the warnings.
-            for _ in range(reader.number("H")):
-                reader.text("H")
         code = reader.number("i")
         if name == "ERROR":
             error = ERRORS.get(code, f"{code:#06x}")
@@ -96,44 +73,38 @@ class CqlNarrator(Narrator):
             return Caption(name, "RESULT" if is_routine else "RESULT Void", is_routine)
         return Caption(name, fit(name, _rows(reader, request.columns)))
 
-    def _request(self, name: str, stream: bytes, reader: Reader) -> Caption:
-        request = self._statement(reader, is_prepared=name == "EXECUTE")
-        is_routine = name == "PREPARE" or bool(DRIVER_QUERY.match(request.statement))
-        self._pending[stream] = (request, is_routine)
+    def _request(self, name: str, stream: bytes, request: Request) -> Caption:
+        (statement,) = request.statements
+        prepared = self._look_up(statement)
+        is_routine = name == "PREPARE" or bool(DRIVER_QUERY.match(prepared.statement))
+        self._pending[stream] = (prepared, is_routine)
         if name == "PREPARE":
-            return Caption(name, fit(name, request.statement), is_routine)
-        consistency = _consistency(reader)
-        flags = reader.number("B")
-        values = _bound_values(reader, request) if flags & 0x01 else ""
-        if flags & 0x04:  # Skip the page size.
-            reader.take(4)
-        if flags & 0x08:  # Skip the paging state.
-            reader.sized()
-        serial = f"serial_consistency={_consistency(reader)}" if flags & 0x10 else ""
-        label = request.statement.partition(" ")[0].upper() or name
-        return Caption(label, fit(request.statement, values, f"consistency={consistency}", serial), is_routine)
+            return Caption(name, fit(name, prepared.statement), is_routine)
+        label = prepared.statement.partition(" ")[0].upper() or name
+        values = _bound_values(statement, prepared)
+        return Caption(label, fit(prepared.statement, values, *_consistency(request)), is_routine)
 
-    def _batch(self, reader: Reader) -> Caption:
-        reader.take(1)
-        statements = []
-        for _ in range(reader.number("H")):
-            request = self._statement(reader, is_prepared=bool(reader.number("B")))
-            statements.append(fit(request.statement, _bound_values(reader, request)) + ";")
-        return Caption("BATCH", fit("BATCH", *statements, f"consistency={_consistency(reader)}"))
+    def _batch(self, request: Request) -> Caption:
+        texts = []
+        for statement in request.statements:
+            prepared = self._look_up(statement)
+            texts.append(fit(prepared.statement, _bound_values(statement, prepared)) + ";")
+        return Caption("BATCH", fit("BATCH", *texts, *_consistency(request)))
 
-    def _statement(self, reader: Reader, is_prepared: bool) -> _Prepared:
-        if is_prepared:
-            return self.shared.get(("cql", reader.sized("H")), _Prepared("EXECUTE", [], []))
-        return _Prepared(" ".join((reader.sized() or b"").decode(errors="replace").split()), [], [])
+    def _look_up(self, statement: Statement) -> _Prepared:
+        if statement.is_prepared:
+            return self.shared.get(("cql", statement.source), _Prepared("EXECUTE", [], []))
+        return _Prepared(" ".join(statement.source.decode(errors="replace").split()), [], [])
 
 
-def _consistency(reader: Reader) -> str:
-    return CONSISTENCY_LEVELS.split()[reader.number("H")]
+def _consistency(request: Request) -> list[str]:
+    levels = {"consistency": request.consistency, "serial_consistency": request.serial_consistency}
+    return [f"{name}={CONSISTENCY_LEVELS.split()[level]}" for name, level in levels.items() if level is not None]
 
 
-def _bound_values(reader: Reader, request: _Prepared) -> str:
-    types = dict(enumerate(type_id for _, type_id in request.parameters))
-    values = [_value(reader.sized(), types.get(index, 0)) for index in range(reader.number("H"))]
+def _bound_values(statement: Statement, prepared: _Prepared) -> str:
+    types = dict(enumerate(type_id for _, type_id in prepared.parameters))
+    values = [_value(value, types.get(index, 0)) for index, value in enumerate(statement.values)]
     return f"values=({listed(values)})" if values else ""
 
 

@@ -1,56 +1,18 @@
-"""Read the fields of binary messages, and format values so that they fit on one line."""
+"""Format the values of a message so that they fit on one line."""
 
 from __future__ import annotations
 
 import json
-import struct
 from collections.abc import Sequence
 from typing import Any
 
 from labsupport.checks.wiretap.events import MAX_TEXT_LENGTH
+from labsupport.checks.wiretap.reader import as_text
 from labsupport.node.text import cut
 
 MASK = "***"  # This is shown in place of a password.
 MIN_PART_LENGTH = 24  # `fit` does not shorten a value below this length.
 MAX_ITEMS = 8  # A list shows this many items.
-
-
-class Reader:
-    """A cursor in a message with big-endian fields. Reading beyond the end raises `ValueError`."""
-
-    def __init__(self, data: bytes, at: int = 0) -> None:
-        self.data = data
-        self.at = at
-
-    @property
-    def remaining(self) -> int:
-        return len(self.data) - self.at
-
-    def take(self, count: int) -> bytes:
-        if not 0 <= count <= self.remaining:
-            raise ValueError("a field lies outside its message")
-        self.at += count
-        return self.data[self.at - count : self.at]
-
-    def number(self, code: str) -> int:
-        """Read a number whose type is given as a format character of `struct`, such as "h" or "q"."""
-        return struct.unpack(f">{code}", self.take(struct.calcsize(f">{code}")))[0]
-
-    def sized(self, code: str = "i") -> bytes | None:
-        """Read a length of the type `code`, and then that many bytes. Return None if the length is negative."""
-        length = self.number(code)
-        return None if length < 0 else self.take(length)
-
-    def text(self, code: str = "i") -> str:
-        return as_text(self.sized(code) or b"")
-
-
-def as_text(data: bytes | str) -> str:
-    """Return bytes as printable text, with escape sequences for all other characters."""
-    text = data if isinstance(data, str) else data.decode(errors="backslashreplace")
-    if text.isprintable():
-        return text
-    return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text[: 4 * MAX_TEXT_LENGTH])
 
 
 def word(data: bytes | str) -> str:

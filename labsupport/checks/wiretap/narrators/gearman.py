@@ -6,8 +6,9 @@ import re
 
 from labsupport.checks.wiretap.events import Caption
 from labsupport.checks.wiretap.gearman import HEADER_BYTES
-from labsupport.checks.wiretap.narrators.fields import Reader, as_text, fit, word
+from labsupport.checks.wiretap.narrators.fields import fit, word
 from labsupport.checks.wiretap.narrators.narrator import Narrator
+from labsupport.checks.wiretap.reader import Reader, as_text
 
 # Each type of packet has a name and arguments, which are separated by null bytes.
 PACKETS = {

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import base64
-import collections
 import json
 import re
 from typing import Any
 
 from labsupport.checks.wiretap.events import Caption
-from labsupport.checks.wiretap.narrators.fields import MASK, as_text, compact, fit, listed, settings, word
+from labsupport.checks.wiretap.http import HttpReader
+from labsupport.checks.wiretap.narrators.fields import MASK, compact, fit, listed, settings, word
 from labsupport.checks.wiretap.narrators.narrator import Narrator
+from labsupport.checks.wiretap.reader import as_text
 
 BASE64_FIELDS = ("key", "value", "range_end", "keys")
 ROUTINE_CALLS = ("maintenance/status", "auth/authenticate", "/health", "/version", "DescribeTable", "ListTables")
@@ -24,11 +25,8 @@ class HttpNarrator(Narrator):
 
     def __init__(self, shared: dict[Any, Any]) -> None:
         super().__init__(shared)
-        self._calls: collections.deque[str] = collections.deque()
-        # The keys of these two are the direction. They hold the call and the status of the current message, and the
-        # incomplete JSON value of a chunked body.
-        self._heads: dict[bool, tuple[str, str]] = {}
-        self._partial: dict[bool, bytes] = {}
+        self._reader = HttpReader()
+        self._partial: dict[bool, bytes] = {}  # For each direction, this is a chunked body's incomplete JSON value.
 
     def notice(self, message: bytes, sent: bool) -> bool:
         if sent and self.peer == Narrator.peer:
@@ -39,15 +37,18 @@ class HttpNarrator(Narrator):
         return False
 
     def describe(self, message: bytes, sent: bool) -> Caption:
-        is_chunk = sent in self._partial
-        body = self._chunk(message, sent) if is_chunk else self._head(message, sent)
-        call, status = self._heads.get(sent, ("", ""))
-        self.expects_close = not self._calls and not self._partial
+        is_chunk = sent in self._reader.chunked
+        part = self._reader.read(message, sent)
+        assert part
+        _, call, status, data = part
+        earlier = self._partial.pop(sent, b"")
+        body = b"" if data is None else earlier + data
+        self.expects_close = not self._reader.pending and not self._reader.chunked
         label = call if sent else status
         try:
             content = json.loads(body or "{}")
         except (ValueError, RecursionError):
-            if sent in self._partial and len(body) < MAX_BODY_BYTES and body.startswith(b"{"):
+            if is_chunk and len(body) < MAX_BODY_BYTES and body.startswith(b"{"):
                 self._partial[sent] = body
                 return Caption(label, f"{label} (the first part of the body)", is_routine=True)
             return Caption(label, fit(label, as_text(body)), is_routine=is_chunk and not body.strip())
@@ -57,31 +58,6 @@ class HttpNarrator(Narrator):
             return _etcd(call, status, content)
         parts = _dynamodb_request(content) if sent else _dynamodb_response(content)
         return Caption(label, fit(label, *parts), call in ROUTINE_CALLS)
-
-    def _head(self, message: bytes, sent: bool) -> bytes:
-        """Store the call and the status of a message, and return its body."""
-        head, _, body = message.partition(b"\r\n\r\n")
-        first, *lines = head.decode("latin-1").split("\r\n")
-        headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
-        rest = first.partition(" ")[2]
-        if sent:
-            call = headers.get("x-amz-target", "").rpartition(".")[2] or rest.split(" ")[0].removeprefix("/v3/")
-            self._calls.append(call)
-            self._heads[sent] = (call, "")
-        elif not rest.startswith("1"):
-            self._heads[sent] = (self._calls.popleft() if self._calls else "", rest)
-        if headers.get("transfer-encoding") == "chunked":
-            self._partial[sent] = b""
-        return body
-
-    def _chunk(self, message: bytes, sent: bool) -> bytes:
-        """Return a chunk's data, preceded by that of the earlier chunks which belong to the same JSON value."""
-        size, _, data = message.partition(b"\r\n")
-        earlier = self._partial.pop(sent)
-        if not int(size.partition(b";")[0], 16):
-            return b""
-        self._partial[sent] = b""
-        return earlier + data[:-2]
 
 
 def _etcd(call: str, status: str, content: dict[str, Any]) -> Caption:

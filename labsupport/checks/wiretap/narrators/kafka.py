@@ -3,14 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, NamedTuple
+from typing import Any
 
 from labsupport.checks.wiretap.events import Caption
-from labsupport.checks.wiretap.narrators.fields import fit, listed
-from labsupport.checks.wiretap.narrators.kafka_fields import KafkaReader, batches
+from labsupport.checks.wiretap.kafka import (
+    HeaderReader,
+    read_group_heartbeat,
+    read_join,
+    read_produce,
+    read_produced_batches,
+)
+from labsupport.checks.wiretap.kafka_fields import Batch, KafkaReader, Record, Topics, batches
+from labsupport.checks.wiretap.narrators.fields import fit, listed, word
 from labsupport.checks.wiretap.narrators.narrator import Narrator
 
-Topics = dict[bytes, str]  # This maps topic IDs to names. Newer versions of some requests contain only the ID.
+MAX_VALUE_BYTES = 80
+
 # A function of this type reads the body of a message, and returns the parts of its text. If it returns no parts, the
 # message is routine.
 Describe = Callable[[KafkaReader, Topics], list[str]]
@@ -24,27 +32,38 @@ def _error(reader: KafkaReader) -> str:
     return f"error={KafkaError(code).name()}" if code else ""
 
 
-def _topic(reader: KafkaReader, topics: Topics, id_since: int) -> str:
-    return topics.get(reader.take(16), "") if reader.version >= id_since else reader.string()
-
-
 def _nothing(reader: KafkaReader, topics: Topics) -> list[str]:
     return []
 
 
 def _produce(reader: KafkaReader, topics: Topics) -> list[str]:
-    transactional_id = reader.string()
-    acks = reader.number("h")
-    reader.take(4)
-    parts = [f"acks={'all' if acks == -1 else acks}", transactional_id and f"transactional.id={transactional_id}"]
-    for _ in reader.structs():
-        parts.append(_topic(reader, topics, 13))
-        for _ in reader.structs():
-            parts.append(f"partition={reader.number('i')}")
-            for batch in batches(reader.blob()):
-                parts.append(f"sequence={batch.sequence}" if batch.sequence >= 0 else "")
-                parts.append(_records([text for _, text in batch.records]))
+    transactional_id, acks = read_produce(reader)
+    parts = [f"acks={acks}", transactional_id and f"transactional.id={transactional_id}"]
+    for topic, partition, batch in read_produced_batches(reader, topics):
+        parts += [topic, f"partition={partition}", f"sequence={batch.sequence}" if batch.sequence >= 0 else ""]
+        parts.append(_records([text for _, text in _texts(batch)]))
     return parts
+
+
+def _texts(batch: Batch) -> list[tuple[int, str]]:
+    """Return the offset and the text of each record in a batch."""
+    records = batch.records()
+    if records is None:
+        return [(batch.base_offset, f"({batch.record_count} compressed records)")]
+    return [(record.offset, _record(record, batch.is_control)) for record in records]
+
+
+def _record(record: Record, is_control: bool) -> str:
+    _, key, value = record
+    if is_control:
+        return "(COMMIT marker)" if key and key[-1] else "(ABORT marker)"
+    return f"key={'null' if key is None else word(key)} {'null' if value is None else _value(value)}"
+
+
+def _value(value: bytes) -> str:
+    if len(value) <= MAX_VALUE_BYTES:
+        return word(value)
+    return f"{word(value[: MAX_VALUE_BYTES // 2])}... ({len(value):,} bytes)"
 
 
 def _records(texts: list[str]) -> str:
@@ -54,7 +73,7 @@ def _records(texts: list[str]) -> str:
 def _produced(reader: KafkaReader, topics: Topics) -> list[str]:
     parts = []
     for _ in reader.structs():
-        parts.append(_topic(reader, topics, 13))
+        parts.append(reader.topic(topics, 13))
         for _ in reader.structs():
             parts.append(f"partition={reader.number('i')}")
             error = _error(reader)
@@ -77,7 +96,7 @@ def _fetched(reader: KafkaReader, topics: Topics) -> list[str]:
     reader.since(7, "i")
     parts = []
     for _ in reader.structs():
-        topic = _topic(reader, topics, 13)
+        topic = reader.topic(topics, 13)
         for _ in reader.structs():
             partition = reader.number("i")
             error = _error(reader)
@@ -88,7 +107,7 @@ def _fetched(reader: KafkaReader, topics: Topics) -> list[str]:
                 reader.take(8)
                 aborted.append(f"(the transaction at offset {reader.number('q')} was aborted)")
             reader.since(11, "i")
-            texts = [f"offset={at} {text}" for batch in batches(reader.blob()) for at, text in batch.records]
+            texts = [f"offset={at} {text}" for batch in batches(reader.blob()) for at, text in _texts(batch)]
             if error or texts:
                 parts += [topic, f"partition={partition}", error, *aborted, _records(texts)]
     return parts
@@ -125,7 +144,7 @@ def _metadata(reader: KafkaReader, topics: Topics) -> list[str]:
 def _partitions(reader: KafkaReader, topics: Topics, id_since: int = 99) -> Iterator[str]:
     """Yield the name of each partition in an array of topics. The caller reads the partition's other fields."""
     for _ in reader.structs():
-        topic = _topic(reader, topics, id_since)
+        topic = reader.topic(topics, id_since)
         for _ in reader.structs():
             yield f"{topic} partition={reader.number('i')}"
 
@@ -204,11 +223,15 @@ def _listed_offsets(reader: KafkaReader, topics: Topics) -> list[str]:
 
 
 def _join(reader: KafkaReader, topics: Topics) -> list[str]:
-    return [
-        f"group={reader.string()}",
-        f"session.timeout.ms={reader.number('i')}",
-        f"max.poll.interval.ms={reader.number('i')}",
-    ]
+    group, session_timeout_ms, interval_ms = read_join(reader)
+    return [f"group={group}", f"session.timeout.ms={session_timeout_ms}", f"max.poll.interval.ms={interval_ms}"]
+
+
+def _group_heartbeat(reader: KafkaReader, topics: Topics) -> list[str]:
+    group, epoch, interval_ms = read_group_heartbeat(reader)
+    if epoch < 0:
+        return [f"group={group}", "(leaves the group)"]
+    return [f"group={group}", f"max.poll.interval.ms={interval_ms}"] if interval_ms >= 0 else []
 
 
 def _joined(reader: KafkaReader, topics: Topics) -> list[str]:
@@ -262,35 +285,34 @@ def _added_partitions(reader: KafkaReader, topics: Topics) -> list[str]:
     return [part for part in _partition_errors(reader, topics) if part != "OK"]
 
 
-class Api(NamedTuple):
-    """One type of request: its name, its first flexible version, and how it and its response are described."""
-
-    name: str
-    flexible_since: int
-    request: Describe = _nothing
-    response: Describe = _nothing
-
-
-APIS = {
-    0: Api("Produce", 9, _produce, _produced),
-    1: Api("Fetch", 12, response=_fetched),
-    2: Api("ListOffsets", 6, _list_offsets, _listed_offsets),
-    3: Api("Metadata", 9, response=_metadata),
-    8: Api("OffsetCommit", 8, _commit, _partition_errors),
-    9: Api("OffsetFetch", 6, response=_committed_offsets),
-    10: Api("FindCoordinator", 3),
-    11: Api("JoinGroup", 6, _join, _joined),
-    12: Api("Heartbeat", 4, response=_only_error),
-    13: Api("LeaveGroup", 4, _group, _only_error),
-    14: Api("SyncGroup", 4, response=_assigned),
-    18: Api("ApiVersions", 99),  # The header of this response never has tagged fields.
-    22: Api("InitProducerId", 2, _transactional_id, _producer_id),
-    24: Api("AddPartitionsToTxn", 3, response=_added_partitions),
-    25: Api("AddOffsetsToTxn", 3, response=_only_error),
-    26: Api("EndTxn", 3, _end_transaction, _outcome),
-    28: Api("TxnOffsetCommit", 3, _commit_in_transaction, _partition_errors),
-    68: Api("ConsumerGroupHeartbeat", 0, response=_only_error),
-    71: Api("GetTelemetrySubscriptions", 0),
+REQUESTS: dict[str, Describe] = {
+    "Produce": _produce,
+    "ListOffsets": _list_offsets,
+    "OffsetCommit": _commit,
+    "JoinGroup": _join,
+    "LeaveGroup": _group,
+    "InitProducerId": _transactional_id,
+    "EndTxn": _end_transaction,
+    "TxnOffsetCommit": _commit_in_transaction,
+    "ConsumerGroupHeartbeat": _group_heartbeat,
+}
+RESPONSES: dict[str, Describe] = {
+    "Produce": _produced,
+    "Fetch": _fetched,
+    "ListOffsets": _listed_offsets,
+    "Metadata": _metadata,
+    "OffsetCommit": _partition_errors,
+    "OffsetFetch": _committed_offsets,
+    "JoinGroup": _joined,
+    "Heartbeat": _only_error,
+    "LeaveGroup": _only_error,
+    "SyncGroup": _assigned,
+    "InitProducerId": _producer_id,
+    "AddPartitionsToTxn": _added_partitions,
+    "AddOffsetsToTxn": _only_error,
+    "EndTxn": _outcome,
+    "TxnOffsetCommit": _partition_errors,
+    "ConsumerGroupHeartbeat": _only_error,
 }
 
 
@@ -301,20 +323,11 @@ class KafkaNarrator(Narrator):
 
     def __init__(self, shared: dict[Any, Any]) -> None:
         super().__init__(shared)
-        self._pending: dict[int, tuple[Api, int]] = {}
+        self._headers = HeaderReader()
 
     def describe(self, message: bytes, sent: bool) -> Caption:
-        reader = KafkaReader(message, 4)
-        if sent:
-            key = reader.number("h")
-            api = APIS.get(key, Api(f"Request{key}", 99))
-            reader.version = reader.number("h")
-            self._pending[reader.number("i")] = (api, reader.version)
-            reader.string()  # Skip the client's ID, whose length always has two bytes.
-        else:
-            api, reader.version = self._pending.pop(reader.number("i"))
-        reader.is_flexible = reader.version >= api.flexible_since
-        reader.skip_tags()
-        parts = (api.request if sent else api.response)(reader, self.shared.setdefault("kafka", {}))
-        name = api.name if sent else f"{api.name}Response"
+        api, reader = self._headers.read(message, sent)
+        describe = (REQUESTS if sent else RESPONSES).get(api, _nothing)
+        parts = describe(reader, self.shared.setdefault("kafka", {}))
+        name = api if sent else f"{api}Response"
         return Caption(name, fit(name, *parts), is_routine=not parts)

@@ -10,8 +10,10 @@ import json
 from typing import Any
 
 from labsupport.checks.wiretap.events import Caption
-from labsupport.checks.wiretap.narrators.fields import as_text, fit, settings
+from labsupport.checks.wiretap.narrators.fields import fit, settings
 from labsupport.checks.wiretap.narrators.narrator import Narrator
+from labsupport.checks.wiretap.nats import VERBS_WITH_PAYLOAD, read_message
+from labsupport.checks.wiretap.reader import as_text
 
 INBOX = "_INBOX."
 API = "$JS.API."
@@ -35,20 +37,16 @@ class NatsNarrator(Narrator):
         self._deliveries: dict[str, str] = {}  # This maps acknowledgement subjects to payloads.
 
     def describe(self, message: bytes, sent: bool) -> Caption:
-        line, _, rest = message.partition(b"\r\n")
-        verb, *words = map(as_text, line.split())
-        verb = verb.upper()
-        if verb not in ("PUB", "HPUB", "MSG", "HMSG"):
+        parsed = read_message(message, sent)
+        assert parsed
+        verb, reply, *words = map(as_text, [parsed.verb, parsed.reply, *parsed.words])
+        if verb not in VERBS_WITH_PAYLOAD:
             return self._control(verb, words)
-        words.pop()
-        header_size = int(words.pop()) if verb.startswith("H") else 0
-        first, *headers = map(as_text, rest[:header_size].split(b"\r\n"))
+        first, *headers = map(as_text, parsed.headers.split(b"\r\n"))
         headers = [header.replace(": ", "=", 1) for header in headers if header]
-        body = rest[header_size:-2]
-        reply = words[-1] if len(words) == (2 if sent else 3) else ""
         if sent:
-            return self._publish(verb, words[0], reply, headers, body)
-        return self._deliver(verb, words[0], reply, first.partition(" ")[2], headers, body)
+            return self._publish(verb, words[0], reply, headers, parsed.body)
+        return self._deliver(verb, words[0], reply, first.partition(" ")[2], headers, parsed.body)
 
     def _control(self, verb: str, words: list[str]) -> Caption:
         if verb == "SUB":

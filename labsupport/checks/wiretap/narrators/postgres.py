@@ -5,8 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from labsupport.checks.wiretap.events import Caption
-from labsupport.checks.wiretap.narrators.fields import Reader, as_text, fit, listed
+from labsupport.checks.wiretap.narrators.fields import fit, listed
 from labsupport.checks.wiretap.narrators.narrator import Narrator
+from labsupport.checks.wiretap.postgres import STARTUP, Message, Parameter, PostgresReader, Statement, read_string
+from labsupport.checks.wiretap.reader import Reader, as_text
 
 INTEGER_TYPES = (20, 21, 23)  # These are the OIDs of int8, int2 and int4.
 HIDDEN = Caption("", "", is_routine=True)  # This is the caption of a message that is only a part of an exchange.
@@ -19,69 +21,52 @@ class PostgresNarrator(Narrator):
 
     def __init__(self, shared: dict[Any, Any]) -> None:
         super().__init__(shared)
-        self._statements: dict[bytes, tuple[str, list[int]]] = {}  # Each has its text and its parameters' types.
+        self._reader = PostgresReader()
         self._rows: list[str] = []
 
     def notice(self, message: bytes, sent: bool) -> bool:
         return not sent and len(message) > 1 and message[:1] in b"CN"
 
     def describe(self, message: bytes, sent: bool) -> Caption:
-        kind = message[:1]
-        reader = Reader(message, 5)
+        parsed = self._reader.read(message, sent)
         if sent:
-            return self._request(kind, reader)
+            return self._request(parsed)
+        kind = parsed.kind
+        reader = Reader(parsed.body)
         if kind == b"D":
             values = [reader.sized() for _ in range(reader.number("H"))]
             self._rows.append(f"({', '.join('NULL' if value is None else as_text(value) for value in values)})")
         elif kind == b"C":
-            tag = as_text(_string(reader))
+            tag = as_text(read_string(reader))
             rows = listed(self._rows)
             self._rows = []
             return Caption(tag, fit(tag, rows or ("(no rows)" if tag == "SELECT 0" else "")), tag == "BEGIN")
-        elif kind in b"EN" and len(message) > 1:
-            fields = {field[:1]: as_text(field[1:]) for field in message[5:].split(b"\0")}
+        elif kind in (b"E", b"N"):
+            fields = {code: as_text(value) for code, value in parsed.fields().items()}
             self._rows = []
             severity = fields.get(b"S", "ERROR")
             return Caption(severity, fit(severity, fields.get(b"C", ""), fields.get(b"M", "")))
         return HIDDEN
 
-    def _request(self, kind: bytes, reader: Reader) -> Caption:
-        self.expects_close |= kind == b"X"
-        if kind == b"\0":  # Only the messages that open a connection have no type, and begin with their length.
+    def _request(self, message: Message) -> Caption:
+        self.expects_close |= message.kind == b"X"
+        if message.kind == STARTUP:
             return Caption("StartupMessage", "StartupMessage", is_routine=True)
-        if kind == b"Q":
-            return _statement(_sql(reader), [])
-        if kind == b"P":
-            name = _string(reader)
-            self._statements[name] = (_sql(reader), [reader.number("i") for _ in range(reader.number("H"))])
-        if kind != b"B":
-            return HIDDEN
-        _string(reader)
-        statement, types = self._statements[_string(reader)]
-        formats = [reader.number("H") for _ in range(reader.number("H"))] or [0]
-        values = []
-        for index in range(reader.number("H")):
-            value = reader.sized()
-            is_binary = formats[min(index, len(formats) - 1)]
-            if value is None:
-                values.append("NULL")
-            elif is_binary and index < len(types) and types[index] in INTEGER_TYPES:
-                values.append(str(int.from_bytes(value, "big", signed=True)))
-            else:
-                values.append(f"'{as_text(value)}'")
-        return _statement(statement, values)
+        return _statement(message.statement) if message.statement else HIDDEN
 
 
-def _statement(sql: str, values: list[str]) -> Caption:
+def _statement(statement: Statement) -> Caption:
+    sql = as_text(b" ".join(statement.sql.split()))
+    values = [_value(parameter) for parameter in statement.parameters]
     parameters = [f"${number}={value}" for number, value in enumerate(values, 1)]
     words = sql.upper().split()
     label = " ".join(words[: 2 if words[1:2] in (["PREPARED"], ["TRANSACTION"]) else 1]) or "Query"
     return Caption(label, fit(sql or label, "with" if values else "", *parameters))
 
 
-def _string(reader: Reader) -> bytes:
-    return reader.take(reader.data.index(b"\0", reader.at) + 1 - reader.at)[:-1]
-
-
-def _sql(reader: Reader) -> str:
-    return as_text(b" ".join(_string(reader).split()))
+def _value(parameter: Parameter) -> str:
+    if parameter.value is None:
+        return "NULL"
+    if parameter.binary_type in INTEGER_TYPES:
+        return str(int.from_bytes(parameter.value, "big", signed=True))
+    return f"'{as_text(parameter.value)}'"

@@ -7,8 +7,10 @@ import dataclasses
 from typing import Any
 
 from labsupport.checks.wiretap.events import MAX_TEXT_LENGTH, Caption, one_line
-from labsupport.checks.wiretap.narrators.fields import MASK, Reader, as_text, fit, listed, word
+from labsupport.checks.wiretap.narrators.fields import MASK, fit, listed, word
 from labsupport.checks.wiretap.narrators.narrator import Narrator
+from labsupport.checks.wiretap.reader import as_text
+from labsupport.checks.wiretap.resp import NULL, Value, read_command, read_value
 
 ROUTINE_COMMANDS = ("AUTH", "CLIENT", "HELLO", "PING", "SELECT")
 DIGEST_LENGTH = 8
@@ -21,6 +23,7 @@ class _Command:
     name: str
     short: str
     is_pipelined: bool
+    arguments: list[bytes]
 
 
 class RespNarrator(Narrator):
@@ -40,11 +43,7 @@ class RespNarrator(Narrator):
         return self._command(message) if sent else self._reply(message)
 
     def _command(self, message: bytes) -> Caption:
-        reader = Reader(message)
-        if message.startswith(b"*"):
-            arguments = [_scalar(reader, _line(reader)) for _ in range(int(_line(reader)[1:]))]
-        else:
-            arguments = message.split()
+        _, arguments = read_command(message)
         name = as_text(arguments[0]).upper()
         words = [word(argument) for argument in arguments[1:]]
         keywords = [each.upper() for each in words]
@@ -63,16 +62,17 @@ class RespNarrator(Narrator):
             words[1:] = map(_script, arguments[2:])
         if self._pending:
             self._pending[-1].is_pipelined = True
-        self._pending.append(_Command(name, one_line(" ".join([name, *key]), 40), bool(self._pending)))
+        self._pending.append(_Command(name, one_line(" ".join([name, *key]), 40), bool(self._pending), arguments))
         return Caption(name, fit(name, *words), name in ROUTINE_COMMANDS)
 
     def _reply(self, message: bytes) -> Caption:
-        is_push = message.startswith(b">") or not self._pending
-        command = _Command("", "", False) if is_push else self._pending.popleft()
-        value = _value(Reader(message))
-        is_error = message[:1] in b"-!"
+        _, reply = read_value(message)
+        is_reply = self._pending and reply.is_reply_to(self._pending[0].arguments)
+        command = self._pending.popleft() if is_reply else _Command("", "", False, [])
+        value = _value(reply)
+        is_error = reply.is_error
         label = value.split()[1] if is_error else value
-        is_queued = message == b"+QUEUED\r\n"
+        is_queued = reply == Value(b"+", b"QUEUED")
         remark = f"(for {command.short})" if command.is_pipelined else ""
         if is_queued:
             self._queued.append(command.short)
@@ -82,7 +82,7 @@ class RespNarrator(Narrator):
             if value == "nil":
                 remark = "(EXEC was aborted, because a watched key has changed)"
             self._queued = []
-        elif command.name == "SCRIPT" and message.startswith(b"$40\r\n"):
+        elif command.name == "SCRIPT" and reply.kind == b"$" and len(reply.text) == 40:
             label = value = value[1 : 1 + DIGEST_LENGTH]
         is_routine = command.name in ROUTINE_COMMANDS or (not is_error and (is_queued or command.name == "MULTI"))
         return Caption(label, fit(value, remark), is_routine and not label.startswith(("NOAUTH", "WRONGPASS")))
@@ -92,27 +92,18 @@ def _script(source: bytes) -> str:
     return f'"{one_line(source.decode(errors="replace"), MAX_TEXT_LENGTH)}"'
 
 
-def _line(reader: Reader) -> bytes:
-    return reader.take(reader.data.index(b"\r\n", reader.at) + 2 - reader.at)[:-2]
-
-
-def _scalar(reader: Reader, line: bytes) -> bytes:
-    """Return the content of the value that begins with `line`. A bulk string's content follows that line."""
-    return reader.take(int(line[1:]) + 2)[:-2] if line[:1] in b"$=!" else line[1:]
-
-
-def _value(reader: Reader) -> str:
-    """Format the next value. A string has quotes, so that it differs from a number, from OK and from nil."""
-    line = _line(reader)
-    kind = line[:1]
-    if line in (b"$-1", b"*-1", b"_"):
+def _value(value: Value) -> str:
+    """Format a value. A string has quotes, so that it differs from a number, from OK and from nil."""
+    if value == NULL:
         return "nil"
+    kind = value.kind
+    items = [_value(item) for item in value.items]
     if kind in b"*~>":
-        return f"[{listed([_value(reader) for _ in range(int(line[1:]))])}]"
+        return f"[{listed(items)}]"
     if kind == b"%":
-        return "{" + listed([f"{_value(reader)}: {_value(reader)}" for _ in range(int(line[1:]))]) + "}"
-    text = as_text(_scalar(reader, line))
-    if kind in b"-!":
+        return "{" + listed([f"{key}: {item}" for key, item in zip(items[::2], items[1::2], strict=True)]) + "}"
+    text = as_text(value.text)
+    if value.is_error:
         return f"(error) {text}"
     if kind == b"#":
         return "true" if text == "t" else "false"

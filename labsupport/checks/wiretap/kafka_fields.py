@@ -9,11 +9,12 @@ import zlib
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from labsupport.checks.wiretap.narrators.fields import Reader, as_text, word
+from labsupport.checks.wiretap.reader import Reader, as_text
 
 GZIP = 1
-MAX_VALUE_BYTES = 80
 MAX_INFLATED_BYTES = 1_000_000
+
+Topics = dict[bytes, str]  # This maps topic IDs to names. Newer versions of some requests contain only the ID.
 
 
 class KafkaReader(Reader):
@@ -48,6 +49,10 @@ class KafkaReader(Reader):
     def string(self) -> str:
         return as_text(self.blob("h"))
 
+    def topic(self, names: Topics, id_since: int) -> str:
+        """Read a topic's name or, from the version `id_since` on, its ID. An unknown ID gives ""."""
+        return names.get(self.take(16), "") if self.version >= id_since else self.string()
+
     def since(self, version: int, code: str) -> int:
         """Read a number that was added to the message in `version`. Return 0 for an older version."""
         return self.number(code) if self.version >= version else 0
@@ -70,11 +75,35 @@ class KafkaReader(Reader):
         return self.unsigned() - 1 if self.is_flexible else self.number(code)
 
 
-class Batch(NamedTuple):
-    """A record batch. Only an idempotent producer sets `sequence`. Each record has an offset and a text."""
+class Record(NamedTuple):
+    offset: int
+    key: bytes | None
+    value: bytes | None
 
+
+class Batch(NamedTuple):
+    """A record batch. Only an idempotent producer sets `sequence`, and only `content` can be compressed."""
+
+    base_offset: int
+    attributes: int
     sequence: int
-    records: list[tuple[int, str]]
+    record_count: int
+    content: bytes
+
+    @property
+    def is_control(self) -> bool:
+        return bool(self.attributes & 0x20)
+
+    def records(self) -> list[Record] | None:
+        """Return the records, or None if they are too large or the standard library cannot decompress them."""
+        content = self.content
+        codec = self.attributes & 0x07
+        if codec == GZIP:
+            content = zlib.decompressobj(wbits=31).decompress(content, MAX_INFLATED_BYTES)
+        if codec > GZIP or len(content) >= MAX_INFLATED_BYTES:
+            return None
+        reader = KafkaReader(content)
+        return [_record(reader, self.base_offset) for _ in range(self.record_count)]
 
 
 def batches(data: bytes) -> Iterator[Batch]:
@@ -90,29 +119,12 @@ def batches(data: bytes) -> Iterator[Batch]:
         header.take(30)  # Skip the last offset, two timestamps, and the producer's ID and epoch.
         sequence = header.number("i")
         count = header.number("i")
-        content = header.take(header.remaining)
-        codec = attributes & 0x07
-        if codec == GZIP:
-            content = zlib.decompressobj(wbits=31).decompress(content, MAX_INFLATED_BYTES)
-        if codec > GZIP or len(content) >= MAX_INFLATED_BYTES:
-            yield Batch(sequence, [(base_offset, f"({count} compressed records)")])
-            continue
-        reader = KafkaReader(content)
-        is_control = bool(attributes & 0x20)
-        yield Batch(sequence, [_record(reader, base_offset, is_control) for _ in range(count)])
+        yield Batch(base_offset, attributes, sequence, count, header.take(header.remaining))
 
 
-def _value(value: bytes) -> str:
-    if len(value) <= MAX_VALUE_BYTES:
-        return word(value)
-    return f"{word(value[: MAX_VALUE_BYTES // 2])}... ({len(value):,} bytes)"
-
-
-def _record(batch: KafkaReader, base_offset: int, is_control: bool) -> tuple[int, str]:
+def _record(batch: KafkaReader, base_offset: int) -> Record:
     reader = KafkaReader(batch.take(batch.signed()), 1)
     reader.signed()  # Skip the timestamp.
     offset = base_offset + reader.signed()
     key, value = (None if (size := reader.signed()) < 0 else reader.take(size) for _ in range(2))
-    if is_control:
-        return offset, "(COMMIT marker)" if key and key[-1] else "(ABORT marker)"
-    return offset, f"key={'null' if key is None else word(key)} {'null' if value is None else _value(value)}"
+    return Record(offset, key, value)
