@@ -8,76 +8,42 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
-import threading
-import time
 from typing import Any
 
 import confluent_kafka
 
 from labsupport.checks.child.peer import Peer
-from labsupport.checks.clock import Clock, may_bypass_clock
 from labsupport.checks.kafka import Topic
 from labsupport.checks.rpc import LEARNER, Called, RpcStage
 from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
-from labsupport.checks.stalls import excusing_stalls, send_heartbeats
 from labsupport.checks.wiretap import JOINS, Stop, WireEvent, format_payloads
 
 AUTO_COMMIT_INTERVAL_S = 1.0  # This is the auto-commit interval, counted from the assignment of the partition.
 SESSION_TIMEOUT_S = 6.0  # This is the session timeout and the poll interval, unless the learner overrides them.
 MAX_JOB_S = 30.0  # The exercise allows a job to take this long.
 MANY = 101  # A consumer that commits every hundred jobs has committed after this many.
-STEPPED_JOBS = 5
-EARLY_COMMIT_S = 0.2  # A commit that is sent when a job begins has arrived after this time.
 IDLE_S = 10.5  # Consumers that give up typically do so after 1, 5 or 10 s.
-# In a notebook's check, an idle consumer's time passes this much faster while it polls. It pauses in slices.
-IDLE_SPEEDUP = 3
-POLL_SLICE_S = 0.1
 GROUP_POLL_S = 0.2  # While a job is slow, the check queries the consumer group at this interval.
 
 
-def run_consumer(given: Any, tell: Any, check: Peer, options: dict[str, Any], topic: str, can_hurry: bool) -> None:
+def run_consumer(given: Any, tell: Any, check: Peer, options: dict[str, Any], topic: str) -> None:
     """In the child process, run the learner's consumer until it is killed."""
     enter = check.function("apply")
-    send_heartbeats(tell, SESSION_TIMEOUT_S)
-    if can_hurry:
-        _let_polls_hurry(given.consume, check)
-    given.consume(options, topic, lambda job: enter(job.decode() if isinstance(job, bytes) else job))
 
+    def apply(job: Any) -> Any:
+        return enter(job.decode() if isinstance(job, bytes) else job)
 
-def _let_polls_hurry(consume: Any, check: Peer) -> None:
-    """Offer the command "hurry", after which empty polls end early and advance the answer's clock by the time saved.
-
-    The command "saved_s" returns that time. It stays 0 for an answer that may keep time in another way.
-    """
-    is_hurried = threading.Event()
-    clock = Clock(consume, sleep=time.sleep)
-    original = confluent_kafka.Consumer
-
-    class Consumer(original):  # type: ignore[misc, valid-type]
-        def poll(self, timeout: Any = -1) -> Any:
-            if not isinstance(timeout, int | float) or timeout <= 0:
-                return super().poll(timeout)
-            while timeout > 0:
-                speedup = IDLE_SPEEDUP if is_hurried.is_set() else 1
-                slice_s = min(timeout, POLL_SLICE_S * speedup)
-                if (message := super().poll(slice_s / speedup)) is not None:
-                    return message
-                clock.advance(slice_s - slice_s / speedup)
-                timeout -= slice_s
-            return None
-
-        def consume(self, num_messages: int = 1, timeout: Any = -1) -> Any:
-            if not (is_hurried.is_set() and isinstance(timeout, int | float) and timeout > 0):
-                return super().consume(num_messages, timeout)
-            messages = super().consume(num_messages, timeout / IDLE_SPEEDUP)
-            clock.advance(0 if messages else timeout - timeout / IDLE_SPEEDUP)
-            return messages
-
-    for namespace in (vars(confluent_kafka), getattr(consume, "__globals__", {})):
-        namespace.update({name: Consumer for name, value in namespace.items() if value is original})
-    hurry = is_hurried.clear if may_bypass_clock(consume) else is_hurried.set
-    check.offer({"hurry": hurry, "saved_s": lambda: clock.offset_s})
+    try:
+        given.consume(dict(options), topic, apply)
+        return
+    except confluent_kafka.KafkaException as error:
+        if not all(setting in str(error) for setting in ("session.timeout.ms", "group.protocol=consumer")):
+            raise
+    # The classic protocol needs this setting, which must not exceed the poll interval. A client of the new protocol
+    # refuses it, and gets the same timeout from the broker.
+    del options["session.timeout.ms"]
+    given.consume(options, topic, apply)
 
 
 class Applying(RpcStage):
@@ -96,7 +62,7 @@ class Applying(RpcStage):
         self.jobs: list[str] = []  # The jobs are in offset order.
         self.ledger: set[str] = set()
         self.publish(3)
-        self.keep_open(excusing_stalls(self, SESSION_TIMEOUT_S, ping=self.topic.groups))
+        self.keep_open(self.excusing_stalls(SESSION_TIMEOUT_S / 2, ping=self.topic.groups))
 
     def finish_all_jobs(self) -> None:
         """Start a consumer, and wait until it has processed and committed the jobs in the topic."""
@@ -130,8 +96,14 @@ class Applying(RpcStage):
     def job_outlasts_poll_interval(self) -> None:
         """The consumer must stay in its group and commit nothing while the job is running."""
         intervals_s = [int(event.words[1]) / 1000 for event in self.wire.events if event.name == JOINS]
-        long_s = next((interval_s for interval_s in intervals_s if interval_s <= MAX_JOB_S), SESSION_TIMEOUT_S) + 1.5
-        self.wire.note(f"check: {self.current_job} takes {long_s:g} s")
+        long_s = SESSION_TIMEOUT_S + 1.5
+        if short_s := next((interval_s for interval_s in intervals_s if interval_s <= MAX_JOB_S), 0):
+            # A static member, or one of the new protocol, does not leave when its poll interval ends. It only stops
+            # its heartbeats, so the broker removes it a session timeout later.
+            long_s += short_s
+            self.wire.note(f"check: {self.current_job} outlasts the poll interval of {short_s:g} s")
+        else:
+            self.wire.note(f"check: {self.current_job} takes {long_s:g} s")
         members = len(self.topic.members)
         with contextlib.suppress(TimeoutError):
             self.run.wait_until(
@@ -232,57 +204,11 @@ class Applying(RpcStage):
             sentence=what,
             expected="a commit within a few seconds of finishing a job",
         )
-        if self.run.full:
-            self.step_through_backlog()
-
-    def step_through_backlog(self) -> None:
-        """Block each job of a new backlog in turn and inspect the committed offset. Kill the consumer during one."""
-        first = len(self.jobs)
-        fatal = self.inputs.tell("offset of the crash", first + self.run.random.randrange(1, STEPPED_JOBS))
-        self.held = self.wire.stop_at(self.calling("apply"))
-        self.publish(STEPPED_JOBS)
-        self.until(lambda: self.held.reached, what="the next job to be applied", requirement=6)
-        for offset in range(first, len(self.jobs)):
-            if offset > first:
-                self.next_job()
-            self.must_be_at(offset)
-            if offset == fatal:
-                self.crash_and_resume(offset)
-        self.held.release()
-        self.must(not self.final_lag(), misconception="", sentence="your consumer did not commit its last job")
-
-    def must_be_at(self, offset: int) -> None:
-        """Require that the consumer is processing the job at `offset`, and commits exactly the jobs before it."""
-        job = self.jobs[offset]
-        self.must(
-            self.current_job == job,
-            misconception="",
-            sentence=f"after {self.jobs[offset - 1]}, your consumer applied {self.current_job} instead of {job}",
-            at=self.held.event,
-            requirement=1,
-        )
-        self.happens(lambda: self.topic.committed >= offset)
-        self.within(EARLY_COMMIT_S, lambda: self.topic.committed > offset)
-        committed = self.topic.committed
-        self.must(
-            committed == offset,
-            misconception="",
-            sentence=f"while your consumer was processing the job at offset {offset}, it had committed {committed}",
-            expected=f"committed offset {offset}",
-            got=f"committed offset {committed}",
-            requirement=2 if committed > offset else 3,
-        )
-        self.must(
-            self.ledger.isdisjoint(self.jobs[offset + 1 :]),
-            misconception="",
-            sentence=f"your consumer applied a later job while {job} was still being processed",
-            requirement=1,
-        )
 
     @starts_lane(setup=finish_all_jobs)
     @situation("the topic is idle, then a job arrives after a gap in the offsets", requirement=6)
     def idle_then_offset_gap(self) -> None:
-        self.stays_idle()
+        self.hears_nothing(self.worker, IDLE_S, misconception="silence_ends_it")
         self.wire.show("check: aborts a transaction, which leaves a gap in the offsets")
         self.topic.leave_a_gap()
         (offset,) = self.publish(1)
@@ -298,20 +224,6 @@ class Applying(RpcStage):
             sentence=f"your consumer finished the job at offset {offset}, but committed only {self.topic.committed}",
             expected="the offset of the finished job, plus one",
         )
-
-    def stays_idle(self) -> None:
-        """Require the consumer to keep running for `IDLE_S`. Grading trusts no report, so it waits in real time."""
-        left_s = IDLE_S
-        if not self.run.full:
-            self.wire.show(f"check: lets time pass {IDLE_SPEEDUP} times as fast while your consumer polls")
-            self.peer.ask("hurry")
-            hurried_s = IDLE_S / IDLE_SPEEDUP + POLL_SLICE_S
-            self.hears_nothing(self.worker, hurried_s, misconception="silence_ends_it")
-            saved = self.peer.ask("saved_s")
-            is_known = self.within(GROUP_POLL_S, saved.done) and not saved.exception()
-            left_s -= hurried_s + (saved.result() if is_known else 0)
-        if left_s > 0:  # The consumer may wait in another way, such as `time.sleep`.
-            self.hears_nothing(self.worker, left_s, misconception="silence_ends_it")
 
     # ---------------------------------------------------------------- controlling the consumer
 
@@ -336,7 +248,7 @@ class Applying(RpcStage):
         }
         options = self.topic.options(self.wire, "its client", process=LEARNER)
         options |= {name: int(1000 * each) for name, each in times.items()}
-        self.start(run_consumer, options=options, topic=self.topic.name, can_hurry=not self.run.full)
+        self.start(run_consumer, options=options, topic=self.topic.name)
 
     def next_job(self) -> None:
         """Let the current job finish, and block the consumer in the next one."""

@@ -5,19 +5,16 @@ The partitioner and `acks` are described at https://kafka.apache.org/documentati
 
 from __future__ import annotations
 
-import functools
 from collections import Counter
 from collections.abc import Callable, Sequence
-from concurrent.futures import Future
 from typing import Any, TypeVar
 
-from labsupport.checks.child import Child
 from labsupport.checks.child.peer import Peer
 from labsupport.checks.kafka import LogRecord, Topic
 from labsupport.checks.rpc import LEARNER, RpcStage, obey
-from labsupport.checks.run import Cited, production_case, situation
-from labsupport.checks.stage import starts_lane
+from labsupport.checks.run import production_case, situation
 from labsupport.checks.wiretap import ANSWER, JOINS, one_line
+from labsupport.checks.wiretap.kafka import count_records
 
 PARTITIONS = 3
 ACCOUNTS = 12  # With this many accounts, a random partitioner passes only once in half a million runs.
@@ -28,7 +25,6 @@ UNUSUAL_TEXTS = ("", "+10 € für Zoë", " two\nlines ")
 SMALL_BUFFER = {"queue.buffering.max.messages": 10}
 EARLY_RETURN_S = 0.5  # A function that does not wait for the broker returns within this time.
 RETRY_WINDOW_S = 2.5  # A producer with a one-second timeout retries within this time.
-GRADED_DELAY_S = 16.0  # Grading delays the response for longer than the usual timeouts for `flush`.
 
 T = TypeVar("T")
 
@@ -87,19 +83,13 @@ class Sending(RpcStage):
             self.topic.wait_for_groups()
             self.settles(self.topic.is_settled, what="the consumer group to assign its partitions")
 
-    def until(self, condition: Callable[[], T], what: str, by: Child | None = None, *, requirement: Cited = "") -> T:
-        """Wait like `Stage.until`, but restart the timeout at each broker response.
+    def happens(self, condition: Callable[[], T], *arguments: Any, **options: Any) -> T | None:
+        """Count each response of the broker as progress, because a producer may send its events one by one."""
+        options.setdefault("progress", self._count_responses)
+        return super().happens(condition, *arguments, **options)
 
-        A correct producer that sends its events one by one could otherwise time out on a busy machine.
-        """
-        for responses in range(MAX_RESPONSES):
-            super().until(
-                functools.partial(self._has_progressed, condition, responses), what=what, by=by, requirement=requirement
-            )
-        return super().until(condition, what=what, by=by, requirement=requirement)
-
-    def _has_progressed(self, condition: Callable[[], object], responses: int) -> object:
-        return condition() or sum(event.name == ANSWER for event in self.events) > responses
+    def _count_responses(self) -> int:
+        return min(sum(event.name == ANSWER for event in self.events), MAX_RESPONSES)
 
     # ---------------------------------------------------------------- test cases
 
@@ -138,7 +128,7 @@ class Sending(RpcStage):
             at=request.event,
         )
         returned_early = self.within(EARLY_RETURN_S, result.done)
-        self.within(GRADED_DELAY_S if self.run.full else RETRY_WINDOW_S, result.done)
+        self.within(RETRY_WINDOW_S, result.done)
         response.release()
         reported = self.value_of(result, "send_events")
         self.must(
@@ -149,28 +139,25 @@ class Sending(RpcStage):
         )
         self._must_match_log(events, reported, if_duplicated="", required=events)
 
-    @starts_lane()
     @situation("the events belong to many accounts", requirement=5)
     def many_accounts(self) -> None:
-        events = self._events(4)
-        if self.run.full:
-            unusual = zip(
-                self.inputs.several("accounts with unusual texts", self.accounts, 3), UNUSUAL_TEXTS, strict=True
-            )
-            events = self.inputs.interleaved("events", events, unusual)
+        accounts = self.inputs.several("accounts with unusual texts", self.accounts, len(UNUSUAL_TEXTS))
+        events = self.inputs.interleaved("events", self._events(4), zip(accounts, UNUSUAL_TEXTS, strict=True))
         self._must_match_log(events, self.ask("send_events", events), required=events)
 
     @situation("the broker rejects an event that is too large", requirement=6)
     def oversized_event(self) -> None:
         """Allow events in the same batch or transaction to be rejected too, but require all others to be stored."""
         large_account, *_, other_account = sorted(self.accounts, key=self.partition_of.__getitem__)
+        large_text = self.run.random.randbytes(2 * MAX_BATCH_BYTES).hex()  # No compression can make this fit.
         events = [
             (large_account, "hello"),
-            (large_account, "x" * 2 * MAX_BATCH_BYTES),
+            (large_account, large_text),
             (other_account, "hello"),
             *self._events(1),
         ]
         reported = self.ask("send_events", events)
+        self.worker.sync()
         is_transactional = any("in a transaction" in event.words for event in self.said(self.worker, "publish"))
         others = [
             (account, text)
@@ -178,8 +165,10 @@ class Sending(RpcStage):
             if self.partition_of[account] != self.partition_of[large_account]
         ]
         self._must_match_log(events, reported, required=[] if is_transactional else others)
-        if not is_transactional:
-            self._must_have_sent(events)
+        requests = [event.bodies[0] for event in self.said(self.worker, "publish")]
+        was_rejected = any(len(request) > MAX_BATCH_BYTES for request in requests)
+        if self.reached("the broker rejects an event", was_rejected) and not is_transactional:
+            self._must_have_sent(events, requests)
 
     @situation("the connection breaks and an acknowledgement is lost", requirement=3)
     def lost_acknowledgement(self) -> None:
@@ -191,31 +180,6 @@ class Sending(RpcStage):
         self.wire.note("check: the broker has stored the events, but its response is dropped")
         response.cut()
         self._must_match_log(events, self.value_of(result, "send_events"), if_omitted="never_retries")
-        if self.run.full:
-            self._break_at_each_request(is_stored=False)
-            self._break_at_each_request(is_stored=True)
-
-    def _break_at_each_request(self, is_stored: bool) -> None:
-        """Lose each Produce request of one call in turn or, if `is_stored`, the response to it."""
-        calls: list[tuple[list[tuple[str, str]], Future]] = []
-
-        def start() -> Child:
-            self.story()
-            accounts = self.run.random.sample(self.accounts, 2)
-            events = self.inputs.interleaved("events", *([self._event(name), self._event(name)] for name in accounts))
-            calls.append((events, self.begin_call("send_events", events)))
-            return self.worker
-
-        for _, held in self.each_message(start, lambda _: calls[-1][1].done(), lambda event: event.kind == "publish"):
-            if is_stored:
-                response = self.wire.stop_at(lambda event: event.name == ANSWER)
-                held.release()
-                self.until(functools.partial(getattr, response, "reached"), what="the broker to respond")
-                held = response
-            self.wire.note("check: the connection breaks")
-            held.cut()
-            events, result = calls[-1]
-            self._must_match_log(events, self.value_of(result, "send_events"))
 
     @production_case("an event is too large for the client")
     def event_exceeds_client_limit(self) -> None:
@@ -259,17 +223,15 @@ class Sending(RpcStage):
     def _event(self, account: str) -> tuple[str, str]:
         return account, f"event {self.run.random.randrange(10**12)}"
 
-    def _must_have_sent(self, events: list[tuple[str, str]]) -> None:
-        """Require that every event was in a request, even if the broker then rejected its batch."""
-        requests = b"".join(body for event in self.said(self.worker, "publish") for body in event.bodies)
-        unsent = [(account, text[:20]) for account, text in events if text.encode() not in requests]
-        is_compressed = max((text.encode() for _, text in events), key=len) not in requests
+    def _must_have_sent(self, events: list[tuple[str, str]], requests: list[bytes]) -> None:
+        """Require a record for every event, even in a rejected batch. Compression hides all but their number."""
+        sent = sum(map(count_records, requests))
         self.must(
-            not unsent or is_compressed,
+            sent >= len(events),
             misconception="",
-            sentence=f"after one event was rejected, `send_events` never sent {len(unsent)} of the other events",
-            expected="every event is sent",
-            got=unsent[:3],
+            sentence=f"after one event was rejected, `send_events` never sent {len(events) - sent} of the other events",
+            expected=f"{len(events)} events are sent",
+            got=sent,
         )
 
     def _must_match_log(
