@@ -156,9 +156,12 @@ class Sending(RpcStage):
             (other_account, "hello"),
             *self._events(1),
         ]
+        if self._uses_transactions():
+            # The client's commit can hang if another batch follows the rejected one, so the large event comes last.
+            events.sort(key=lambda event: event[1] == large_text)
         reported = self.ask("send_events", events)
         self.worker.sync()
-        is_transactional = any("in a transaction" in event.words for event in self.said(self.worker, "publish"))
+        is_transactional = self._uses_transactions()
         others = [
             (account, text)
             for account, text in events
@@ -222,6 +225,9 @@ class Sending(RpcStage):
 
     def _event(self, account: str) -> tuple[str, str]:
         return account, f"event {self.run.random.randrange(10**12)}"
+
+    def _uses_transactions(self) -> bool:
+        return any("in a transaction" in event.words for event in self.wire.events)
 
     def _must_have_sent(self, events: list[tuple[str, str]], requests: list[bytes]) -> None:
         """Require a record for every event, even in a rejected batch. Compression hides all but their number."""
