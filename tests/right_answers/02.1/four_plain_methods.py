@@ -56,8 +56,8 @@ class Greeter(greeter_pb2_grpc.GreeterServicer):
 
     def SayHelloToAll(self, requests, context):
         try:
-            parts = [self.greetings(request, context) for request in list(requests)]
-            return greeter_pb2.HelloResponse(message=" ".join(part for part in parts if part))
+            message = " ".join([self.greetings(request, context) for request in list(requests)])
+            return greeter_pb2.HelloResponse(message=message)
         except Refused:
             return greeter_pb2.HelloResponse()
 

@@ -37,8 +37,11 @@ BACKOFF_LIMITS_S = [0.05 * 2**number for number in range(6)]  # These limit the 
 CUSTOMERS = 10  # With this many customers, random delays are almost certain to include a long one.
 OUTAGE = [StatusCode.UNAVAILABLE] * 99  # These faults make every attempt fail.
 LONG_OUTAGE = 33  # This many failures exceed the usual limits on the number of attempts.
-# Grading also injects these codes, which retry policies often include.
-TRANSIENT_CODES = ("DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED", "ABORTED", "INTERNAL", "UNKNOWN", "CANCELLED")
+# Retry policies often include these codes.
+TRANSIENT_CODES = [
+    StatusCode[name]
+    for name in ("DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED", "ABORTED", "INTERNAL", "UNKNOWN", "CANCELLED")
+]
 # With this random number, a delay is half its limit, whichever way round the Shop uses the number.
 HALF = 0.5
 FOURTH_DELAY_S = HALF * BACKOFF_LIMITS_S[3]
@@ -209,20 +212,15 @@ class ShopStage(GrpcStage):
     @starts_lane()
     @situation("errors from Price that must not be retried", requirement=6)
     def permanent_errors_from_price(self) -> None:
-        codes = [StatusCode.NOT_FOUND, StatusCode.DEADLINE_EXCEEDED, StatusCode.RESOURCE_EXHAUSTED]
-        for code in [*codes, *(code for code in self.further_codes() if code not in codes)]:
+        for code in [StatusCode.NOT_FOUND, *TRANSIENT_CODES]:
             self.must_fail(
                 "Price", code, if_retried="retries_every_error", if_unknown="downstream_error_becomes_unknown"
             )
 
     @situation("a lost response from Take", requirement=4)
     def lost_response_from_take(self) -> None:
-        for code in [StatusCode.UNAVAILABLE, *self.further_codes()]:
+        for code in [StatusCode.UNAVAILABLE, *TRANSIENT_CODES]:
             self.must_fail("Take", code, if_retried="retries_a_non_idempotent_call", if_unknown="last_call_unguarded")
-
-    def further_codes(self) -> list[StatusCode]:
-        """Return the codes that only grading injects."""
-        return [StatusCode[name] for name in TRANSIENT_CODES if self.run.full]
 
     def must_fail(self, method: str, code: StatusCode, if_retried: str, if_unknown: str, retries: int = 0) -> None:
         """Fail a depot call and require Buy to end with the same code.
@@ -301,13 +299,12 @@ class ShopStage(GrpcStage):
             expected=f"random, up to {', '.join(map(_seconds, BACKOFF_LIMITS_S))}",
             got=f"{'up to' if has_jitter else 'always'} {', '.join(map(_seconds, longest))}",
         )
-        if self.run.full:
-            if self.calls_of("random"):  # The delays of a Shop with its own random numbers are not predictable.
-                self.must_have_exact_backoff(delays)
-            self.must_fail("Price", StatusCode.NOT_FOUND, if_retried="", if_unknown="", retries=2)
-            self.must_fail(
-                "Take", StatusCode.UNAVAILABLE, if_retried="retries_a_non_idempotent_call", if_unknown="", retries=2
-            )
+        if self.calls_of("random"):  # The delays of a Shop with its own random numbers are not predictable.
+            self.must_have_exact_backoff(delays)
+        self.must_fail("Price", StatusCode.NOT_FOUND, if_retried="", if_unknown="", retries=2)
+        self.must_fail(
+            "Take", StatusCode.UNAVAILABLE, if_retried="retries_a_non_idempotent_call", if_unknown="", retries=2
+        )
 
     def must_have_exact_backoff(self, delays: list[list[float]]) -> None:
         """Require delays that start at zero and keep doubling, and retries without a fixed limit."""
@@ -373,8 +370,7 @@ class ShopStage(GrpcStage):
             self.finish(urgent_call)
             # A Shop that uses the other customer's deadline overruns by 5 s or more, so 2 s more can be tolerated.
             self.must_respect_deadline(misconception="state_shared_between_calls", overrun_s=self.overrun_s() - 2.0)
-        if self.run.full:
-            self.must_keep_own_state()
+        self.must_keep_own_state()
 
     def must_keep_own_state(self) -> None:
         """Let other customers overtake a purchase before its fourth retry and before its Take."""
@@ -409,6 +405,7 @@ class ShopStage(GrpcStage):
         """Return a predicate that selects a call to `name` once the purchase has called Price this many times."""
         return lambda event: self.calling(name)(event) and len(self.calls_of("Price")) == count
 
+    @starts_lane()
     @situation("a deadline that passes during a backoff delay", requirement=5)
     def deadline_during_backoff(self) -> None:
         call, held = self.buy_and_hold_sleep(0.25)
@@ -429,9 +426,8 @@ class ShopStage(GrpcStage):
                 expected="no further calls or sleeps",
                 got=later_calls,
             )
-        if self.run.full:
-            self.must_not_take_after_deadline()
-            self.must_count_delay_against_timeout()
+        self.must_not_take_after_deadline()
+        self.must_count_delay_against_timeout()
 
     def must_not_take_after_deadline(self) -> None:
         """Let Price succeed, but only just after the customer's deadline."""
@@ -509,7 +505,7 @@ class ShopStage(GrpcStage):
             got=call,
             at=call.ending,
         )
-        if self.run.full and not self.sleeps_within_remaining_time(spare_s=0.2):
+        if not self.sleeps_within_remaining_time(spare_s=0.2):
             self.sleeps_within_remaining_time(spare_s=3.0)
 
     def sleeps_within_remaining_time(self, spare_s: float) -> bool:

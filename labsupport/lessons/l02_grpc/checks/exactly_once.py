@@ -14,7 +14,6 @@ from typing import Any
 
 from grpc import StatusCode
 
-from labsupport.checks.clock import MUCH_LATER_S, Clock
 from labsupport.checks.run import situation
 from labsupport.checks.wiretap import Stop
 from labsupport.lessons.l02_grpc.checks.grpc_calls import Call, GrpcStage, format_message, run_server
@@ -26,8 +25,8 @@ LOCKSTEP_ACCOUNT = "lockstep"  # Two requests for this account start together, a
 LOCKSTEP_LINE_S = 0.002
 MAX_LOCKSTEP_FACTOR = 20
 LOCKSTEP_WAIT_S = 5.0
-OTHER_CLIENTS = 300  # In a notebook, this many other clients make a deposit between a request and its duplicate.
-CLIENTS_FACTOR = 10  # A table of clients is plausibly larger than one of recent IDs, so grading multiplies "many".
+OTHER_CLIENTS = 300  # This many other clients make a deposit between a request and its duplicate.
+IDLE_DAYS = 2  # That duplicate is this late, because requirement 5 lets no stored response expire.
 # Names that differ only in a suffix or in case expose a key that is truncated, normalized or joined to the number.
 SIMILAR_CLIENTS = ("desk/1", "desk/11", "Desk/1")
 ACCOUNTS = ("giro", "savings", "travel")
@@ -48,8 +47,6 @@ def serve_bank(given: Any, tell: Any, check: Any) -> None:
     """Serve the learner's Bank in the child process, with the check providing the ledger."""
     import greeter_pb2
 
-    clock = Clock(given.Bank, sleep=time.sleep)
-    check.offer({"advance": clock.advance})
     both_started = threading.Barrier(2)
     new_clients = itertools.count()
 
@@ -260,17 +257,15 @@ class BankStage(GrpcStage):
         self.wait_for_handler(first)
         first.replies = [idl().DepositReply(balance=request.amount)]  # This is the response that the client missed.
         self.send_duplicate(request, first, misconception="forgets_too_early", description="a retry of a canceled call")
-        wanted = self.inputs.many("other clients", OTHER_CLIENTS) * (CLIENTS_FACTOR if self.run.full else 1)
-        if self.run.full:
-            self.wire.note("check: advances your Bank's clock by more than a year")
-            self.until(self.peer.ask("advance", MUCH_LATER_S).done, what="your Bank's process to respond")
-        others = self.deposit_many(wanted)
+        self.wire.note(f"check: advances your Bank's clock by {IDLE_DAYS} days")
+        self.worker.advance(IDLE_DAYS * 24 * 3600)
+        others = self.deposit_many(OTHER_CLIENTS)
         self.wire.note(f"check: {self.inputs.tell('other clients', others)} other clients have each made a deposit")
         self.send_duplicate(
             request,
             first,
             misconception="forgets_too_early",
-            description=f"a duplicate that arrived after {others} other clients' deposits",
+            description=f"a duplicate that arrived after {IDLE_DAYS} days and {others} other clients' deposits",
         )
 
     def deposit_many(self, wanted: int, client: str = "", first_number: int = 1) -> int:
@@ -351,13 +346,12 @@ class BankStage(GrpcStage):
                 duplicate, first, sentence="a deposit and its concurrent duplicate received different responses"
             )
         self.send_duplicate(request, first)
-        if self.run.full:
-            self.race_with_other_requests(self.request(request.client, 2))
-            self.overtake_abandoned_deposit(self.request(request.client, 3), self.request(request.client, 4))
-            self.story()
-            request = self.request(account=LOCKSTEP_ACCOUNT)
-            self.wire.note("check: the next two calls start together, and take turns after each line")
-            self.must_apply_once(request, [self.start_call("Deposit", request) for _ in range(2)])
+        self.race_with_other_requests(self.request(request.client, 2))
+        self.overtake_abandoned_deposit(self.request(request.client, 3), self.request(request.client, 4))
+        self.story()
+        request = self.request(account=LOCKSTEP_ACCOUNT)
+        self.wire.note("check: the next two calls start together, and take turns after each line")
+        self.must_apply_once(request, [self.start_call("Deposit", request) for _ in range(2)])
 
     def hold_deposit(self, request: Any) -> tuple[Call, Stop]:
         """Start a deposit, and block it in the ledger."""
@@ -444,12 +438,11 @@ class BankStage(GrpcStage):
         )
         # A client's numbers continue across its accounts, so this request is old although its account has not seen it.
         self.send_late_duplicate(self.request(old.client, 2, old.account), None, after=last_number)
-        if self.run.full:
-            accounts = self.inputs.several("accounts", ACCOUNTS)
-            clients = {name: self.requests_of(name, accounts) for name in SIMILAR_CLIENTS}
-            for name in self.inputs.interleaved("clients", *([name] * ROUND_STEPS for name in clients)):
-                self.story()
-                next(clients[name])
+        accounts = self.inputs.several("accounts", ACCOUNTS)
+        clients = {name: self.requests_of(name, accounts) for name in SIMILAR_CLIENTS}
+        for name in self.inputs.interleaved("clients", *([name] * ROUND_STEPS for name in clients)):
+            self.story()
+            next(clients[name])
 
     def requests_of(self, client: str, accounts: list[str]) -> Iterator[None]:
         """Send and judge every kind of request for one client. Yield `ROUND_STEPS` times, for other clients' turns."""

@@ -18,7 +18,7 @@ REJECTION_CODES = {StatusCode.NOT_FOUND, StatusCode.INVALID_ARGUMENT}
 CANCELED_LANGUAGES = 40  # A request that the client cancels asks for this many languages.
 METHOD_REQUIREMENTS = {"SayHello": 2, "SayHelloInEach": 3, "SayHelloToAll": 4, "Chat": 5}
 UNUSUAL_NAME = "de la Cruz-O'Neil, Zoë {0} %s"  # A greeting must not reformat a name, or use it as a template.
-STREAM_LENGTH = 5  # At grading strength, this many responses of a stream must each arrive without delay.
+STREAM_LENGTH = 5  # This many responses of a stream must each arrive without delay.
 
 
 def serve_greeter(given: Any, tell: Any, check: Any) -> None:
@@ -80,10 +80,9 @@ class Greetings(GrpcStage):
         bob = self.new_request(2)
         # The repeated name exposes responses that are cached by name.
         requests = [ada, bob, idl().HelloRequest(name=ada.name, languages=bob.languages)]
-        if self.run.full:
-            ada.languages.extend([*self.new_request(3).languages, ada.languages[0]])
-            requests += [bob, idl().HelloRequest(name=UNUSUAL_NAME, languages=ada.languages[:2])]
-            self.run.random.shuffle(requests)
+        ada.languages.extend([*self.new_request(3).languages, ada.languages[0]])
+        requests += [bob, idl().HelloRequest(name=UNUSUAL_NAME, languages=ada.languages[:2])]
+        self.run.random.shuffle(requests)
         for method in KINDS:
             self.story()
             if self.methods[method].streams_requests:
@@ -91,13 +90,8 @@ class Greetings(GrpcStage):
             else:
                 for request in requests:
                     self.must_greet(self.call(method, request), request)
-            if self.run.full:
-                self.story()
-                self.must_greet_nobody(method)
-            if self.run.full and self.methods[method].streams_requests:
-                self.story()
-                with_gap = [ada, self.new_request(0), bob]  # The second request adds no greeting and no separator.
-                self.must_greet(self.call(method, *with_gap), *with_gap)
+            self.story()
+            self.must_greet_nobody(method)
 
     def must_greet_nobody(self, method: str) -> None:
         """Make a valid call that produces no greeting, because it has no languages or no requests."""
@@ -113,10 +107,9 @@ class Greetings(GrpcStage):
     def unknown_language(self) -> None:
         request = idl().HelloRequest(name=next(self.people), languages=["tlh", *self.new_request().languages])
         self.must_reject(request, expected=StatusCode.NOT_FOUND, description="an unknown language")
-        if self.run.full:
-            request = self.new_request(2)
-            request.languages.append("tlh")
-            self.must_reject(request, expected=StatusCode.NOT_FOUND, description="an unknown language", greetings=2)
+        request = self.new_request(2)
+        request.languages.append("tlh")
+        self.must_reject(request, expected=StatusCode.NOT_FOUND, description="an unknown language", greetings=2)
 
     def must_reject(self, invalid_request: Any, expected: StatusCode, description: str, greetings: int = 0) -> None:
         """Send an invalid request to each method; in a request stream, send it among two valid ones.
@@ -124,8 +117,7 @@ class Greetings(GrpcStage):
         The request produces this many `greetings` before its error.
         """
         calls = [(method, 1) for method in KINDS]
-        if self.run.full:
-            calls += [(method, self.run.random.choice([0, 2])) for method in ("SayHelloToAll", "Chat")]
+        calls += [(method, self.run.random.choice([0, 2])) for method in ("SayHelloToAll", "Chat")]
         for method, position in calls:
             self.story()
             requests = [self.new_request(), self.new_request()] if self.methods[method].streams_requests else []
@@ -167,9 +159,9 @@ class Greetings(GrpcStage):
         for method in KINDS:
             request = self.new_request(2)
             quick.append((self.start_call(method, request), request))
-        if self.run.full:  # A lock or a shared future for each language would block this call.
-            request = idl().HelloRequest(name=next(self.people), languages=[each.languages[1] for _, each, _ in slow])
-            quick.append((self.start_call("SayHello", request), request))
+        # A lock or a shared future for each language would block this call.
+        request = idl().HelloRequest(name=next(self.people), languages=[each.languages[1] for _, each, _ in slow])
+        quick.append((self.start_call("SayHello", request), request))
         for call, _ in quick:
             sentence = f"{call.name} did not respond while other calls were waiting for slow lookups"
             self.finish(call, misconception="one_caller_at_a_time", sentence=sentence)
@@ -181,7 +173,7 @@ class Greetings(GrpcStage):
 
     @situation("a response stream with a slow second lookup", requirement=3)
     def slow_lookup_in_response_stream(self) -> None:
-        request = self.new_request(STREAM_LENGTH if self.run.full else 2)
+        request = self.new_request(STREAM_LENGTH)
         stops = [self.wire.stop_at(self.calling("phrase", code.__eq__)) for code in request.languages[1:]]
         call = self.start_call("SayHelloInEach", request)
         for number, held in enumerate(stops, 1):
@@ -198,7 +190,7 @@ class Greetings(GrpcStage):
 
     @situation("a client that waits for each response before it sends the next request", requirement=5)
     def client_waits_for_each_response(self) -> None:
-        requests = [self.new_request() for _ in range(STREAM_LENGTH if self.run.full else 2)]
+        requests = [self.new_request() for _ in range(STREAM_LENGTH)]
         chat = self.start_call("Chat", requests[0])
         unanswered = 0
         for number, request in enumerate(requests[1:], 1):

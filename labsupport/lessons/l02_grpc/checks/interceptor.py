@@ -18,13 +18,13 @@ from labsupport.lessons.l02_grpc.idl import KINDS, PEOPLE, Method, idl
 
 # A request with one of these names makes the scripted method fail with the given status code.
 CODES = {"aborts": StatusCode.NOT_FOUND, "sets a code": StatusCode.OUT_OF_RANGE, "raises": StatusCode.UNKNOWN}
-# Grading adds these failures. Their codes are those that an interceptor may mistake for its own or for gRPC's.
+# An interceptor may mistake the codes of these failures for its own or for gRPC's.
 FURTHER_CODES = {
     "sets a code and raises": StatusCode.OUT_OF_RANGE,
     "aborts with UNAUTHENTICATED": StatusCode.UNAUTHENTICATED,
     "aborts with CANCELLED": StatusCode.CANCELLED,
 }
-# Grading adds these values of the authorization metadata, which all contain the token.
+# These invalid values of the authorization metadata all contain the token.
 NEAR_MISSES = ("bearer {}", "Bearer  {}", "Bearer{}", "Digest {}", "x Bearer {}", "Bearer {} x", "Bearer Bearer {}")
 AUTHORIZATION = "authorization"
 FAILURE_DETAILS = "scripted failure"
@@ -223,8 +223,7 @@ class Gate(GrpcStage):
         self.must_be_recorded(*calls)
         for call in calls:
             self.must_pass_through(call, "Ada")
-        if self.run.full:
-            self.must_tell_services_apart()
+        self.must_tell_services_apart()
 
     def must_tell_services_apart(self) -> None:
         """Call the second service's SayHello after the Greeter's, and require its own response."""
@@ -260,10 +259,9 @@ class Gate(GrpcStage):
             "Basic x",
         ):
             self.must_reject(self.run.random.choice(sorted(KINDS)), wrong)
-        if self.run.full:
-            for pattern in NEAR_MISSES:
-                self.must_reject(self.run.random.choice(sorted(KINDS)), pattern.format(self.token))
-            self.must_reject(self.run.random.choice(sorted(KINDS)), authorization="the token", key="x-api-key")
+        for pattern in NEAR_MISSES:
+            self.must_reject(self.run.random.choice(sorted(KINDS)), pattern.format(self.token))
+        self.must_reject(self.run.random.choice(sorted(KINDS)), authorization="the token", key="x-api-key")
 
     def must_reject(self, method: str, authorization: str, key: str = AUTHORIZATION) -> None:
         """Require the call to be rejected and recorded."""
@@ -334,10 +332,9 @@ class Gate(GrpcStage):
         )
         self.must_be_unrecorded(chat)
         self.must_be_recorded(chat)
-        if self.run.full:
-            for method in ("Chat", "SayHelloToAll"):
-                self.must_pass_on_requests(method)
-            self.must_pass_on_first_response()
+        for method in ("Chat", "SayHelloToAll"):
+            self.must_pass_on_requests(method)
+        self.must_pass_on_first_response()
 
     def must_pass_on_requests(self, method: str) -> None:
         """Send requests one at a time, and require each to reach the method, and in a chat to get its response."""
@@ -381,7 +378,7 @@ class Gate(GrpcStage):
     def failing_methods(self, methods: Iterable[str] = KINDS) -> None:
         misconceptions = {"aborts": {UNKNOWN: "abort_counted_as_accident"}, "raises": {OK: "crash_counted_as_ok"}}
         for method in methods:
-            has_further_codes = self.run.full and method in ("SayHello", "Chat")
+            has_further_codes = method in ("SayHello", "Chat")
             for name, expected in (CODES | FURTHER_CODES if has_further_codes else CODES).items():
                 self.story()
                 call = self.finish(self.call_with_authorization(method, name))
@@ -406,9 +403,8 @@ class Gate(GrpcStage):
         self.must_be_recorded(
             other, chat, misconceptions=dict.fromkeys(ALL_RECORDED_STATUSES, "state_shared_between_calls")
         )
-        if self.run.full:
-            for is_first_valid in (True, False):
-                self.overtake_call(is_first_valid)
+        for is_first_valid in (True, False):
+            self.overtake_call(is_first_valid)
 
     def overtake_call(self, is_first_valid: bool) -> None:
         """Complete a call between the interception of another call to the same method and the start of its handler.
@@ -480,7 +476,7 @@ class Gate(GrpcStage):
 
     @situation("a client that cancels a response stream", requirement=4)
     def client_cancels_stream(self) -> None:
-        for method in ("SayHelloInEach", "Chat") if self.run.full else ("SayHelloInEach",):
+        for method in ("SayHelloInEach", "Chat"):
             self.story()
             call = self.call_with_authorization(method, "goes on")
             has_replies = functools.partial(getattr, call, "replies")

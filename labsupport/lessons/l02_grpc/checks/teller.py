@@ -9,7 +9,6 @@ from typing import Any
 
 from grpc import StatusCode
 
-from labsupport.checks.clock import Clock
 from labsupport.checks.rpc import RpcStage, obey
 from labsupport.checks.run import production_case, situation
 from labsupport.checks.stage import starts_lane
@@ -40,12 +39,10 @@ FAULTS: dict[str, tuple[bool, Fault, str]] = {
 # After one of these codes, the outcome is unknown, and a Teller may retry or give up.
 OTHER_CODES = ("CANCELLED", "NOT_FOUND", "FAILED_PRECONDITION", "ABORTED", "RESOURCE_EXHAUSTED", "INTERNAL")
 FAULTS |= {name: (True, StatusCode[name], "applied, then an error was returned") for name in OTHER_CODES}
-MANY_ATTEMPTS = 12  # This exceeds the default of `attempts`, and the usual fixed limits.
 
 
 def use_teller(given: Any, tell: Any, check: Any, port: int, client: str) -> None:
     """Create a Teller in the child process and make the deposits that the check requests."""
-    Clock(given.Teller)  # A pause between two attempts takes no real time.
     tellers = [given.Teller(stub_of("Bank", port), client)]
 
     def deposit(account: str, amount: int, attempts: int, timeout_s: float) -> Any:
@@ -73,6 +70,7 @@ class TellerStage(RpcStage):
         self.replies: dict[int, int] = {}  # This maps each applied request's number to the balance in its response.
         port = self._open.enter_context(serving("Bank", Deposit=self.handle_deposit))
         self.start(use_teller, path=[idl().directory], port=port, client=self.client)
+        self.worker.skip_sleeps()  # A Teller may pause before each of its dozens of retries.
 
     def handle_deposit(self, request: Any, context: Any) -> Any:
         """Handle a Deposit call, and inject the next scripted fault."""
@@ -122,7 +120,7 @@ class TellerStage(RpcStage):
         self.faults = iter(faults)
         last_applied = max(self.replies, default=0)
         amount = sign * self.run.random.randrange(10, 90)
-        account = self.run.random.choice(["acc-1", "acc-2"]) if self.run.full else "acc-1"
+        account = self.run.random.choice(["acc-1", "acc-2"])
         if to_zero:
             self.balance = -amount
         outcome = self.ask("deposit", account, amount, attempts, timeout_s)
@@ -264,7 +262,7 @@ class TellerStage(RpcStage):
 
     @situation("a bank that fails after it has applied the deposit", requirement=8)
     def failure_after_applying(self) -> None:
-        for fault in ("breaks", *OTHER_CODES) if self.run.full else ("breaks",):
+        for fault in ("breaks", *OTHER_CODES):
             outcome, _ = self.deposit(fault)
             self.must(
                 outcome in (["done", self.balance], ["unknown", None]),
@@ -277,19 +275,17 @@ class TellerStage(RpcStage):
                 got=outcome,
                 at=self.last_reply,
             )
-        if self.run.full:
-            self.try_fault_sequences()
+        self.try_fault_sequences()
 
     def try_fault_sequences(self) -> None:
         """End every short sequence of retryable errors with a success, and with the last attempt."""
         sequences = [faults for length in (1, 2) for faults in itertools.product(("lost", "late"), repeat=length)]
-        sequences.append(tuple(self.run.random.choices(["down", "lost", "late"], k=MANY_ATTEMPTS)))
         for faults in self.run.random.sample(sequences, len(sequences)):
             self.inputs.tell("faults", faults)
             self.must_be_done(*faults, attempts=len(faults) + 1)
             self.must_end_as("unknown", *faults, attempts=len(faults))
         self.inputs.forget("faults")
-        self.must_end_as("refused", "down", "refuse", attempts=MANY_ATTEMPTS)
+        self.must_end_as("refused", "down", "refuse", attempts=3)
         self.must_be_done(attempts=1, to_zero=True)
 
     def must_end_as(self, result: str, *faults: str, attempts: int) -> None:
@@ -323,9 +319,9 @@ class TellerStage(RpcStage):
             expected="a different ID for each client",
             got=client_id,
         )
-        if self.run.full:  # Tellers that share a counter or a client ID now send a wrong request.
-            self.ask("switch_back")
-            self.must_be_done()
+        # Tellers that share a counter or a client ID now send a wrong request.
+        self.ask("switch_back")
+        self.must_be_done()
 
     @production_case("the client restarts under the same name")
     def client_restarts(self) -> None:

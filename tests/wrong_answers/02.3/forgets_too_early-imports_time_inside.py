@@ -1,4 +1,4 @@
-"""Never makes more than five attempts."""
+"""Ignores a stored response that is more than a day old, and imports `time` inside its method."""
 
 import threading
 
@@ -14,15 +14,19 @@ class Bank(rpc.BankServicer):
         self.last = {}
 
     def Deposit(self, request, context):
+        import time
+
         if request.amount <= 0:
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, "the amount must be positive")
         with self.lock:
-            number, reply = self.last.get(request.client, (0, None))
+            number, reply, at = self.last.get(request.client, (0, None, 0))
+            if time.time() - at > 86400:
+                number = 0
             if request.number < number:
                 context.abort(grpc.StatusCode.ALREADY_EXISTS, "a copy of an older deposit")
             if request.number > number:
                 reply = pb.DepositReply(balance=self.ledger.add(request.account, request.amount))
-                self.last[request.client] = (request.number, reply)
+                self.last[request.client] = (request.number, reply, time.time())
             return reply
 
 
@@ -33,7 +37,7 @@ class Teller:
     def deposit(self, account, amount, attempts=5, timeout_s=0.5):
         self.number += 1
         request = pb.DepositRequest(client=self.client, number=self.number, account=account, amount=amount)
-        for _ in range(min(attempts, 5)):
+        for _ in range(attempts):
             try:
                 return "done", self.stub.Deposit(request, timeout=timeout_s, wait_for_ready=True).balance
             except grpc.RpcError as error:
