@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import functools
 import os
 import random
@@ -61,8 +62,8 @@ def test_a_call_that_times_out_during_a_stall_does_not_fail_a_right_caller(monke
         if text.startswith(f"find('{sku}") and stalls:
             if stalled == "caller":
                 stall(stage.worker.pid, stalls.pop())
-            else:
-                time.sleep(stalls.pop())
+            else:  # The server runs in the check's process, and this sleep keeps the GIL.
+                ctypes.PyDLL(None).sleep(stalls.pop())
         return passes(stage, text, *arguments, **options)
 
     monkeypatch.setattr(caller.CallerStage, "passes", stall_before_the_reply)

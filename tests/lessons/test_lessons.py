@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import pathlib
-import socket
 from collections.abc import Iterator
 
 import nbformat
@@ -12,6 +11,7 @@ import pytest
 
 from labsupport.lessons import catalogue
 from labsupport.services.commands import up
+from labsupport.services.network import ports
 from labsupport.view.cards import PRODUCTION
 from tests import given
 from tests.lessons.costly_sittings import COSTLY_SITTING, cell_ids
@@ -33,13 +33,13 @@ USES_EXTERNAL = {
 @pytest.fixture
 def unusable_external_servers(lesson, monkeypatch):
     """Set the other systems' variables to a closed port, so that the lesson fails unless it starts its own servers."""
-    with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))
-        for system, kind in up.systems().items():
-            if system not in USES_EXTERNAL.get(lesson[:2], ()):
-                url = f"{kind.scheme or system}://127.0.0.1:{closed.getsockname()[1]}"
-                monkeypatch.setenv(kind.pin.variable, ",".join([url] * 3))
-        yield
+    [port] = ports.draw(1)
+    for system, kind in up.systems().items():
+        if system not in USES_EXTERNAL.get(lesson[:2], ()):
+            url = f"{kind.scheme or system}://127.0.0.1:{port}"
+            monkeypatch.setenv(kind.pin.variable, ",".join([url] * 3))
+    yield
+    ports.give_back([port])
 
 
 def runs() -> Iterator:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import signal
-import socket
 import sys
 import threading
 from concurrent.futures import Future
@@ -22,6 +21,7 @@ from labsupport.lessons.l14_order_system.fault_injection import run_with_faults
 from labsupport.lessons.l14_order_system.pieces import lead, write_new
 from labsupport.lessons.l14_order_system.shop import API_CRASHES
 from labsupport.services import etcd_client as etcd
+from labsupport.services.network import ports
 from tests.waiting import LIMIT_S, until
 
 CANDIDATE = "import sys; print(7, flush=True); sys.stdin.readline()"
@@ -30,9 +30,9 @@ CANDIDATE = "import sys; print(7, flush=True); sys.stdin.readline()"
 @pytest.fixture
 def url():
     """Return the URL of a port that this test holds and on which nothing listens, so that every request fails."""
-    with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))
-        yield f"http://127.0.0.1:{closed.getsockname()[1]}"
+    [port] = ports.draw(1)
+    yield f"http://127.0.0.1:{port}"
+    ports.give_back([port])
 
 
 @pytest.fixture(scope="module")

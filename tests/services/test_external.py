@@ -2,22 +2,21 @@
 
 from __future__ import annotations
 
-import socket
-
 import pytest
 
 from labsupport.errors import ServiceError
 from labsupport.grading.execution.server_pool import Servers
 from labsupport.services import Cassandra, Gearman, Redis, start_all
+from labsupport.services.network import ports
 
 
 @pytest.fixture(autouse=True)
 def closed_port(monkeypatch):
-    with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))
-        for system in ("redis", "gearman"):
-            monkeypatch.setenv(f"LAB_{system.upper()}_URL", f"{system}://127.0.0.1:{closed.getsockname()[1]}")
-        yield
+    [port] = ports.draw(1)
+    for system in ("redis", "gearman"):
+        monkeypatch.setenv(f"LAB_{system.upper()}_URL", f"{system}://127.0.0.1:{port}")
+    yield
+    ports.give_back([port])
 
 
 def test_the_variable_is_used_by_default():

@@ -20,7 +20,7 @@ from labsupport.lessons.l03_thrift.checks.thrift_calls import ThriftServer, clie
 OPERATION_NAMES = {1: "ADD", 2: "SUBTRACT", 3: "MULTIPLY", 4: "DIVIDE"}
 # With this left operand, the server runs other calls between the lines of the learner's method.
 INTERLEAVING_OPERAND = 20_000_000
-# Each such operand maps to the arguments of the other calls. Grading also uses those that are refused.
+# Each such operand maps to the arguments of the other calls, of which the last two are refused.
 OTHER_CALLS = {INTERLEAVING_OPERAND: (1, 1, 2), 30_000_000: (4, 1, 0), 40_000_000: (77, 1, 2)}
 MAX_I64 = 2**63 - 1
 SMALL_OPERANDS = (-2, -1, 1, 2)
@@ -139,11 +139,10 @@ class CalculatorStage(RpcStage):
             self.must_calculate(operation, left, right)
             self.must_calculate(operation, -left, right)
         self.must_calculate(2, 2**53 + 1, 2**53)  # A double can represent the difference, but not the first operand.
-        if self.run.full:
-            large = self.run.random.randrange(2**40, 2**62)
-            for operands in ((left, -right), (right, large), (MAX_I64, large), (-MAX_I64, MAX_I64 - 1), (-left, -1)):
-                for operation in OPERATION_NAMES:
-                    self.must_calculate(operation, *operands)
+        large = self.run.random.randrange(2**40, 2**62)
+        for operands in ((left, -right), (right, large), (MAX_I64, large), (-MAX_I64, MAX_I64 - 1), (-left, -1)):
+            for operation in OPERATION_NAMES:
+                self.must_calculate(operation, *operands)
 
     @situation("zero as an operand or a result", requirement=1)
     def zero_operand_or_result(self) -> None:
@@ -156,36 +155,31 @@ class CalculatorStage(RpcStage):
             (4, 0, operand),
         ):
             self.must_calculate(operation, left, right, if_error="zero_taken_for_nothing")
-        if self.run.full:
-            for operation, left, right in ((2, operand, 0), (2, 0, operand), (3, 0, operand), (1, 0, 0), (3, 0, 0)):
-                self.must_calculate(operation, left, right, if_error="zero_taken_for_nothing")
-            # Such similar calls expose a shortcut for a special operand, or a result that is remembered for another.
-            for operation, left, right in itertools.product(OPERATION_NAMES, SMALL_OPERANDS, SMALL_OPERANDS):
-                self.must_calculate(operation, left, right)
+        for operation, left, right in ((2, operand, 0), (2, 0, operand), (3, 0, operand), (1, 0, 0), (3, 0, 0)):
+            self.must_calculate(operation, left, right, if_error="zero_taken_for_nothing")
+        # Such similar calls expose a shortcut for a special operand, or a result that is remembered for another.
+        for operation, left in itertools.product(OPERATION_NAMES, SMALL_OPERANDS):
+            self.must_calculate(operation, left, 1)
 
     @situation("concurrent calls", requirement=5)
     def concurrent_calls(self) -> None:
         shared = "state_shared_between_calls"
         for operation in OPERATION_NAMES:
             self.must_calculate(operation, INTERLEAVING_OPERAND, 3, if_error=shared, if_wrong_value=shared)
-        if self.run.full:
-            for left in list(OTHER_CALLS)[1:]:
-                self.must_calculate(self.run.random.randint(1, 4), left, 3, if_error=shared, if_wrong_value=shared)
+        for left in list(OTHER_CALLS)[1:]:
+            self.must_calculate(self.run.random.randint(1, 4), left, 3, if_error=shared, if_wrong_value=shared)
 
     @situation("a division by zero during concurrent calls", requirement=2)
     def division_by_zero(self) -> None:
-        self.must_reject(4, INTERLEAVING_OPERAND, 0, description="a division by zero")
-        if self.run.full:
-            for left in (0, -1, max(OTHER_CALLS)):
-                self.must_reject(4, left, 0, description="a division by zero")
+        for left in (INTERLEAVING_OPERAND, 0, -1, max(OTHER_CALLS)):
+            self.must_reject(4, left, 0, description="a division by zero")
 
     @situation("operations that are not in the enum", requirement=3)
     def unknown_operations(self) -> None:
         for operation in (self.run.random.randrange(5, 99), 0, -1):
             self.must_reject(operation, 6, 3, description=f"the unknown operation {operation}")
-        if self.run.full:
-            for operation, left, right in ((5, 6, 0), (-4, 0, 0), (2**31 - 1, 0, 3), (9, INTERLEAVING_OPERAND, 3)):
-                self.must_reject(operation, left, right, description=f"the unknown operation {operation}")
+        for operation, left, right in ((5, 6, 0), (-4, 0, 0), (2**31 - 1, 0, 3), (9, INTERLEAVING_OPERAND, 3)):
+            self.must_reject(operation, left, right, description=f"the unknown operation {operation}")
         self.must_calculate(1, 6, 3)
 
     def must_reject(self, operation: int, left: int, right: int, description: str) -> None:

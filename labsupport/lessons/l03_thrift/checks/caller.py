@@ -13,7 +13,7 @@ from typing import Any
 
 from labsupport.checks.rpc import RpcStage, ShownCall, format_call, obey
 from labsupport.checks.run import production_case, situation
-from labsupport.checks.stage import SILENCE_S, starts_lane
+from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l03_thrift.checks.thrift_calls import (
     DEFAULT_PAIR,
     PAIRS,
@@ -22,9 +22,10 @@ from labsupport.lessons.l03_thrift.checks.thrift_calls import (
     definition,
     must_use_pair,
 )
+from labsupport.services.network import ports
 
-# These timeouts are meant to expire. If a stall lets the first expire for a normal call too, the second is used.
-SHORT_TIMEOUTS_S = (1.5, 8.0)
+SHORT_TIMEOUT_S = 1.5  # This timeout is meant to expire.
+MAX_STALL_S = SHORT_TIMEOUT_S / 3  # Longer stalls can let it expire for a normal call too.
 EXPIRED_SHARE = 0.9  # A call may time out after this share of its timeout.
 LONG_TIMEOUT_S = 30.0
 SLOW_REPLY_S = 0.1  # A slow reply takes this long, which is well within the timeout.
@@ -67,7 +68,7 @@ class CallerStage(RpcStage):
         self.api = definition("calculator")
         self.start(use_callers)
 
-    def new_server(self, pair: Pair = DEFAULT_PAIR, number: int = 1) -> ThriftServer:
+    def new_server(self, pair: Pair = DEFAULT_PAIR, number: int = 1, port: int = 0) -> ThriftServer:
         """Return a server that reports `number` as every item's quantity, so that its replies can be identified."""
         from thrift.transport.TTransport import TTransportException
 
@@ -87,7 +88,7 @@ class CallerStage(RpcStage):
         def note(text: str) -> None:
             self.passes(f"note({text!r}) (oneway)", "note", text, peer=name)
 
-        server = ThriftServer(self.api.Shop.Processor(SimpleNamespace(find=find, note=note)), pair)
+        server = ThriftServer(self.api.Shop.Processor(SimpleNamespace(find=find, note=note)), pair, port)
         return server
 
     def describe_call(self, function: str, arguments: Sequence[Any]) -> str:
@@ -190,8 +191,7 @@ class CallerStage(RpcStage):
                     expected="note('sold')",
                     got="no such call",
                 )
-                if self.run.full:
-                    self.must_find(caller, sentence="a call after a oneway call did not return the requested item")
+                self.must_find(caller, sentence="a call after a oneway call did not return the requested item")
                 self.ask("close", caller)
                 self.must(
                     len(server.connections) == 1,
@@ -201,8 +201,7 @@ class CallerStage(RpcStage):
                     ),
                     expected="1 connection",
                 )
-        if self.run.full:
-            self.call_another_service()
+        self.call_another_service()
 
     def call_another_service(self) -> None:
         """Call a method that has several arguments, a result of zero and a declared exception."""
@@ -238,10 +237,9 @@ class CallerStage(RpcStage):
             for number, caller in enumerate([self.new_caller(one), self.new_caller(other)], 1):
                 sentence = f"the Caller for server {number} did not get its reply from that server"
                 self.must_find(caller, sentence=sentence, misconception="connection_of_the_class", number=number)
-            if self.run.full:
-                self.new_caller(one)  # This Caller makes no call.
-                self.must_find(self.new_caller(one), sentence="a second Caller for server 1 did not get its reply")
-                self.must_have_connections(one, 2, when="two of its three Callers had made a call")
+            self.new_caller(one)  # This Caller makes no call.
+            self.must_find(self.new_caller(one), sentence="a second Caller for server 1 did not get its reply")
+            self.must_have_connections(one, 2, when="two of its three Callers had made a call")
 
     def must_have_connections(self, server: ThriftServer, count: int, when: str) -> None:
         self.must(
@@ -257,36 +255,13 @@ class CallerStage(RpcStage):
     def reply_after_timeout(self) -> None:
         # JSON is excluded because Thrift's JSON reader loses its position in the stream after a timeout.
         pair = self.run.random.choice([pair for pair in PAIRS if pair[0] != "JSON"])
-        for timeout_s in SHORT_TIMEOUTS_S:
-            self.silence_s = SILENCE_S + timeout_s - SHORT_TIMEOUTS_S[0]
-            with self.new_server(pair) as server:
-                if self.recovers_from_timeouts(server, self.new_caller(server, pair, timeout_s), timeout_s):
-                    break
-            self.settles(server.has_finished, what="the first server to handle its last request")
-            self.story()
-            self.wire.show("check: a normal call was slow, so it repeats the case with a longer timeout")
-        self.silence_s = SILENCE_S
+        with self.excusing_stalls(MAX_STALL_S), self.new_server(pair) as server:
+            self.must_recover_from_timeout(server, self.new_caller(server, pair, SHORT_TIMEOUT_S), SHORT_TIMEOUT_S)
+            if len(server.connections) > 1:  # A Caller that discards the late reply may keep its connection.
+                self.must_have_connections(server, 2, when="one call had timed out, and four more had succeeded")
 
-    def recovers_from_timeouts(self, server: ThriftServer, caller: int, timeout_s: float) -> bool:
-        """Call `recovers_from_timeout`. Grading calls it again, for a connection that has been reopened and reused."""
-        if not self.recovers_from_timeout(server, caller, timeout_s):
-            return False
-        if not self.run.full:
-            return True
-        if len(server.connections) > 1:  # A Caller that discards the late reply may keep its connection.
-            self.must_have_connections(server, 2, when="one call had timed out, and four more had succeeded")
-        self.story()
-        return self.recovers_from_timeout(server, caller, timeout_s)
-
-    def recovers_from_timeout(self, server: ThriftServer, caller: int, timeout_s: float) -> bool:
-        """Delay a reply until the call has timed out, and require the next calls to return their own results.
-
-        Return False if a stall may have made a call time out, and a longer timeout remains to be tried.
-        """
-
-        def may_have_stalled(since: float) -> bool:
-            return timeout_s < SHORT_TIMEOUTS_S[-1] and time.monotonic() - since > EXPIRED_SHARE * timeout_s
-
+    def must_recover_from_timeout(self, server: ThriftServer, caller: int, timeout_s: float) -> None:
+        """Delay a reply until the call has timed out, and require the next calls to return their own results."""
         held = self.wire.stop_at(self.calling("find"))
         began = time.monotonic()
         future = self.begin_call("call", caller, "find", "late")
@@ -299,10 +274,6 @@ class CallerStage(RpcStage):
             got="still waiting",
         )
         waited_s = time.monotonic() - began
-        # The request may still be in flight, or the call may have timed out before it was sent.
-        if may_have_stalled(began) and not self.happens(lambda: held.reached):
-            held.release()
-            return False
         self.until(lambda: held.reached, what="the request to reach the server")
         self.must_not_have_retried("the call timed out")
         self.must(
@@ -320,25 +291,16 @@ class CallerStage(RpcStage):
             expected=f"{timeout_s:g} s",
             at=future.reply,
         )
-        began = time.monotonic()
         next_call = self.begin_call("call", caller, "find", "next")
         # A Caller that reuses the connection leaves its request unread behind the held call.
         self.until(lambda: next_call.done() or server.has_unread_data, what="the next call")
         self.let_go(held)
         self.until(next_call.done, what="the next call to return")
-        if may_have_stalled(began):
-            return False
         sentence = "a call after the timeout did not return the item that it requested"
         misconception = "keeps_a_broken_connection"
         self.must_return_item(next_call, ["next", 1], sentence=sentence, misconception=misconception)
         for _ in range(3):
-            sku = self.new_sku()
-            began = time.monotonic()
-            call = self.attempt("call", caller, "find", sku)
-            if may_have_stalled(began):
-                return False
-            self.must_return_item(call, [sku, 1], sentence=sentence, misconception=misconception)
-        return True
+            self.must_find(caller, sentence=sentence, misconception=misconception)
 
     @situation("a server that closes the connection after or instead of a reply", requirement=7)
     def server_closes_connection(self) -> None:
@@ -352,8 +314,7 @@ class CallerStage(RpcStage):
                     self.attempt("call", caller, "find", "after-close")  # This call is allowed to fail.
                 sentence = "the server closed the connection, and your Caller did not reconnect"
                 self.must_find(caller, sentence=sentence, misconception="keeps_a_broken_connection")
-        if self.run.full:
-            self.break_reused_connections()
+        self.break_reused_connections()
 
     def break_reused_connections(self) -> None:
         """Close and reset connections that have already carried a call, which tempts a client to retry."""
@@ -376,11 +337,14 @@ class CallerStage(RpcStage):
 
     @situation("a server that starts after the first call", requirement=7)
     def server_starts_late(self) -> None:
-        server = self.new_server()
-        caller = self.new_caller(server)
+        # The port is only reserved, because macOS ignores connections to a bound port instead of refusing them.
+        [port] = ports.draw(1)
+        self._open.callback(ports.give_back, [port])
+        server = self.new_server(port=port)
+        caller = self.new_caller(server, timeout_s=SHORT_TIMEOUT_S)  # WSL can ignore those to an unbound port too.
         self.wire.show("check: the server has not started yet")
         self.attempt("call", caller, "find", "book")
-        with server:
+        with self.excusing_stalls(MAX_STALL_S), server:
             self.wire.note("check: starts the server")
             sentence = "the server was down during the first call, and your Caller still failed after it had started"
             self.must_find(caller, sentence=sentence, misconception="first_failure_sticks")

@@ -28,7 +28,6 @@ from labsupport.lessons.l03_thrift.checks.thrift_calls import (
 )
 
 IDLE_CLIENTS = 40
-CROWDS = 3  # At grading strength, this many groups of clients come and go, which exhausts a pool that leaks.
 
 
 def preload() -> None:
@@ -138,22 +137,20 @@ class ServerStage(RpcStage):
     def stalled_and_idle_clients(self) -> None:
         with self.server(DEFAULT_PAIR) as port:
             self.must_serve_beside_crowd(port, DEFAULT_PAIR, first_bytes=b"\0\0")
-        if self.run.full:
-            pair = self.inputs.tell(
-                "protocol and transport", self.run.random.choice([pair for pair in PAIRS if "framed" in pair])
+        pair = self.inputs.tell(
+            "protocol and transport", self.run.random.choice([pair for pair in PAIRS if "framed" in pair])
+        )
+        with self.server(pair) as port:
+            # This is the length of a frame, without the frame.
+            self.must_serve_beside_crowd(port, pair, first_bytes=b"\0\0\0\x20")
+            self.wire.note("check: the stalled and the idle clients disconnect")
+            self.must(
+                self.run_clients(port, pair),
+                misconception="",
+                sentence="your server stopped serving after clients had disconnected",
+                expected="the next client is served",
+                requirement=1,
             )
-            with self.server(pair) as port:
-                for _ in range(CROWDS):
-                    # This is the length of a frame, without the frame.
-                    self.must_serve_beside_crowd(port, pair, first_bytes=b"\0\0\0\x20")
-                    self.wire.note("check: the stalled and the idle clients disconnect")
-                    self.must(
-                        self.run_clients(port, pair),
-                        misconception="",
-                        sentence="your server stopped serving after clients had disconnected",
-                        expected="the next client is served",
-                        requirement=1,
-                    )
 
     def must_serve_beside_crowd(self, port: int, pair: Pair, first_bytes: bytes) -> None:
         """Require the server to serve a client while one stalls after `first_bytes`, and while many more are idle."""

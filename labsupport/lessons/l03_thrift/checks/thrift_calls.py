@@ -63,6 +63,7 @@ class ThriftServer:
     Args:
         processor: The processor that handles the calls.
         pair: The protocol and transport that the server uses.
+        port: The port to listen on. By default, the system chooses one when the server starts.
 
     Attributes:
         port: The port on which the server listens.
@@ -71,13 +72,11 @@ class ThriftServer:
         close_after_reply: Whether to close the connection after the next reply.
     """
 
-    def __init__(self, processor: Any, pair: Pair = DEFAULT_PAIR) -> None:
+    def __init__(self, processor: Any, pair: Pair = DEFAULT_PAIR, port: int = 0) -> None:
         self._processor = processor
         self._pair = pair
-        self._socket = socket.socket()
-        self._socket.bind((HOST, 0))
         self.connections: list[socket.socket] = []
-        self.port = self._socket.getsockname()[1]
+        self.port = port
         self.close_after_reply = False
         self.detected_pairs: list[Pair | None] = []
 
@@ -90,13 +89,10 @@ class ThriftServer:
                     return True
         return False
 
-    def has_finished(self) -> bool:
-        """Return whether the thread of each connection has closed it, and so handles no more requests."""
-        return all(connection.fileno() < 0 for connection in self.connections)
-
     def __enter__(self) -> ThriftServer:
         logging.root.addFilter(_is_from_another_thread)  # The generated code would otherwise log every failed call.
-        self._socket.listen()
+        self._socket = socket.create_server((HOST, self.port))
+        self.port = self._socket.getsockname()[1]
         threading.Thread(target=self._accept, name="thrift", daemon=True).start()
         return self
 
