@@ -67,7 +67,7 @@ def run_scheduler(given: Any, tell: Tell, store: str, broker: str, me: str) -> N
             given.relay(store, broker)
         except OUTAGES as outage:
             tell("outage", what=repr(outage))
-        tell("round", at=time.monotonic())
+        tell("round")
         return f"{me}, round {next(rounds)}"
 
     while True:

@@ -11,7 +11,6 @@ import contextlib
 import dataclasses
 import functools
 import itertools
-import math
 import secrets
 import time
 from collections.abc import Callable
@@ -113,8 +112,8 @@ class Shop(Stage):
         self.port = 0  # The API service listens on this port.
         self.order = ""
         self.customers: dict[str, Future] = {}
-        # For each finished payment with no event in the outbox, this holds the time when that was first seen.
-        self._drained_at: dict[Future, float] = {}
+        # For each finished payment with no event in the outbox, this counts the relay calls before that was seen.
+        self._drained_at: dict[Future, int] = {}
         self.supervise()
 
     def round_trip(self) -> None:
@@ -329,16 +328,19 @@ class Shop(Stage):
             return False
         drained_at = self._drained_at[payment]
         # A relay call that is already in progress may still publish the event.
-        self.until(lambda: self._rounds(since=drained_at) > 1, "the next call to the relay")
+        self.until(lambda: self._rounds() > drained_at + 1, "the next call to the relay")
         return not self.queues.in_hand(pieces.QUEUE) and not self.queues.waiting(pieces.QUEUE)
 
     def _note_drained_payments(self) -> None:
         """Update `_drained_at` for all orders, so that their audits wait for the same calls to the relay."""
         finished = {order: payment for order, payment in self.customers.items() if payment.done()}
         outbox = self._outbox()
-        now = time.monotonic()
         drained = [payment for order, payment in finished.items() if order not in outbox]
-        self._drained_at = {payment: self._drained_at.get(payment, now) for payment in drained}
+        if any(payment not in self._drained_at for payment in drained):
+            for who in SCHEDULERS:
+                self.processes[who].sync()  # A late report of an earlier call must not count as a further call.
+        rounds = self._rounds()
+        self._drained_at = {payment: self._drained_at.get(payment, rounds) for payment in drained}
 
     def in_outbox(self, order: str) -> bool:
         """Return whether the outbox contains an entry that mentions the order."""
@@ -347,10 +349,10 @@ class Shop(Stage):
     def _outbox(self) -> str:
         return "\n".join(key + event for key, event in etcd.read(self.store, "outbox/")[0].items())
 
-    def _rounds(self, since: float = -math.inf) -> int:
+    def _rounds(self) -> int:
         """Return the number of calls to the relay. Crashed schedulers count too, so that it never decreases."""
         schedulers = [child for child, who in self._names.items() if who in SCHEDULERS]
-        return sum(ended["at"] > since for child in schedulers for ended in child.heard("round"))
+        return sum(len(child.heard("round")) for child in schedulers)
 
     def charges(self, order: str) -> int:
         """Return how many times the customer was charged for an order."""

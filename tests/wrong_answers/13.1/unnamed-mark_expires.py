@@ -1,10 +1,10 @@
-"""The invoices that are booked are remembered for a day."""
+"""The invoices that are booked are remembered for ten minutes."""
 
 import celery
 import redis
 
 BOOK = """
-if redis.call('SET', 'booked:' .. ARGV[1], 1, 'NX', 'EX', 86400) then
+if redis.call('SET', 'booked:' .. ARGV[1], 1, 'NX', 'EX', 600) then
     redis.call('HSET', 'amounts', ARGV[1], ARGV[2])
     redis.call('INCRBY', 'total', ARGV[2])
 end"""

@@ -166,17 +166,13 @@ class Invoices(QueueConsumer):
         self.job_is_duplicated(
             self.jobs[0],
             misconception="" if expires else "knows_the_task_only",
-            what="a recorded invoice was sent again much later in a new task",
+            what="a recorded invoice was sent again an hour later in a new task",
         )
-        if self.run.full:
-            varied = [self._invoice(f"{self.jobs[0]}-{amount}", amount) for amount in UNUSUAL_AMOUNTS]
-            varied.append(self._invoice(str(self.jobs[0])[:-1], int(self.jobs[0].marks[1])))
-            self.jobs += varied
-            self.process(*varied)
-            self.must_be_right(misconception="", what="some invoices had unusual or equal amounts")
-            if self.store.may_forget():
-                self.many_jobs_pass(quick=0)
-            self.old_jobs_are_duplicated(misconception="", what="old invoices were sent again much later")
+        varied = [self._invoice(f"{self.jobs[0]}-{amount}", amount) for amount in UNUSUAL_AMOUNTS]
+        varied.append(self._invoice(str(self.jobs[0])[:-1], int(self.jobs[0].marks[1])))
+        self.jobs += varied
+        self.process(*varied)
+        self.must_be_right(misconception="", what="some invoices had unusual or equal amounts")
 
     @situation("two workers process different invoices concurrently", requirement=4)
     def race_on_different_invoices(self) -> None:

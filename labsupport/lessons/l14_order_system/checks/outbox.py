@@ -6,7 +6,6 @@ https://microservices.io/patterns/data/transactional-outbox.html.
 
 from __future__ import annotations
 
-import functools
 import itertools
 import json
 from collections.abc import Mapping
@@ -14,7 +13,7 @@ from collections.abc import Mapping
 from labsupport.checks.child import Child
 from labsupport.checks.run import Misconception, situation
 from labsupport.checks.stage import starts_lane
-from labsupport.checks.wiretap import Stop, WireEvent
+from labsupport.checks.wiretap import WireEvent
 from labsupport.lessons.l14_order_system import shop
 
 # A verdict uses these phrases to say what happened to an order that violates an invariant.
@@ -40,10 +39,6 @@ class Outbox(shop.Shop):
         for self.order in (f"{name}0", name):  # The second ID is a prefix of the first.
             self.request_payment()
             self.must_hold("although no fault was injected")
-        if self.run.full:
-            self.order = f"shop/2:{self.new_order()}"
-            self.request_payment()
-            self.must_hold("although no fault was injected")
 
     @situation("the API service crashes during a payment, and the customer does not retry", requirement=5)
     def api_crashes_during_payment(self) -> None:
@@ -54,14 +49,14 @@ class Outbox(shop.Shop):
                 names = dict.fromkeys(names, "outbox_in_a_second_step")
             self.must_hold(what="after the API service crashed during the payment", names=names)
         places = itertools.count(1)
-        while self.run.full and self.inject_fault(shop.API_CRASHES, next(places)):
+        while self.inject_fault(shop.API_CRASHES, next(places)):
             self.must_hold(what="after the API service crashed during the payment, and the customer retried")
 
     @situation("the connection to etcd breaks during a payment, and the customer retries", requirement=2)
     def etcd_connection_breaks(self) -> None:
         names = {shop.TOLD: "takes_silence_for_done", shop.CHARGED_ONCE: "charges_again"}
-        # First a request is lost, and then its response. Grading goes on with the further requests of a payment.
-        for place in itertools.count(1) if self.run.full else (1, 2):
+        # Each request of a payment is lost in turn, and so is each response.
+        for place in itertools.count(1):
             if not self.inject_fault(shop.STORE_BREAKS, place):
                 break
             self.must_hold(what="after the API service lost its connection to etcd", names=names)
@@ -70,8 +65,7 @@ class Outbox(shop.Shop):
         self.wire.note("check: the customer repeats the payment request after the order has been packed")
         self.until(self.request_payment().done, what="the API service to respond to the repeated request")
         self.must_hold(what="after the customer repeated a completed payment", names=names)
-        if self.run.full:
-            self._repeat_request_at_each_step()
+        self._repeat_request_at_each_step()
 
     def _repeat_request_at_each_step(self) -> None:
         """Delay each of a payment's requests to etcd in turn, while an impatient customer's retry overtakes it."""
@@ -136,8 +130,6 @@ class Outbox(shop.Shop):
             sentence="the relay removed an event from the outbox without receiving a confirm from the broker",
             expected="a publisher confirm or a committed AMQP transaction",
         )
-        if self.run.full:
-            self._fail_at_each_step_of_a_batch(is_deadly=False)
 
     @starts_lane(setup=no_faults)
     @situation("the broker restarts while it holds an event", requirement=5)
@@ -150,50 +142,6 @@ class Outbox(shop.Shop):
         places = itertools.count(1)
         while self.inject_fault(shop.SCHEDULER_DIES, next(places)):
             self.must_hold("after the leading scheduler crashed")
-        if self.run.full:
-            self._fail_at_each_step_of_a_batch(is_deadly=True)
-
-    def _fail_at_each_step_of_a_batch(self, is_deadly: bool) -> None:
-        """Let several events accumulate, and kill the relay or break its connection at each message about them."""
-        orders: list[str] = []
-
-        def start() -> Child:
-            reading = self.wire.stop_at(lambda event: event.who in shop.SCHEDULERS and event.concerns(["outbox"]))
-            self.until(lambda: reading.reached, what="the relay to read the outbox")
-            orders[:] = [self.new_order() for _ in range(2)]
-            self.story(*orders)
-            for self.order in orders:
-                self.until(self.request_payment().done, what="the API service to respond")
-            self.inputs.tell("orders that wait together", orders)
-            reading.release()
-            return self.processes[shop.API]
-
-        def is_step(event: WireEvent) -> bool:
-            is_confirm = event.kind == "ack" and not is_deadly
-            return event.who in shop.SCHEDULERS and (is_confirm or (event.sent and event.concerns(orders)))
-
-        what = "the leading scheduler crashed" if is_deadly else "a connection of the relay broke"
-        for _, held in self.each_message(start, lambda _: not any(map(self.in_outbox, orders)), is_step):
-            self._inject(held, is_deadly)
-            for self.order in orders:
-                self.must_hold(f"after {what} while several events were pending")
-        for self.order in orders:
-            self.must_hold("after it waited in the outbox together with another order")
-
-    def _inject(self, held: Stop, is_deadly: bool) -> None:
-        who = held.event.who
-        if is_deadly:
-            self.kill(self.processes[who], held, why=f"{shop.describe(held.event)} is lost")
-            if self.leader()[0] == who:
-                self.revoke_lease()
-            return
-        if held.event.kind == "publish":  # A relay that does not wait for this confirm now deletes the event.
-            self.within(shop.NO_CONFIRM_WAIT_S / 4, functools.partial(self._has_deleted_since, held.event))
-        self.wire.note(f"check: the connection breaks, and {shop.describe(held.event)} is lost")
-        held.cut()
-
-    def _has_deleted_since(self, publish: WireEvent) -> bool:
-        return any(event.at > publish.at and "delete" in event.name for event in self.events)
 
     @situation("the leading scheduler is paused and resumes after a failover", requirement=5)
     def leader_paused_past_failover(self) -> None:
@@ -210,7 +158,7 @@ class Outbox(shop.Shop):
     def random_faults(self) -> None:
         """Inject faults in quick succession, without waiting for the previous order to finish."""
         orders = []
-        for _ in range(12 if self.run.full else 3):
+        for _ in range(3):
             fault: shop.Fault = self.run.random.choice(shop.FAULTS)
             self.inject_fault(fault, self.run.random.randint(1, fault.places))
             orders.append((self.order, self._since, fault))

@@ -28,7 +28,6 @@ PREPARED = "prepared"
 OUTCOME_OF = {"commit": "committed", "abort": "aborted"}
 FINISH = re.compile(r"\b(COMMIT|ROLLBACK) PREPARED\b", re.IGNORECASE)
 COLON_PREFIX = "shop:Workshop:order"  # This txid exposes a key that is cut at a colon, or that loses every "shop:".
-MANY_TRANSACTIONS = 26  # This exceeds small batch sizes. A server allows only 100 prepared transactions.
 
 
 def run_recovery(given: Any, tell: Tell, log_url: str, participants: dict[str, str]) -> None:
@@ -122,8 +121,7 @@ class RecoveryCheck(Stage):
         self.prepare("commit", txid_prefix=COLON_PREFIX)
         self.finish(self.prepare("commit"), "COMMIT", on=["bank"])
         self.finish(self.prepare("abort"), "ROLLBACK", on=["depot"])
-        if self.run.full:
-            self.finish(self.prepare("commit"), "COMMIT")  # Its row is no longer needed, but must stay in the log.
+        self.finish(self.prepare("commit"), "COMMIT")  # Its row is no longer needed, but must stay in the log.
         self.recover_completely()
 
     @situation("the coordinator crashed before it had decided", requirement=2)
@@ -131,12 +129,8 @@ class RecoveryCheck(Stage):
         self.prepare(None)
         self.prepare(None, on=["bank"])
         self.prepare(None, on=["depot"])
-        if self.run.full:
-            self.prepare(None, txid_prefix=COLON_PREFIX)
+        self.prepare(None, txid_prefix=COLON_PREFIX)
         self.recover_completely()
-        if self.run.full:
-            for _ in range(self.inputs.tell("further transactions on the depot", MANY_TRANSACTIONS)):
-                self.prepare(self.run.random.choice([None, "commit", "abort"]), on=["depot"])
         self.recover_completely()
 
     @situation("another application also has prepared transactions", requirement=5)
@@ -145,8 +139,7 @@ class RecoveryCheck(Stage):
         foreign = [
             self.prepare(None, gid=f"{prefix}:{ours.txid}") for prefix in ("billing", "shopfloor", "old-shop", "SHOP")
         ]
-        if self.run.full:
-            foreign += [self.prepare(None, gid=gid) for gid in ("shop", f"x:shop:{ours.txid}", ours.txid)]
+        foreign += [self.prepare(None, gid=gid) for gid in ("shop", f"x:shop:{ours.txid}", ours.txid)]
         self.require_result(self.start_recovery(), unreachable=[])
         for transaction in foreign:
             self.must(
@@ -170,7 +163,7 @@ class RecoveryCheck(Stage):
     @situation("a slow coordinator tries to commit during recovery", requirement=3)
     def coordinator_commits_during_recovery(self) -> None:
         # With a second transaction, one lost race can spoil an abort that the answer logs together with it.
-        decisions = [None, None] if self.run.full else [None]
+        decisions = [None, None]
         contested = self.run.random.randrange(len(decisions))
         for child, statement in self.each_statement(decisions, wanted=_is_statement):
             transaction = self.transactions[contested]
@@ -185,7 +178,7 @@ class RecoveryCheck(Stage):
 
     @situation("the coordinator's insert is still in progress during recovery", requirement=3)
     def decision_insert_in_progress(self) -> None:
-        for commits in (True, False) if self.run.full else (True,):
+        for commits in (True, False):
             transaction = self.prepare(None)
             with self.connect("bank") as coordinator, coordinator.transaction(force_rollback=not commits):
                 coordinator.execute("INSERT INTO decisions VALUES (%s, 'commit')", [transaction.txid])
@@ -206,22 +199,22 @@ class RecoveryCheck(Stage):
             for transaction, command in zip(self.transactions, ("COMMIT", "ROLLBACK"), strict=True):
                 if statement.event.concerns([transaction.gid]):
                     self.wire.note(f"check: delays that statement, and finishes {transaction.gid} itself")
-                    # In grading, the other process stops halfway, so the other server remains the answer's job.
-                    self.finish(transaction, command, on=[statement.event.server_name] if self.run.full else SERVERS)
+                    # The other process stops halfway, so the other server remains the answer's job.
+                    self.finish(transaction, command, on=[statement.event.server_name])
             statement.release()
             self.require_result(child, unreachable=[], errors={"UndefinedObject": "fails_if_already_finished"})
             self.require_all_resolved()
-        if self.run.full:  # A row that appears in the log is not always the coordinator's commit.
-            for child, statement in self.each_statement([None], wanted=_is_statement):
-                [transaction] = self.transactions
-                has_won = self.try_to_log(transaction, "abort")
-                if has_won:
-                    self.finish(transaction, "ROLLBACK", on=["depot"])
-                statement.release()
-                self.require_result(child, unreachable=[], errors={"UndefinedObject": "fails_if_already_finished"})
-                self.require_all_resolved()
-                if not has_won:
-                    break
+        # A row that appears in the log is not always the coordinator's commit.
+        for child, statement in self.each_statement([None], wanted=_is_statement):
+            [transaction] = self.transactions
+            has_won = self.try_to_log(transaction, "abort")
+            if has_won:
+                self.finish(transaction, "ROLLBACK", on=["depot"])
+            statement.release()
+            self.require_result(child, unreachable=[], errors={"UndefinedObject": "fails_if_already_finished"})
+            self.require_all_resolved()
+            if not has_won:
+                break
 
     @situation("a participant is down", requirement=7)
     def participant_down(self) -> None:

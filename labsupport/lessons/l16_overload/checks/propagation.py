@@ -178,8 +178,7 @@ class PropagationCheck(QueueStage):
                 sentence=f"the CONSUMER span has the wrong status for a call of pack that {outcome}",
                 expected="the status ERROR if and only if pack raised an exception",
             )
-        if self.run.full:
-            self.every_kind_of_message()
+        self.every_kind_of_message()
 
     def every_kind_of_message(self) -> None:
         """Combine sampling, tracestate and failure in every way and in random order, inside the packer's own span."""
