@@ -8,7 +8,7 @@ class Scheduler:
         self.rounds = rounds
 
     def heard(self, event):
-        return [{"event": event, "at": 0.0}] * self.rounds
+        return [{"event": event}] * self.rounds
 
 
 def test_the_count_of_relay_calls_survives_the_restart_of_a_scheduler():
