@@ -169,7 +169,7 @@ LESSON = Lesson(
                     "return `True` if the seat belongs to `person`, and `False` only if it is someone else's",
                     ["takes_itself_for_another"],
                 ),
-                Requirement(4, "neither give up nor raise after one of the four errors, however many occur"),
+                Requirement(4, "neither give up nor raise after one of the four errors, even after 100 in a row"),
             ),
             misconceptions={
                 "last_writer_wins": (

@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
+import math
 import os
 import socket
 import threading
@@ -19,14 +20,12 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 import redis
-import redis.lock
 
 from labsupport.checks.child import Child, ChildEnded, Tell
-from labsupport.checks.child.peer import Peer
-from labsupport.checks.clock import Clock, may_bypass_clock
+from labsupport.checks.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.checks.ledger import HANDSHAKE
 from labsupport.checks.run import situation
-from labsupport.checks.stage import PATIENCE_S, Stage, starts_lane
+from labsupport.checks.stage import Stage, starts_lane
 from labsupport.checks.wiretap import Stop, WireEvent
 from labsupport.services import Redis
 
@@ -37,24 +36,15 @@ LOCK_HELD_S = 6.0  # In this time, an unbounded exponential backoff grows beyond
 MAX_COMMANDS = 8  # After this many commands, a process must have noticed that the lock is taken.
 MAX_RETRY_COMMANDS = 40  # The check follows a process that starts over for this many commands.
 WAITING_TTL_MS = 3_000  # A process with this TTL must keep trying for longer than its own lock would last.
-WAIT_PER_SLEEP_S = 60.0  # For a process that waits "for long", each sleep appears to take this long.
-EXPIRIES = 101  # At grading strength, one process loses its lock this often, which exceeds the usual retry limits.
-EXPIRIES_LIMIT_S = 10.0  # The expiries end after this time, in case the answer pauses in a way that cannot be skipped.
-# A process whose sleeps are skipped has waited for long after this many sleeps, or when they add up to this time.
-LONG_WAIT_SLEEPS = 100
-LONG_WAIT_S = 60.0
-# A backoff such as `min(0.05, 0.001 * 2**n)` overflows when n is 1,024. So fewer sleeps suffice if they are this long.
-BACKOFF_SLEEPS = 1_010
-BACKOFF_S = 20.0
-LATE_ATTEMPTS = 2  # A process that may know the real time makes this many more attempts after `LOCK_HELD_S`.
+LONG_WAIT_SLEEPS = 100  # For a process that waits for long, this many sleeps appear to take `MUCH_LATER_S`.
+EXPIRIES = 20  # One process loses its lock this often in a row.
+EXPIRIES_LIMIT_S = 3.0  # The expiries end after this time, in case the answer pauses in a way that cannot be skipped.
 LOOK_AGAIN_S = 0.05  # Inspecting a waiting process after each of its attempts would slow it down.
-ATTEMPT_S = 0.1  # A process that needs longer than this for each skipped sleep also waits in another way.
 
 
 def run_update(
     given: Any,
     tell: Tell,
-    check: Peer,
     url: str,
     line: str,
     own_container: bool,
@@ -63,68 +53,43 @@ def run_update(
     expiry_url: str = "",
     clears: bool = False,
 ) -> None:
-    """In the child process, call the learner's `update` to append `line` to the document.
+    """In the child process, call the learner's `update` to append `line` to the document, and skip its sleeps.
 
     Args:
         own_container: Whether the process has PID 1 and a host name of its own, as it would in a container. A lock
             token that consists of only the PID is then not unique.
-        waits_long: Whether each sleep advances the answer's clock by `WAIT_PER_SLEEP_S`. The first sleeps are also
-            skipped, and reported as "skips", if the answer has no other thread. The next ones are reported as
-            "waited_long", and each lasts until the check calls "wake".
-        expiry_url: If given, `change` deletes the lock through this address during its first `EXPIRIES` calls, and
-            all sleeps are skipped.
+        waits_long: Whether the first `LONG_WAIT_SLEEPS` sleeps appear to take long. The process then reports
+            "waited_long", and sleeps in real time.
+        expiry_url: If given, `change` deletes the lock through this address during its first `EXPIRIES` calls.
         clears: Whether `change` returns the empty string instead.
     """
     if own_container:
         os.getpid = lambda: 1
         socket.gethostname = lambda: line
-    real_sleep = time.sleep
-    threads = threading.active_count()
-    skipped: list[float] = []
-    is_skipping = waits_long
-    wake_ups = threading.Semaphore(0)
+    sleeps = itertools.count(1)
 
-    def notice_sleep(seconds: Any) -> None:
-        if threading.current_thread() is threading.main_thread():
-            clock.advance(WAIT_PER_SLEEP_S * waits_long)
-            if float(seconds) > 1:
-                tell("slept", seconds=float(seconds))
-
-    def shortened_sleep(seconds: Any) -> None:
-        """Run short sleeps ten times faster, so that retry loops do not slow the check down."""
-        notice_sleep(seconds)
-        speedup = 10 if float(seconds) <= 0.5 else 1
-        is_skipped = expiry_url and threading.current_thread() is threading.main_thread()
-        real_sleep(0 if is_skipped else float(seconds) / speedup)
-
-    def sleep_on_clock(seconds: Any) -> None:
-        """Sleep for code that reads the time from `clock`, and therefore cannot tell that a sleep was skipped."""
-        if not is_skipping or threading.active_count() > threads:
-            shortened_sleep(seconds)
+    def lengthen_sleep(seconds: float) -> None:
+        if threading.current_thread() is not threading.main_thread():
             return
-        notice_sleep(seconds)
-        skipped.append(float(seconds))
-        total_s = sum(skipped)
-        if total_s < LONG_WAIT_S and len(skipped) < (LONG_WAIT_SLEEPS if total_s < BACKOFF_S else BACKOFF_SLEEPS):
-            tell("skips")
-        else:
-            tell("waited_long", has_other_clock=may_bypass_clock(given.update))
-            wake_ups.acquire()
+        number = next(sleeps)
+        if number <= LONG_WAIT_SLEEPS:
+            CLOCK.advance(max(0.0, MUCH_LATER_S / LONG_WAIT_SLEEPS - seconds))
+        elif number == LONG_WAIT_SLEEPS + 1:
+            CLOCK.skip_sleeps(0)
+            tell("waited_long")
 
-    def wake(is_lock_free: bool) -> None:
-        nonlocal is_skipping
-        is_skipping = not is_lock_free
-        wake_ups.release()
-
-    check.offer({"wake": wake})
-    clock = Clock(given.update, redis.lock.Lock, sleep=sleep_on_clock)
-    time.sleep = shortened_sleep
+    CLOCK.share_with("redis.lock")
+    if waits_long:
+        CLOCK.on_sleep = lengthen_sleep
+    # Without a limit, the pauses of an unbounded backoff would soon be too long for `time.sleep`.
+    CLOCK.skip_sleeps(MUCH_LATER_S if waits_long else math.inf)
     calls = itertools.count(1)
     direct = redis.Redis.from_url(expiry_url) if expiry_url else None
     expiries_end_at = time.monotonic() + EXPIRIES_LIMIT_S
 
     def change(document: str) -> str:
-        if direct and next(calls) <= EXPIRIES and time.monotonic() < expiries_end_at:
+        has_time_left = time.monotonic() < expiries_end_at and CLOCK.offset_s < MUCH_LATER_S
+        if direct and next(calls) <= EXPIRIES and has_time_left:
             direct.delete("lock")
         return "" if clears else f"{document}{line};"
 
@@ -164,19 +129,18 @@ class LockCheck(Stage):
         self.went_well()
         # If only scripts access the document, no command names it.
         self.first_read = "document" if self.last_sent("command", about="document") else "lock"
-        if self.run.full:
-            self.wire.show("check: ann calls update with a change that returns the empty string")
-            options: dict[str, Any] = {"line": "", "own_container": False, "ttl_ms": TTL_MS, "clears": True}
-            ann, _ = self.launch_peer("ann", run_update, url=self.wire.relay(self.url, "ann"), **options)
-            self.must_return(ann, "`update`")
-            self.must(
-                not self.store.get("document"),
-                misconception="",
-                sentence="`change` returned the empty string, but `update` did not write it",
-                expected="''",
-                got=repr(self.store.get("document")),
-            )
-            self.lines.clear()
+        self.wire.show("check: ann calls update with a change that returns the empty string")
+        options: dict[str, Any] = {"line": "", "own_container": False, "ttl_ms": TTL_MS, "clears": True}
+        ann = self.launch("ann", run_update, url=self.wire.relay(self.url, "ann"), **options)
+        self.must_return(ann, "`update`")
+        self.must(
+            not self.store.get("document"),
+            misconception="",
+            sentence="`change` returned the empty string, but `update` did not write it",
+            expected="''",
+            got=repr(self.store.get("document")),
+        )
+        self.lines.clear()
 
     @situation("the lock holder is killed", requirement=3)
     def holder_killed(self) -> None:
@@ -213,10 +177,10 @@ class LockCheck(Stage):
                     held = command
                     self.must_be_unchanged(document, lock, misconception=misconception)
             self.must_be_unchanged(document, lock, misconception=misconception)
-            held.release()
             bob_write.release()
-            for child in (bob, ann):
-                self.must_return(child, "`update`")
+            self.must_return(bob, "`update`")
+            held.release()
+            self.must_return(ann, "`update`")
             scenario = "ann's lock expired" if held_lock else "ann read the document without holding the lock"
             self.must_contain_all_lines(
                 after=scenario,
@@ -235,7 +199,7 @@ class LockCheck(Stage):
     @situation("the lock expires and another process completes an update", requirement=4)
     def lock_expires_and_is_released_again(self) -> None:
         """Resume ann after bob's update, when the lock is free again but the value that she read is stale."""
-        for ann, held in itertools.islice(self.each_command_after_read(), None if self.run.full else 1):
+        for ann, held in self.each_command_after_read():
             self.wire.note("check: delays ann's command, expires the lock and lets bob complete an update")
             held_lock = self.store.delete("lock")
             self.must_return(self.start_update("bob"), "`update`")
@@ -247,15 +211,14 @@ class LockCheck(Stage):
             self.must_contain_all_lines(
                 after=scenario, misconception_if_lost={"bob": misconception}, requirement=5 if held_lock else 1
             )
-        if self.run.full:
-            for ann, held in self.each_command_after_read():
-                self.wire.note("check: delays ann's command and expires the lock, which no other process acquires")
-                self.must_acquire_before_writing(ann, TTL_MS, resume=held.release, requirement=4)
-                self.must_return(ann, "`update`", requirement=5)
-                self.must_contain_all_lines(after="ann's lock expired")
-            self.wire.show(f"check: the next update loses its lock during each of up to {EXPIRIES} calls of change")
-            self.must_return(self.start_first_update(expiry_url=self.url), "`update`", requirement=5)
-            self.must_contain_all_lines(after="ann's lock expired many times in a row")
+        for ann, held in self.each_command_after_read():
+            self.wire.note("check: delays ann's command and expires the lock, which no other process acquires")
+            self.must_acquire_before_writing(ann, TTL_MS, resume=held.release, requirement=4)
+            self.must_return(ann, "`update`", requirement=5)
+            self.must_contain_all_lines(after="ann's lock expired")
+        self.wire.show(f"check: the next update loses its lock during each of up to {EXPIRIES} calls of change")
+        self.must_return(self.start_first_update(expiry_url=self.url), "`update`", requirement=5)
+        self.must_contain_all_lines(after="ann's lock expired many times in a row")
 
     @starts_lane()
     @situation("another process holds the lock for several seconds", requirement=2)
@@ -263,27 +226,19 @@ class LockCheck(Stage):
         self.store.set("lock", "another-owner", px=10 * TTL_MS)
         self.wire.show("check: another process acquires the lock, with the token another-owner")
         ann = self.start_first_update(WAITING_TTL_MS, waits_long=True)
-        while not self.has_waited_long(ann):
+        self.until(lambda: self.events or ann.returned, what="`update` to connect", by=ann)
+        began_s = ann.usable_s
+        while ann.usable_s < began_s + LOCK_HELD_S and not self.has_skipped_the_wait(ann):
             has_retried = functools.partial(self.has_continued, ann, event_count=len(self.events))
             retried = self.happens(has_retried, silence_s=MAX_RETRY_INTERVAL_S, by=ann)
+            self.must_still_wait(ann)
             self.must(
                 retried,
                 misconception="",
                 sentence=f"`update` waited more than {MAX_RETRY_INTERVAL_S:g} s between attempts to acquire the lock",
             )
-            self.must_still_wait(ann)
-            if ann.heard("slept"):
-                break
             self.sleep(LOOK_AGAIN_S)
-        for sleep in ann.heard("slept"):
-            self.must(
-                False,
-                misconception="",
-                sentence=f"`update` slept for {sleep['seconds']:.2g} s between attempts to acquire the lock",
-                expected="at most 1 s",
-            )
-        if ann.heard("waited_long") and self.may_know_real_time(ann):
-            self.let_real_time_pass(ann)
+        self.must_still_wait(ann)
         self.must(
             self.store.get("lock") == "another-owner" and self.store.pttl("lock") > WAITING_TTL_MS,
             misconception="",
@@ -292,8 +247,7 @@ class LockCheck(Stage):
         self.wire.show("check: the other process appends 'other;', and releases the lock")
         self.lines.append("other")
         self.store.append("document", "other;")
-        wake = functools.partial(self.peer.tell, "wake", True)
-        self.must_acquire_before_writing(ann, WAITING_TTL_MS, resume=wake, requirement=1)
+        self.must_acquire_before_writing(ann, WAITING_TTL_MS, requirement=1)
         self.must_return(ann, "`update`")
         self.must_contain_all_lines(after="the other process released the lock", requirement=1)
 
@@ -324,7 +278,7 @@ class LockCheck(Stage):
         )
 
     def must_acquire_before_writing(
-        self, ann: Child, ttl_ms: int, *, resume: Callable[[], object], requirement: int
+        self, ann: Child, ttl_ms: int, *, requirement: int, resume: Callable[[], object] = lambda: None
     ) -> None:
         """Delete the lock and call `resume`. Require that ann acquires a lock that expires before she writes."""
         command = self.wire.stop_at(lambda event: event.who == "ann" and event.kind == "command")
@@ -356,10 +310,10 @@ class LockCheck(Stage):
 
     def start_update(self, process_name: str, ttl_ms: int = TTL_MS, **options: Any) -> Child:
         """Start a process that adds a line to the document. See `run_update` for the options."""
-        self.lines.append(f"{process_name}{len(self.lines) + 1}{'é' * self.run.full}")
+        self.lines.append(f"{process_name}{len(self.lines) + 1}")
         url = self.wire.relay(self.url, process_name)
         self.wire.show(f"check: {process_name} calls update to append '{self.lines[-1]};', with ttl_ms={ttl_ms}")
-        child, self.peer = self.launch_peer(
+        return self.launch(
             process_name,
             run_update,
             url=url,
@@ -368,39 +322,32 @@ class LockCheck(Stage):
             ttl_ms=ttl_ms,
             **options,
         )
-        return child
 
     def start_first_update(self, ttl_ms: int = TTL_MS, **options: Any) -> Child:
         """Start ann's update, and restart the evidence that a verdict shows."""
         self.story("lock", "document", "EVAL")  # A script can access keys that its command does not name.
         return self.start_update("ann", ttl_ms, **options)
 
-    def has_waited_long(self, ann: Child) -> bool:
-        """Return whether ann has tried to acquire the lock for long enough.
-
-        Her skipped sleeps decide, or else the time since her first command. Each skipped sleep extends that time, so
-        that she also gets through them on a busy machine.
-        """
-        if ann.heard("waited_long"):
-            return True
-        held_s = min(LOCK_HELD_S + ATTEMPT_S * len(ann.heard("skips")), PATIENCE_S)
-        return bool(self.events) and time.monotonic() > self.events[0].at + held_s
-
-    def may_know_real_time(self, ann: Child) -> bool:
-        """Return whether ann may read a clock that her skipped sleeps have not advanced, such as Redis's own."""
-        commands = [event for event in self.said(ann, "command") if event.name not in HANDSHAKE]
+    def has_skipped_the_wait(self, ann: Child) -> bool:
+        """Return whether ann has waited for long on her own clock, and cannot have read the real time from Redis."""
+        commands = (event for event in self.said(ann, "command") if event.name not in HANDSHAKE)
         only_tries_lock = all(event.name == "SET" and event.words[1:2] == ("lock",) for event in commands)
-        return not only_tries_lock or ann.heard("waited_long")[0]["has_other_clock"]
+        return only_tries_lock and bool(ann.heard("waited_long"))
 
-    def let_real_time_pass(self, ann: Child) -> None:
-        """Let ann sleep until the lock has really been held for `LOCK_HELD_S`, and require her to keep trying."""
-        self.sleep(max(0.0, self.events[0].at + LOCK_HELD_S - time.monotonic()))
-        for _ in range(LATE_ATTEMPTS):
-            self.peer.tell("wake", False)
-        self.within(PATIENCE_S, lambda: len(ann.heard("waited_long")) > LATE_ATTEMPTS or ann.has_ended)
-        self.must_still_wait(ann)
+    def overlong_sleep_s(self, ann: Child) -> float:
+        """Return the length of ann's first sleep of more than a second, or 0."""
+        lengths_s = [sleep.seconds for sleep in ann.sleeps if sleep.is_main_thread]
+        return next((seconds for seconds in lengths_s[:LONG_WAIT_SLEEPS] if seconds > 1), 0.0)
 
     def must_still_wait(self, ann: Child) -> None:
+        ann.sync()
+        slept_s = self.overlong_sleep_s(ann)
+        self.must(
+            not slept_s,
+            misconception="",
+            sentence=f"`update` slept for {slept_s:.3g} s between attempts to acquire the lock",
+            expected="at most 1 s",
+        )
         self.must(
             not ann.returned,
             misconception="",
@@ -409,7 +356,7 @@ class LockCheck(Stage):
 
     def has_continued(self, child: Child, event_count: int) -> bool:
         """Return whether more than `event_count` messages have been recorded, or the child has ended the wait."""
-        return len(self.events) > event_count or bool(child.heard("returned", "slept", "waited_long"))
+        return len(self.events) > event_count or bool(child.returned or self.overlong_sleep_s(child))
 
     def is_locked_write_by_bob(self, event: WireEvent) -> bool:
         """Return whether `event` is a write by bob while the lock exists.

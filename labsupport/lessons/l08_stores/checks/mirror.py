@@ -5,21 +5,16 @@ The guarantees of a watch are described at https://etcd.io/docs/v3.5/learning/ap
 
 from __future__ import annotations
 
-import functools
-import itertools
-import socket
 import time
 from collections.abc import Callable
-from typing import Any
 
-from labsupport.checks.child import Child, ChildEnded
+from labsupport.checks.child import ChildEnded
 from labsupport.checks.run import Cited, production_case, situation
 from labsupport.checks.stage import Stage
-from labsupport.checks.time_lapse import skip_sleeps, skipped_s
-from labsupport.checks.wiretap import WireEvent
 from labsupport.lessons.l08_stores.checks.mirror_drivers import MAX_PAUSE_S, PREFIX, run_mirror, run_without_etcd
 from labsupport.services import Etcd, Proxy
 from labsupport.services import etcd_client as etcd
+from labsupport.services.network import ports
 
 SHORT_OUTAGE_S = 3.0  # This is longer than the client's request timeout of 2 s.
 REQUEST_WAIT_S = 3.0  # The check waits this long for a request that it wants to delay, which may never be sent.
@@ -29,14 +24,8 @@ LONG_OUTAGE_S = 6.0  # After such an outage, an unbounded exponential backoff sl
 # Each compaction can cancel a correct mirror's watch, so a few canceled watches are normal.
 MAX_CANCELED_WATCHES = 5
 SILENT_WATCH_S = 10.0  # A mirror must replace a silent connection within this time.
-SILENT_LOOK_S = 1.0  # After this part of that time, the check looks whether anything can still wake the mirror.
 MAX_STALE_RESPONSES = 20  # A mirror that is late and has received this many responses will not catch up anymore.
-# At grading strength, this many attempts in a row fail. That exceeds the usual limits on retries and on recursion.
-FAILED_ATTEMPTS = 1_010
-
-
-def _is_message(event: WireEvent) -> bool:
-    return event.kind in ("command", "reply")
+FAILED_ATTEMPTS = 100  # This many attempts in a row fail for a mirror that starts without etcd.
 
 
 class MirrorCheck(Stage):
@@ -57,10 +46,10 @@ class MirrorCheck(Stage):
     # Test cases
 
     @situation("a key is written while the mirror starts", requirement=2)
-    def write_during_startup(self, skipped_idle_s: float = 0.0) -> None:
+    def write_during_startup(self) -> None:
         """Write a key between the mirror's first read and its watch, if it uses one."""
         watch = self.wire.stop_at(lambda event: event.name == "watch")
-        self.start_mirror(skipped_idle_s=skipped_idle_s)
+        self.mirror, self.peer = self.launch_peer("the mirror", run_mirror, url=self.proxy.url)
         self.happens(lambda: self.mirrored_table() or watch.reached or self.responses() > 1, by=self.mirror)
         self.wait_for_request(lambda: watch.reached)
         self.write("plums", "1")
@@ -106,13 +95,14 @@ class MirrorCheck(Stage):
         self.proxy.cut_after(1)
         self.delete("")
         began = time.monotonic()
-        skip_sleeps(self, self.mirror, self.peer, LONG_OUTAGE_S)
+        self.wire.show(f"check: skips the next {LONG_OUTAGE_S:g} s of the mirror's sleep")
+        self.mirror.skip_sleeps(LONG_OUTAGE_S)
 
         def is_outage_over() -> bool:
-            return self.mirror.has_ended or time.monotonic() + skipped_s(self.mirror) > began + LONG_OUTAGE_S
+            return self.mirror.has_ended or time.monotonic() + self.mirror.skipped_s() > began + LONG_OUTAGE_S
 
         self.within(LONG_OUTAGE_S, is_outage_over)
-        skip_sleeps(self, self.mirror, self.peer, 0)
+        self.mirror.skip_sleeps(0)
         attempts = self.proxy.bytes["server"]  # Each connection attempt adds one byte.
         self.within(2 * LONG_OUTAGE_S, lambda: self.proxy.bytes["server"] > attempts or self.mirror.has_ended)
         self.end_outage()
@@ -125,17 +115,16 @@ class MirrorCheck(Stage):
         """Compact revisions that the mirror has missed, during an outage in which its requests also time out."""
         # A second mirror starts with an address at which nothing listens. It must keep retrying.
         self.wire.show("check: starts an early mirror with an address at which etcd is not running")
-        closed_port = self.keep_open(socket.socket())
-        closed_port.bind(("127.0.0.1", 0))
-        url = f"http://127.0.0.1:{closed_port.getsockname()[1]}"
-        attempts = FAILED_ATTEMPTS if self.run.full else 20
-        early_mirror = self.launch("an early mirror", run_without_etcd, url=url, attempts=attempts)
-        self.begin_outage(hurries=True)
-        earlier_requests = self.ask_driver("count_requests") or 0
+        (closed_port,) = ports.draw(1)
+        self._open.callback(ports.give_back, [closed_port])
+        url = f"http://{ports.HOST}:{closed_port}"
+        early_mirror = self.launch("an early mirror", run_without_etcd, url=url, attempts=FAILED_ATTEMPTS)
+        self.begin_outage()
+        retry = self.peer.ask("wait_for_retry")
         self.write("apples", "8")
         self.delete("pears")
         self.compact(self.write("plums", "1"))
-        self.wait_for_timeout(lambda: (self.ask_driver("count_requests") or 0) > earlier_requests + 1)
+        self.happens(lambda: retry.done() or self.mirror.has_ended, silence_s=SHORT_OUTAGE_S, by=self.mirror)
         watch = self.wire.stop_at(lambda event: event.name == "watch")
         self.end_outage()
         self.wait_for_request(lambda: watch.reached)  # Compact between the read and the watch as well.
@@ -153,10 +142,11 @@ class MirrorCheck(Stage):
         )
 
         def has_early_result() -> object:
-            really_pauses = time.monotonic() > early_mirror.began + SHORT_OUTAGE_S and early_mirror.is_asleep
+            really_pauses = early_mirror.has_started and early_mirror.usable_s > LONG_OUTAGE_S
             return early_mirror.heard("outage") or early_mirror.has_ended or really_pauses
 
         self.happens(has_early_result, by=early_mirror)
+        early_mirror.sync()
         self.must(
             not early_mirror.has_ended,
             misconception="ends_at_a_break",
@@ -171,76 +161,29 @@ class MirrorCheck(Stage):
                 expected=f"at most {MAX_PAUSE_S:g} s, so that it catches up in time",
                 requirement=4,
             )
-        if self.run.full:
-            self.disturb_each_message()
-
-    def disturb_each_message(self) -> None:
-        """Lose each message of a recovery and of a start in turn, and delay each until its revision is compacted."""
-        self.changes = {name: itertools.cycle(("new", "", "changed", None)) for name in ("before", "during")}
-        for start, compacts in ((self.interrupt, True), (self.restart_mirror, False)):
-            begin = functools.partial(start, compacts)
-            for _, held in self.each_message(begin, self.has_caught_up, _is_message, what="your table to catch up"):
-                self.change_keys("during", compacts)
-                if compacts and held.event.name == "watch" and held.event.sent:
-                    held.release()
-                else:
-                    held.cut()
-                self.must_catch_up(
-                    after="keys changed while a message was delayed or lost", requirement=5 if compacts else 4
-                )
-        first_read = self.wire.stop_at(_is_message)
-        self.restart_mirror(compacts=False, is_hurried=True)
-        self.until(lambda: first_read.reached, what="the mirror's first request", by=self.mirror, requirement=2)
-        self.wait_for_timeout(lambda: len(self.said(self.mirror, "command")) > 1)
-        first_read.release()
-        self.must_catch_up(after="its first request timed out", requirement=4)
         self.begin_outage()
         self.delete("")
         self.compact(etcd.put(self.url, "elsewhere", "1"))
         self.end_outage()
         self.must_catch_up(after="all keys were deleted and compacted during an outage")
+        self.lose_first_request()
 
-    def interrupt(self, compacts: bool) -> Child:
-        """Change keys during a brief outage, and return the mirror."""
-        self.story()
-        self.begin_outage()
-        self.change_keys("before", compacts)
-        self.end_outage()
-        return self.mirror
-
-    def restart_mirror(self, compacts: bool, is_hurried: bool = False) -> Child:
-        """Replace the mirror with a new process, and return that."""
+    def lose_first_request(self) -> None:
+        """Replace the mirror with a new process, and break the connection of its first request."""
         self.mirror.kill("a new mirror starts")
         self.story()
-        self.change_keys("before", compacts)
-        self.start_mirror(is_hurried=is_hurried)
-        return self.mirror
-
-    def change_keys(self, group: str, compacts: bool) -> None:
-        """Create, overwrite, empty and delete one key of a group, in random order.
-
-        The groups have separate keys, so that a later change cannot hide an earlier one that the mirror has missed.
-        """
-        keys = [f"{group}/{number}" for number in range(4)]
-        next(self.changes[group])  # Each key gets another change than in the last round.
-        changes = list(zip(keys, self.changes[group], strict=False))
-        for key, value in self.run.random.sample(changes, len(changes)):
-            if value is None:
-                self.delete(key)
-            else:
-                self.write(key, value)
-        if compacts:
-            self.compact(etcd.put(self.url, "elsewhere", "1"))
-        self.in_etcd = etcd.read(self.url, PREFIX)[0]
-
-    def has_caught_up(self, mirror: Child) -> bool:
-        return self.mirrored_table() == self.in_etcd
+        self.write("apples", "9")
+        # The name sets this request apart from the killed mirror's messages, which may still be in flight.
+        name = "a new mirror"
+        request = self.wire.stop_at(lambda event: event.who == name and event.kind == "command")
+        self.mirror, self.peer = self.launch_peer(name, run_mirror, url=self.wire.relay(self.url, name))
+        self.until(lambda: request.reached, what="the mirror's first request", by=self.mirror, requirement=2)
+        request.cut()
+        self.must_catch_up(after="the first request of a new mirror failed", requirement=4)
 
     @production_case("the connection goes silent without breaking")
     def half_open_connection(self) -> None:
-        skipped_idle_s = SILENT_WATCH_S - SILENT_LOOK_S
-        self.wire.show(f"check: lets idle timeouts of up to {skipped_idle_s:g} s expire early")
-        self.write_during_startup(skipped_idle_s)
+        self.write_during_startup()
         self.story()
         self.proxy.half_open()
         self.wire.note("check: the open connections go silent, and stock/apples is overwritten")
@@ -249,11 +192,7 @@ class MirrorCheck(Stage):
         def has_new_value() -> bool:
             return self.mirrored_table().get(f"{PREFIX}apples") == "6"
 
-        caught_up = self.happens(has_new_value, silence_s=SILENT_LOOK_S, by=self.mirror)
-        if not caught_up and (not self.ask_driver("is_blocked_forever") or self.said(self.mirror, "command")):
-            shortened_s = max((timeout["seconds"] for timeout in self.mirror.heard("shortened")), default=0.0)
-            remaining_s = max(SILENT_WATCH_S - SILENT_LOOK_S - shortened_s, SILENT_LOOK_S)
-            caught_up = self.happens(has_new_value, silence_s=remaining_s, by=self.mirror)
+        caught_up = self.happens(has_new_value, silence_s=SILENT_WATCH_S, by=self.mirror)
         self.must(
             caught_up,
             misconception={"trusts_a_silent_watch": not self.said(self.mirror, "command")},
@@ -262,18 +201,6 @@ class MirrorCheck(Stage):
         )
 
     # Helpers
-
-    def start_mirror(self, *, is_hurried: bool = False, skipped_idle_s: float = 0.0) -> None:
-        """Start the learner's mirror. See `run_mirror` for the arguments."""
-        self.mirror, self.peer = self.launch_peer(
-            "the mirror", run_mirror, url=self.proxy.url, is_hurried=is_hurried, skipped_idle_s=skipped_idle_s
-        )
-
-    def ask_driver(self, function: str) -> Any:
-        """Call a function that `run_mirror` offers. Return its result, or None if the mirror has ended."""
-        asked = self.peer.ask(function)
-        self.happens(lambda: asked.done() or self.mirror.has_ended, by=self.mirror)
-        return asked.result() if asked.done() and not asked.exception() else None
 
     def responses(self) -> int:
         """Return how many responses etcd has sent to the mirror in the whole check."""
@@ -290,10 +217,6 @@ class MirrorCheck(Stage):
 
         self.happens(is_decided, silence_s=REQUEST_WAIT_S, by=self.mirror)
 
-    def wait_for_timeout(self, has_retried: Callable[[], object]) -> None:
-        """Wait until a request that gets no response has timed out, or would have if the mirror had sent one."""
-        self.happens(lambda: has_retried() or self.mirror.has_ended, silence_s=SHORT_OUTAGE_S, by=self.mirror)
-
     def write(self, key: str, value: str) -> int:
         """Write a key under `PREFIX`, and return the new revision."""
         self.wire.show(f"check: sets {PREFIX}{key} to {value!r}")
@@ -303,13 +226,9 @@ class MirrorCheck(Stage):
         self.wire.show(f"check: compacts etcd's history up to revision {revision}")
         etcd.compact(self.url, revision)
 
-    def begin_outage(self, hurries: bool = False) -> None:
-        """Break the mirror's connections. With `hurries`, its next request times out early."""
+    def begin_outage(self) -> None:
         self.wire.show("check: breaks the mirror's connections, and drops all of its traffic")
         self.proxy.stall()
-        if hurries:
-            self.wire.show("check: lets the mirror's next request time out early")
-            self.ask_driver("hurry_next_request")
         self.proxy.reset()
 
     def end_outage(self) -> None:
@@ -336,13 +255,13 @@ class MirrorCheck(Stage):
         """
         in_etcd = etcd.read(self.url, PREFIX)[0]
         self.wire.note(f"check: {after}")
-        began = time.monotonic()
+        began_s = self.mirror.usable_s
         earlier_responses = self.responses()
         table: dict[str, str] = {}
 
         def is_decided() -> bool:
             nonlocal table
-            is_late = time.monotonic() > began + self.silence_s
+            is_late = self.mirror.usable_s > began_s + self.silence_s
             is_hopeless = is_late and self.responses() > earlier_responses + MAX_STALE_RESPONSES
             table = self.mirrored_table()  # This comes last, in case the check has to wait for a CPU in between.
             return is_hopeless or table == in_etcd

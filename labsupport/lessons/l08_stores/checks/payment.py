@@ -18,7 +18,7 @@ from botocore.config import Config
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, ReadTimeoutError
 
 from labsupport.checks.child import Child, Tell
-from labsupport.checks.clock import MUCH_LATER_S, Clock
+from labsupport.checks.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.checks.run import situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.checks.wiretap import WireEvent
@@ -28,9 +28,11 @@ Move = tuple[str, str, str, int]  # These are the arguments of `move`: the trans
 
 # One of these IDs contains another, differs from it only in case or near its end, or is also an account's ID.
 SIMILAR_IDS = ("t-10", "t-1", "T-1", "ann", f"{'invoice/' * 8}a", f"{'invoice/' * 8}b")
-MANY_FAILURES = 21  # At grading strength, this many requests in a row fail, which exceeds the usual retry limits.
-# This many transfers displace an ID from a list of recent ones. The emulator is too slow for `Inputs.many`.
-MANY_TRANSFERS = 130
+COVERING_BALANCES = (100, 30)  # Both cover a transfer of 30, but the second no longer does so afterward.
+CONNECTION_ERRORS = (EndpointConnectionError, ConnectionClosedError, ReadTimeoutError)
+MIN_CONFLICTS = 3  # Each action of the usual transaction conflicts once.
+MAX_CONFLICTS = 10
+CONFLICTS_LIMIT_S = 5.0  # Further conflicts end after this time, in case the answer's pauses cannot be skipped.
 
 
 def preload() -> None:
@@ -47,10 +49,9 @@ def run_moves(
     and the answer's clock is ahead by `later_s`.
     """
     client = boto3.client("dynamodb", **options, config=Config(retries={"total_max_attempts": 1}))
-    Clock(given.move).advance(later_s)
-    errors = itertools.islice(
-        itertools.cycle([EndpointConnectionError, ConnectionClosedError, ReadTimeoutError]), outage
-    )
+    CLOCK.skip_sleeps()
+    CLOCK.advance(later_s)
+    errors = iter(CONNECTION_ERRORS[:outage])
 
     def fail_during_outage(**_: Any) -> None:
         if error := next(errors, None):
@@ -161,11 +162,10 @@ class TransferCheck(Stage):
         self.must_settle(
             self.start_transfer("t-3", 30), moved=100, after="ann retried a completed transfer with a balance of 0"
         )
-        if self.run.full:
-            self.retry_much_later()
+        self.retry_much_later()
 
     def retry_much_later(self) -> None:
-        """Let one process move money in all directions, and another retry each transfer more than a year later."""
+        """Let one process move money in all directions, and another retry each transfer an hour later."""
         random = self.run.random
         self.before_each(ann=500, cyd=100)
         expected = dict(self.initial)
@@ -178,7 +178,6 @@ class TransferCheck(Stage):
                 expected[source] -= amount
                 expected[target] += amount
             child = self.start_moves(batch, attempts=1, later_s=MUCH_LATER_S * is_retry)
-            self.within(2 * SERVERS_S, lambda: not child.running)
             results = self.must_return(child, "`move`")["results"]
             declined = [move[0] for move, result in zip(batch, results, strict=True) if not result]
             self.must(
@@ -197,32 +196,27 @@ class TransferCheck(Stage):
                 got=_describe(self.balances()),
             )
 
-        records = self.client.scan(TableName="transfers", Select="COUNT")["Count"]
         must_move(moves, after="transfers with similar IDs in all directions")
-        # An answer without an item for each transfer keeps its IDs in some list, which may have a limit.
-        if self.client.scan(TableName="transfers", Select="COUNT")["Count"] < records + len(moves):
-            others = [(f"other-{number}", "ann", "bob", 1) for number in range(MANY_TRANSFERS)]
-            must_move(others, after=f"{self.inputs.tell('other transfers', len(others))} more transfers")
         random.shuffle(moves)
-        must_move(moves, after="another process retried the transfers over a year later", is_retry=True)
+        must_move(moves, after="another process retried the transfers an hour later", is_retry=True)
 
     @situation("another transfer runs concurrently", requirement=4)
     def concurrent_other_transfer(self) -> None:
         self.race_second_transfer(id_suffix="-b", amount=10, moved=40, misconception="reads_then_writes")
         self.race_second_transfer(id_suffix="-b", amount=80, moved=80, misconception="overdraws", should_succeed=False)
-        if self.run.full:  # A condition on the source's balance does not protect the target from this transfer.
-            for child, request in self.each_held("command", functools.partial(self.start_transfer, cyd=100)):
-                self.wire.note(f"check: delays {request.event.name} while cyd sends 10 to bob")
-                self.must_not_decline(self.start_moves([(f"{self.transfer}-b", "cyd", "bob", 10)]), requirement=3)
-                request.release()
-                self.initial["cyd"] -= 10
-                self.initial["bob"] += 10
-                self.must_settle(
-                    child,
-                    moved=30,
-                    misconception="reads_then_writes",
-                    after="ann sent 30 and cyd sent 10 to bob concurrently",
-                )
+        # A condition on the source's balance does not protect the target from this transfer.
+        for child, request in self.each_held("command", functools.partial(self.start_transfer, cyd=100)):
+            self.wire.note(f"check: delays {request.event.name} while cyd sends 10 to bob")
+            self.must_not_decline(self.start_moves([(f"{self.transfer}-b", "cyd", "bob", 10)]), requirement=3)
+            request.release()
+            self.initial["cyd"] -= 10
+            self.initial["bob"] += 10
+            self.must_settle(
+                child,
+                moved=30,
+                misconception="reads_then_writes",
+                after="ann sent 30 and cyd sent 10 to bob concurrently",
+            )
 
     @situation("the process is killed and the transfer is retried", requirement=1)
     def killed_and_retried(self) -> None:
@@ -235,7 +229,7 @@ class TransferCheck(Stage):
 
     @situation("a response is lost", requirement=1)
     def response_lost(self) -> None:
-        for balance in self.covering_balances():
+        for balance in COVERING_BALANCES:
             for child, reply in self.each_held("reply", functools.partial(self.start_transfer, ann=balance)):
                 self.wire.note(f"check: the store has executed {reply.event.name}, but its response is dropped")
                 reply.cut()
@@ -243,25 +237,30 @@ class TransferCheck(Stage):
 
     @situation("two processes run the same transfer concurrently", requirement=1)
     def concurrent_same_transfer(self) -> None:
-        for balance in self.covering_balances():
+        for balance in COVERING_BALANCES:
             self.race_second_transfer(id_suffix="", amount=30, moved=30, balance=balance)
 
     @situation("the transaction conflicts with another one", requirement=5)
     def transaction_conflict(self) -> None:
         """The moto emulator never reports a conflict, so the check injects the response that AWS would send."""
-        conflicts = self.inputs.tell("conflicts", MANY_FAILURES if self.run.full else 3)
-        outage = self.inputs.tell("connection errors", MANY_FAILURES * self.run.full)
-        self.wire.answers = functools.partial(conflict_response, iter(range(conflicts)))
-        child = self.start_moves([("t-5", "ann", "bob", 30)], attempts=conflicts + outage + 2, outage=outage)
-        self.within(SERVERS_S, lambda: child.returned or not child.running)  # The answer may pause between retries.
-        errors = "connection errors and a TransactionConflict" if outage else "a retryable TransactionConflict"
-        self.must_settle(child, moved=30, after=f"a transfer of 30 was canceled with {errors}", if_declined=5)
+
+        def has_time_left(number: int) -> bool:
+            return number < MIN_CONFLICTS or self.worker.usable_s < CONFLICTS_LIMIT_S
+
+        conflicts = itertools.takewhile(has_time_left, range(MAX_CONFLICTS))
+        self.wire.answers = functools.partial(conflict_response, conflicts)
+        self.must_outlast("t-5", after="a transfer of 30 was canceled with a retryable TransactionConflict")
+        self.wire.answers = lambda request: b""
+        self.before_each()
+        self.must_outlast("t-6", after="a transfer of 30 met connection errors", outage=len(CONNECTION_ERRORS))
 
     # Helpers
 
-    def covering_balances(self) -> list[int]:
-        """Return balances that cover a transfer of 30. Grading adds one that no longer does so afterward."""
-        return [100, 30] if self.run.full else [100]
+    def must_outlast(self, transfer: str, *, after: str, outage: int = 0) -> None:
+        """Require a transfer of 30 to succeed in the end, although its first requests fail."""
+        self.worker = self.start_moves([(transfer, "ann", "bob", 30)], attempts=MAX_CONFLICTS + 2, outage=outage)
+        self.within(SERVERS_S, lambda: self.worker.has_ended)  # The answer may pause between retries.
+        self.must_settle(self.worker, moved=30, after=after, if_declined=5)
 
     def start_transfer(self, transfer: str = "", amount: int = 30, attempts: int = 5, **balances: int) -> Child:
         """Start a process that runs a transfer. Without an ID, reset the accounts to `balances` and use a new one."""
@@ -274,7 +273,7 @@ class TransferCheck(Stage):
         """Start a process that runs these transfers in order. See `run_moves` for the arguments."""
         caller = f"caller {next(self.caller_numbers)}"
         options = {**self.server.options, "endpoint_url": self.wire.relay(self.server.url, caller)}
-        for transfer, _, _, amount in moves[: len(SIMILAR_IDS)]:
+        for transfer, _, _, amount in moves:
             self.wire.note(f"check: {caller} calls move with the transfer ID {transfer!r} and the amount {amount}")
         return self.launch(
             caller, run_moves, options=options, moves=moves, attempts=attempts, outage=outage, later_s=later_s

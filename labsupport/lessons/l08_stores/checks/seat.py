@@ -10,21 +10,19 @@ import dataclasses
 import functools
 import importlib
 import itertools
-import os
 import struct
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from labsupport.checks.child import Child, Tell
+from labsupport.checks.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.checks.child.peer import Peer
-from labsupport.checks.clock import Clock
 from labsupport.checks.rpc import obey
 from labsupport.checks.run import situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.checks.warm_servers import keep_schema
 from labsupport.checks.wiretap import WireEvent
-from labsupport.processes import platforms
 from labsupport.services.cassandra import WITHOUT_METADATA, Cassandra, connect
 
 RETRY_WAIT_S = 1.0  # After a timeout, the check waits this long for a retry before it breaks the connection.
@@ -33,8 +31,8 @@ RECONNECT_DELAY_S = 0.2  # The driver reconnects after this time, in which each 
 MAX_RECONNECT_ERRORS = 50
 ERRORS = ("OperationTimedOut", "ReadTimeout", "WriteTimeout", "NoHostAvailable")
 ERROR_DURATION_S = 10.0  # On the answer's clock, each error that the driver function raises has taken this long.
-MANY_ERRORS = 300  # This exceeds the usual limits on retries, but lets an answer retry by recursion.
-ERRORS_LIMIT_S = 5.0  # The errors end once the answer has paused for this long in a way that `Clock` cannot skip.
+MANY_ERRORS = 100  # The statement gives this number.
+ERRORS_LIMIT_S = 10.0  # The errors end once the answer's pauses that cannot be skipped add up to this time.
 # These names differ only in case or in a suffix, or they break a statement that is built by string formatting.
 PEOPLE = ("ann", "Ann", "anne", "o'neil")
 
@@ -88,7 +86,7 @@ def run_booking(given: Any, tell: Tell, check: Peer, url: str, seat: str, times:
     session.add_request_init_listener(requests.append)
     check.offer({"time_out": time_out})
     if skips_sleeps:
-        Clock(given.book)
+        CLOCK.skip_sleeps()
     tell("returned", ours=all([given.book(session, seat, "ann") for _ in range(times)]))
 
 
@@ -108,27 +106,20 @@ def take_bookings(given: Any, tell: Tell, check: Peer, url: str) -> None:
         "NoHostAvailable": functools.partial(NoHostAvailable, "injected by the check", {}),
     }
     session = open_theatre(url)
-    clock = Clock(given.book)
-    cpu_wait = platforms.CpuWait(os.getpid())
-    failed_at: float | None = None
-
-    def unstarved_s() -> float:
-        """Read a clock that stands still while the process is waiting for a CPU."""
-        return time.monotonic() - cpu_wait.read_s()
+    CLOCK.skip_sleeps()
+    initial_offset_s = 0.0
 
     def send(method: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
-        nonlocal failed_at
-        paused_s = 0.0 if failed_at is None else unstarved_s() - failed_at
-        failed_at = None
-        error, is_executed = check.function("next_statement")(paused_s)
+        error, is_executed = check.function("next_statement")(CLOCK.offset_s - initial_offset_s)
         result = method(*arguments, **options) if is_executed else None
         if error:
-            clock.advance(ERROR_DURATION_S)
-            failed_at = unstarved_s()
+            CLOCK.advance(ERROR_DURATION_S)
             raise errors[error]()
         return result
 
     def book(seat: str, person: str) -> bool:
+        nonlocal initial_offset_s
+        initial_offset_s = CLOCK.offset_s
         return bool(given.book(session, seat, person))
 
     session.execute = functools.partial(send, session.execute)
@@ -144,7 +135,7 @@ class Faults:
         errors: The errors of consecutive statements, starting with the statement number `position`.
         is_executed: Whether the server executes those statements before they fail.
         rival_after: If positive, a rival books the seat once this many statements from `position` on have been sent.
-        paused_s: The real time that the answer has spent between an error and its next statement.
+        last_sent_s: The process's `usable_s` at its latest statement.
     """
 
     errors: Sequence[str] = ()
@@ -153,7 +144,7 @@ class Faults:
     rival_after: int = 0
     statements: int = 0
     has_last_failed: bool = False
-    paused_s: float = 0.0
+    last_sent_s: float = 0.0
 
 
 def timeout_response(attempts: Iterator[int], request: WireEvent) -> bytes:
@@ -185,6 +176,7 @@ class BookingCheck(Stage):
 
     passed = "each seat had one owner and `book` reported it correctly, despite timeouts and concurrent bookings"
     faults: Faults
+    paused_s = 0.0  # The answer has spent this much real time between errors and their next statements.
 
     def begin(self) -> None:
         server = self._open.enter_context(self.run.lend(Cassandra))
@@ -247,9 +239,8 @@ class BookingCheck(Stage):
             self.must_have_one_owner(
                 ann, misconception=misconception, after="ann's first statements timed out", bob_booked=owner == "bob"
             )
-        if self.run.full:
-            self.wire.answers = lambda request: b""
-            self.generated_bookings()
+        self.wire.answers = lambda request: b""
+        self.generated_bookings()
 
     def generated_bookings(self) -> None:
         """In one process, book for several people and seats, and then fail each statement with each error."""
@@ -279,15 +270,22 @@ class BookingCheck(Stage):
         """Return whether ann has ended, or has sent more than this many statements."""
         return ann.has_ended or len(self.said(ann, "command")) > statements
 
-    def next_statement(self, paused_s: float) -> tuple[str, bool]:
-        """Return the error that the answer's next statement raises, or "", and whether the server executes it."""
+    def next_statement(self, skipped_s: float) -> tuple[str, bool]:
+        """Return the error that the answer's next statement raises, or "", and whether the server executes it.
+
+        `skipped_s` is the time that this booking has skipped. Its limit ends the errors of an unbounded backoff.
+        """
         faults = self.faults
         faults.statements += 1
-        faults.paused_s += paused_s if faults.statements > 1 else 0.0
+        now_s = self.worker.usable_s
+        if faults.has_last_failed:
+            self.paused_s += now_s - faults.last_sent_s
+        faults.last_sent_s = now_s
         index = faults.statements - faults.position
         if faults.rival_after and index == faults.rival_after and self.claim("bob"):
             self.earlier_owner = "bob"
-        faults.has_last_failed = 0 <= index < len(faults.errors) and faults.paused_s < ERRORS_LIMIT_S
+        has_time_left = self.paused_s < ERRORS_LIMIT_S and skipped_s < MUCH_LATER_S
+        faults.has_last_failed = 0 <= index < len(faults.errors) and has_time_left
         if not faults.has_last_failed:
             return "", True
         when = "after" if faults.is_executed else "before"

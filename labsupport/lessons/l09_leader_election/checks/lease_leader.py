@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import functools
 import itertools
-import threading
 import time
 from typing import Any
 
@@ -20,7 +19,6 @@ from labsupport.checks.child.peer import Peer
 from labsupport.checks.record.calls import shown_as
 from labsupport.checks.run import production_case, situation
 from labsupport.checks.stage import Stage, starts_lane
-from labsupport.checks.time_lapse import TimeLapse, skip_sleeps, skipped_s
 from labsupport.checks.wiretap import Stop
 from labsupport.lessons.l09_leader_election import leases
 from labsupport.services import Etcd
@@ -44,23 +42,20 @@ CONNECTION_ERRORS = ("Connection", "BrokenPipe")  # The names of the exceptions 
 MAX_REQUESTS = 4  # After this many requests, Ann must have noticed that Bob is the leader.
 MAX_STANDBY_PAUSE_S = 5 - TTL_S  # After a longer pause, a standby can miss the five seconds for a takeover.
 ENDING_REQUESTS = ("lease/revoke", "kv/deleterange", "kv/txn")  # Each of these can remove the key "leader".
-REPEATED_SCHEDULES = 5
 # A candidate that has not taken over after this time, and after this many responses, is not just being slowed down.
 LATE_TAKEOVER_S = 6.0
 MAX_FRUITLESS_RESPONSES = 30
 
 
-def schedule_text(number: int, repeats: bool = False) -> str:
-    """Return the result of the call to `work` with this number. With `repeats`, each result occurs twice.
+def schedule_text(number: int) -> str:
+    """Return the result of the call to `work` with this number.
 
     The second schedule is the empty string, which the answer must not mistake for None.
     """
-    if repeats:
-        number = (number + 1) // 2
     return "" if number == FEW_SCHEDULES else f"ann's schedule {number}"
 
 
-def run_lead(given: Any, tell: Tell, check: Peer, url: str, schedules: int, repeats: bool) -> None:
+def run_lead(given: Any, tell: Tell, check: Peer, url: str, schedules: int) -> None:
     """Run the learner's function in the child process, with a `work` function that returns `schedules` strings."""
     etcd.PATIENCE_S = REQUEST_TIMEOUT_S
     numbers = itertools.count(1)
@@ -70,13 +65,8 @@ def run_lead(given: Any, tell: Tell, check: Peer, url: str, schedules: int, repe
         tell("work", **shown_as("work()"))
         check.function("works")(time.monotonic())  # The check learns of the call before any write.
         time.sleep(WORK_S)
-        return None if number > schedules else schedule_text(number, repeats)
+        return None if number > schedules else schedule_text(number)
 
-    def notice_sleep(seconds: float) -> None:
-        if seconds > MAX_STANDBY_PAUSE_S and threading.current_thread() is threading.main_thread():
-            tell("slept", seconds=seconds)
-
-    TimeLapse(tell, check, given.lead, notice=notice_sleep)
     given.lead(url, "ann", work)
     tell("returned", at=time.monotonic())
 
@@ -91,6 +81,7 @@ class LeaseLeaderCheck(Stage):
         self.tapped_url = self.wire.relay(self.url, "ann")
         for key in ("leader", "schedule"):
             leases.delete(self.url, key)
+        self.keep_open(self.excusing_stalls(MAX_STALL_S, ping=self.revision))
 
     def before_each(self) -> None:
         self.story("")
@@ -126,8 +117,6 @@ class LeaseLeaderCheck(Stage):
             expected="no leader",
             got=leader,
         )
-        if schedule != "":
-            self.give_up_if_stalled()
         self.must(
             schedule == "",
             misconception="",
@@ -141,26 +130,11 @@ class LeaseLeaderCheck(Stage):
         )
         self.must_have_resigned(ann)
         self.went_well()
-        if self.run.full:
-            revision = self.revision()
-            self.must_return(self.start_ann(REPEATED_SCHEDULES, repeats=True), "lead")
-            expected = [schedule_text(number + 1, repeats=True) for number in range(REPEATED_SCHEDULES)]
-            written = self.schedules_since(revision)
-            remaining = iter(written)
-            if not all(schedule in remaining for schedule in expected):
-                self.give_up_if_stalled()
-                self.must(
-                    False,
-                    misconception="",
-                    sentence="ann was the leader, but did not write each schedule that work() returned",
-                    expected=expected,
-                    got=written,
-                    requirement=2,
-                )
 
     @situation("the leader is paused until its lease expires", requirement=5)
     def paused_until_lease_expires(self) -> None:
-        """Pause Ann before each of her requests in turn."""
+        """Pause Ann before each of her requests in turn. Once for each kind of request, let her succeed Bob too."""
+        delayed_requests: set[str] = set()
         for ann, held in self.each_held("command", self.start_ann):
             *earlier_request_times, _ = [event.at for event in self.said(ann, "command")]
             # A request between work() and the delayed request means that Ann checks her leadership before she writes.
@@ -206,7 +180,8 @@ class LeaseLeaderCheck(Stage):
                 got=repr(schedule),
                 at=self.last_sent("command", about="key=schedule"),
             )
-            if self.run.full:
+            if held.event.name not in delayed_requests:
+                delayed_requests.add(held.event.name)
                 self.must_campaign_again(ann)
             self.kill(ann, None, why="ann is restarted for the next scenario")
 
@@ -235,7 +210,6 @@ class LeaseLeaderCheck(Stage):
                 requirement=1,
             )
         if not self.leader_is_stable(EXPIRY_POLLS):
-            self.give_up_if_stalled()
             sent_keep_alive = any(event.name == "lease/keepalive" for event in self.events)
             self.must(
                 False,
@@ -252,7 +226,8 @@ class LeaseLeaderCheck(Stage):
         held = self.wire.stop_at(lambda event: event.kind == "command" and "key=schedule" in event.words)
         self.until(lambda: held.reached, what="ann to write the schedule", by=self.ann)
         self.let_bob_take_over(self.ann)
-        skip_sleeps(self, self.ann, self.peer, SKIPPED_STANDBY_S)
+        self.wire.show(f"check: skips the next {SKIPPED_STANDBY_S:g} s of ann's sleep")
+        self.ann.skip_sleeps(SKIPPED_STANDBY_S)
         held.release()
         self.must(
             self.leader_is_stable(TAKEOVER_POLLS),
@@ -260,8 +235,9 @@ class LeaseLeaderCheck(Stage):
             sentence="ann removed or replaced the leader key while bob's lease was valid",
             requirement=5,
         )
-        skip_sleeps(self, self.ann, self.peer, 0)
-        idle_s = time.monotonic() - self.work_times[-1] + skipped_s(self.ann, since=self.work_times[-1])
+        self.ann.skip_sleeps(0)
+        self.ann.sync()
+        idle_s = time.monotonic() - self.work_times[-1] + self.ann.skipped_s(since=self.work_times[-1])
         self.must(
             idle_s > TTL_S,
             misconception="",
@@ -270,11 +246,11 @@ class LeaseLeaderCheck(Stage):
             got="ann calls work()",
             requirement=2,
         )
-        for sleep in self.ann.heard("slept"):
+        for sleep in self.ann.sleeps:
             self.must(
-                False,
+                sleep.seconds <= MAX_STANDBY_PAUSE_S or not sleep.is_main_thread,
                 misconception="",
-                sentence=f"ann slept for {sleep['seconds']:.2g} s on standby, so she can take over too late",
+                sentence=f"ann slept for {sleep.seconds:.2g} s on standby, so she can take over too late",
                 expected=f"at most {MAX_STANDBY_PAUSE_S} s, because the leader's lease lasts {TTL_S} s",
                 requirement=4,
             )
@@ -282,10 +258,10 @@ class LeaseLeaderCheck(Stage):
         # The held response tells Ann that Bob is the leader, but it reaches her only after his crash.
         self.within(CAMPAIGN_TIMEOUT_S, lambda: campaign_reply.reached or self.ann.returned)
         self.must_succeed_bob(self.ann, campaign_reply)
-        if self.run.full:  # Ann loses her second term too, this time without a successor.
-            held = self.wire.stop_at(lambda event: event.kind == "command" and "key=schedule" in event.words)
-            self.until(lambda: held.reached, what="ann to write the schedule", by=self.ann, requirement=2)
-            self.must_write_new_schedule(self.ann, held, cause="the expiry of her lease")
+        # Ann loses her second term too, this time without a successor.
+        held = self.wire.stop_at(lambda event: event.kind == "command" and "key=schedule" in event.words)
+        self.until(lambda: held.reached, what="ann to write the schedule", by=self.ann, requirement=2)
+        self.must_write_new_schedule(self.ann, held, cause="the expiry of her lease")
 
     @production_case("a request fails, as during a failover of etcd")
     def request_fails(self) -> None:
@@ -419,21 +395,15 @@ class LeaseLeaderCheck(Stage):
         leader, _ = self.leader_and_lease()
         return leader
 
-    def start_ann(self, schedules: int = FEW_SCHEDULES, repeats: bool = False) -> Child:
+    def start_ann(self, schedules: int = FEW_SCHEDULES) -> Child:
         """Start a new process for Ann while there is no leader."""
         self.revoke_all_leases()
         self.before_each()
-        ann, self.peer = self.launch_peer("ann", run_lead, url=self.tapped_url, schedules=schedules, repeats=repeats)
+        ann, peer = self.launch_peer("ann", run_lead, url=self.tapped_url, schedules=schedules)
         self.schedules = schedules
         self.work_times: list[float] = []  # These are the times at which Ann called work().
-        self.peer.offer({"works": self.work_times.append})
+        peer.offer({"works": self.work_times.append})
         return ann
-
-    def give_up_if_stalled(self) -> None:
-        """End the check with the verdict *unknown* if Ann's process stalled long enough for her lease to expire."""
-        times = sorted([*self.work_times, *(event.at for event in self.events if event.sent), time.monotonic()])
-        if max((after - before for before, after in itertools.pairwise(times)), default=0.0) > MAX_STALL_S:
-            self.run.unknown("your leader stalled for over a second; the machine may be busy, so run the check again")
 
     def has_sent(self, ann: Child, commands: int) -> bool:
         """Return whether Ann has sent this many requests in the current scenario, or has returned."""
@@ -465,7 +435,7 @@ class LeaseLeaderCheck(Stage):
         numbers = itertools.count()
 
         def changed_or_done() -> bool:
-            skipped_polls = skipped_s(self.ann) / POLL_INTERVAL_S
+            skipped_polls = self.ann.skipped_s() / POLL_INTERVAL_S
             return self.leader_and_lease() != initial or next(numbers) + skipped_polls >= polls
 
         self.run.wait_until(

@@ -21,7 +21,6 @@ from labsupport.checks.child import Child, Tell
 from labsupport.checks.record.calls import call_in, shown_as
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage, starts_lane
-from labsupport.checks.stalls import excusing_stalls, is_heard_until, send_heartbeats
 from labsupport.checks.wiretap import WireEvent
 from labsupport.checks.wiretap.zookeeper import NO_NODE
 from labsupport.services import Proxy, ZooKeeper
@@ -45,7 +44,6 @@ def run_line(given: Any, tell: Tell, hosts: str, last_call: int = 0) -> None:
     terminated = threading.Event()
     returned_false = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: terminated.set())
-    send_heartbeats(tell, SESSION_TIMEOUT_S)
     client = KazooClient(hosts, timeout=SESSION_TIMEOUT_S)
     client.start(60)
 
@@ -79,7 +77,8 @@ class ElectionQueueCheck(Stage):
         self.admin.delete(QUEUE_PATH, recursive=True)
         self.admin.ensure_path(QUEUE_PATH)
         self.candidates: dict[str, Child] = {}
-        self.keep_open(excusing_stalls(self, SESSION_TIMEOUT_S, ping=lambda: self.admin.exists(QUEUE_PATH)))
+        # A client may have been idle for half of its session when a stall begins.
+        self.keep_open(self.excusing_stalls(SESSION_TIMEOUT_S / 2, ping=lambda: self.admin.exists(QUEUE_PATH)))
 
     def before_each(self) -> None:
         self.story(f"{QUEUE_PATH}/", "changed")
@@ -191,8 +190,10 @@ class ElectionQueueCheck(Stage):
         self.settles(lambda: znode not in self.znodes(), what="cid's session to expire")
         self.wire.show("check: cid's session has expired, and ZooKeeper has deleted his znode")
         self.until(lambda: self.work_calls("dot") > 1, what="dot to take over and call work()", by=dot, requirement=2)
+        cid.sync()
         before = self.work_calls("cid")
         self.until(lambda: self.work_calls("dot") > 10, what="dot to keep calling work()", by=dot, requirement=2)
+        cid.sync()
         late_calls = self.work_calls("cid") - before
         self.must(
             late_calls <= 2,
@@ -281,10 +282,9 @@ class ElectionQueueCheck(Stage):
                 "fay never took over: she kept waiting for gus's znode, which was deleted before she set her watch"
             ),
         )
-        if self.run.full:
-            self.empty_queue()
-            self.lose_each_message()
-            self.expire_waiting_session()
+        self.empty_queue()
+        self.lose_each_kind_of_read()
+        self.expire_waiting_session()
 
     # Hal joins after a znode of the check, takes over when the check deletes it, and resigns.
 
@@ -302,11 +302,13 @@ class ElectionQueueCheck(Stage):
         self.candidates = {}
         self.wire.stop_at(self.count_hal_znodes)
 
-    def lose_each_message(self) -> None:
-        """Break Hal's connection at each response, and at each request that changes the queue."""
+    def lose_each_kind_of_read(self) -> None:
+        """Break Hal's connection at the first response to each kind of read. Earlier cases cover the writes."""
 
         def is_fault_point(event: WireEvent) -> bool:
-            return event.who == "hal" and (event.kind == "reply" or event.name in ("create", "delete"))
+            if (event.who, event.kind) != ("hal", "reply") or event.name in ("create", "delete"):
+                return False
+            return sum((other.name, other.kind) == (event.name, "reply") for other in self.events) == 1
 
         start = functools.partial(self.start_hal, self.server.hosts)
         for hal, held in self.each_message(start, self.has_led_and_left, is_fault_point, what=HAL_FINISHES):
@@ -464,6 +466,10 @@ class ElectionQueueCheck(Stage):
         """Return how often a candidate has called `work` in the current scenario."""
         return len(self.candidates[candidate].heard("worked")) - self.earlier_calls.get(candidate, 0)
 
+    def sync_candidates(self) -> None:
+        for child in self.candidates.values():
+            child.sync()
+
     def has_reacted(self, candidate: str) -> bool:
         """Return whether a candidate has ended, is working, or is blocked without a request in flight."""
         child = self.candidates[candidate]
@@ -478,8 +484,9 @@ class ElectionQueueCheck(Stage):
         # On a busy machine, a candidate that is about to act wrongly may still be waiting for a CPU or for a response.
         others = [name for name in self.candidates if name != candidate]
         self.within(SESSION_TIMEOUT_S, lambda: all(map(self.has_reacted, others)))
+        self.sync_candidates()
         before = {name: self.work_calls(name) for name in self.candidates}
-        has_worked_by = time.monotonic() + 2 * WORK_S
+        has_worked_by = {child: child.usable_s + 2 * WORK_S for child in self.candidates.values() if child.running}
         target_calls = sum(before.values()) + OBSERVED_CALLS
         self.until(
             lambda: sum(map(self.work_calls, self.candidates)) >= target_calls,
@@ -487,8 +494,8 @@ class ElectionQueueCheck(Stage):
             requirement=2,
             by=self.candidates[candidate],
         )
-        children = self.candidates.values()
-        self.within(SESSION_TIMEOUT_S, lambda: all(is_heard_until(child, has_worked_by) for child in children))
+        self.within(SESSION_TIMEOUT_S, lambda: all(child.usable_s > end_s for child, end_s in has_worked_by.items()))
+        self.sync_candidates()
         working = [name for name, child in self.candidates.items() if self.work_calls(name) and not child.returned]
         alphabetically_first = min(self.znodes(), default="?")
         owners = {
