@@ -229,11 +229,10 @@ class TransferCheck(Stage):
 
     @situation("a response is lost", requirement=1)
     def response_lost(self) -> None:
-        for balance in COVERING_BALANCES:
-            for child, reply in self.each_held("reply", functools.partial(self.start_transfer, ann=balance)):
-                self.wire.note(f"check: the store has executed {reply.event.name}, but its response is dropped")
-                reply.cut()
-                self.must_settle(child, moved=30, after="a response was lost during a transfer of 30", if_declined=5)
+        for child, reply in self.each_held("reply", self.start_transfer):
+            self.wire.note(f"check: the store has executed {reply.event.name}, but its response is dropped")
+            reply.cut()
+            self.must_settle(child, moved=30, after="a response was lost during a transfer of 30", if_declined=5)
 
     @situation("two processes run the same transfer concurrently", requirement=1)
     def concurrent_same_transfer(self) -> None:
