@@ -429,14 +429,16 @@ class LeaseLeaderCheck(Stage):
     def leader_is_stable(self, polls: int) -> bool:
         """Return whether the leader stays the same for this many polls, which take longer on a busy machine.
 
-        The sleeps that Ann has skipped count as the polls that would have fitted into them.
+        The sleeps that Ann has skipped count as the polls that would have fitted into them. They replace the polls
+        that were made meanwhile, because a busy machine would otherwise leave her fewer attempts.
         """
         initial = self.leader_and_lease()
-        numbers = itertools.count()
+        skipped_s: list[float] = []  # This has Ann's total at each poll.
 
         def changed_or_done() -> bool:
-            skipped_polls = self.ann.skipped_s() / POLL_INTERVAL_S
-            return self.leader_and_lease() != initial or next(numbers) + skipped_polls >= polls
+            skipped_s.append(self.ann.skipped_s())
+            credited_polls = skipped_s[-1] / POLL_INTERVAL_S + skipped_s.count(skipped_s[-1])
+            return self.leader_and_lease() != initial or max(len(skipped_s), credited_polls) > polls
 
         self.run.wait_until(
             changed_or_done, what="etcd's replies", timeout_s=REQUEST_TIMEOUT_S, every_s=POLL_INTERVAL_S
