@@ -97,6 +97,7 @@ from labsupport.checks.inputs import Inputs
 from labsupport.checks.lanes import play_lanes
 from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, proved
 from labsupport.checks.wiretap import Kind, Stop, WireEvent, Wiretap
+from labsupport.processes.stalls import MAX_UPDATE_GAP_S
 
 T = TypeVar("T")
 Self = TypeVar("Self", bound="Stage")
@@ -215,6 +216,7 @@ class Stage:
                 stage.before_each()
                 stage._goals.clear()
                 getattr(stage, name)()
+                stage._end_if_undecoded()
                 run.record_goals(title, all(stage._goals.values()))
 
     def __enter__(self: Self) -> Self:
@@ -225,6 +227,13 @@ class Stage:
     def __exit__(self, *error: Any) -> None:
         # Pass the exception to the servers' context managers, so that a server that may be broken is not reused.
         self._open.__exit__(*error)
+        if isinstance(error[1], Exception):
+            self._end_if_undecoded()
+
+    def _end_if_undecoded(self) -> None:
+        """End the check as *unknown* if the wiretap has missed a message, which could decide the verdict either way."""
+        if self.needs_servers and self.wire._undecoded:
+            self.run.unknown(f"{self.wire._undecoded}; your code was not judged, so try the client's default settings")
 
     def begin(self) -> None:
         """Start servers and prepare state before the first test case. The default does nothing."""
@@ -264,7 +273,7 @@ class Stage:
             fd = theirs.fileno()
             child = self.launch(who, run_with_peer, path=path, fds=[fd], target=target, fd=fd, args=args)
         peer = Peer(ours)
-        child._sources.append(peer.inflow.mark)
+        child._sources.append(peer.mark)
         self._open.callback(peer.close)
         return child, peer
 
@@ -413,6 +422,7 @@ class Stage:
                 return result
             if exited or failed:
                 self._raise_child_ended(actor, timer)
+            self._end_if_undecoded()
             self._reject_if_flooding()
 
             if (done_now := progress()) != done:
@@ -538,7 +548,7 @@ class Stage:
             raise
         finally:
             is_over.set()
-            watcher.join()
+            watcher.join(DRAIN_TIMEOUT_S)  # A client that is reconnecting can block in `ping`.
 
     def round_trip(self) -> None:
         """Send a request to the servers and wait for the response, so that `happens` can detect slow servers.
@@ -742,8 +752,9 @@ class _ProgressTimer:
 
     def update(self) -> None:
         """Advance the timer by the time since the last call. Reset the idle time if there was new network traffic."""
-        usable_s = self._actor.usable_s - self._usable_s
-        self._usable_s += usable_s
+        before_s = self._usable_s
+        self._usable_s = self._actor.usable_s
+        usable_s = min(self._usable_s - before_s, MAX_UPDATE_GAP_S)  # A longer poll has waited for a slow server.
         self.starved_s = self._actor._stalls.starved_s - self._starved_before_s
         self.elapsed_s += usable_s
 

@@ -11,6 +11,7 @@ from typing import Protocol, TypeVar
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import Child, ChildEnded
+from labsupport.checks.child.clock import MUCH_LATER_S
 from labsupport.checks.run import Cited, Misconception, Run
 from labsupport.checks.stage import LOOK_S, Stage
 from labsupport.checks.wiretap import Kind, Stop, WireEvent
@@ -24,6 +25,9 @@ ACKNOWLEDGED = "each job is applied and then acknowledged"
 KEPT_IN_OUTAGE = "no job is dropped while a server fails"
 PREFETCH_LIMITED = "the prefetch is limited"
 
+# A consumer that remembers an ID for exactly one hour is right, so the simulated delay leaves room for the real time.
+MAX_CHECK_S = 300
+ALMOST_AN_HOUR_S = MUCH_LATER_S - MAX_CHECK_S
 MAX_UNACKED = 10  # The exercises allow a worker to hold at most this many unacknowledged jobs.
 # A worker fails if it requeues one job more often than this. The limit is generous, because some workers requeue a job
 # repeatedly while they wait for the database.
@@ -99,8 +103,8 @@ class Store:
         """Return False for a message at which a fault has the same effect as at one of its neighbors."""
         return True
 
-    def expire_keys(self) -> bool:
-        """Delete the entries that have a time to live, such as locks. Return whether there were any."""
+    def expire_keys(self, events: Sequence[WireEvent]) -> bool:
+        """Expire the locks taken in `events` and the entries that live for under an hour. Return whether any did."""
         return False
 
     def facts(self, job_name: str) -> list[str]:
@@ -158,10 +162,10 @@ class ConsumerStage(Stage):
 
     def time_passes(self) -> bool:
         """Simulate a long delay by deleting the database entries that would expire. Return whether there were any."""
-        has_expired = self.store.expire_keys()
+        has_expired = self.store.expire_keys(self.wire.events)
         if has_expired:
             self.has_expired_keys = True
-            self.wire.show("check: lets time pass, so that every key with a time to live expires")
+            self.wire.show("check: lets time pass, so that locks and keys that live for less than an hour expire")
         return has_expired
 
     def facts(self) -> list[str]:
@@ -213,10 +217,9 @@ class ConsumerStage(Stage):
 
     def while_running(self, worker: Child, at_most_s: float, condition: Callable[[], object]) -> bool:
         """Wait as `within` does, but do not count the time in which `worker` waits for a CPU."""
-        timer = self._progress_timer(worker, at_most_s)
+        deadline_s = worker.usable_s + at_most_s
         for _ in self.run.polls(LOOK_S):
-            timer.update()
-            if condition() or timer.elapsed_s > at_most_s:
+            if condition() or worker.usable_s > deadline_s:
                 break
         return bool(condition())
 
@@ -245,7 +248,7 @@ class ConsumerStage(Stage):
         for _ in range(count):
             # Append each job before generating the next, because `draw` may inspect `self.jobs`.
             self.jobs.append(self.draw())
-        return self.jobs[-count:]
+        return self.jobs[len(self.jobs) - count :]
 
     def next_job(self) -> Job:
         """Generate and return one job. From now on, a failing verdict shows only the messages about this job."""
