@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from labsupport.lessons import catalogue
 from tests.releases.stored import FOLDER, files_of
 
-NEWEST_FIRST = ("308d9e2d", "090d672", "aa70063", "998f4f2")  # test_6e69fdb.py grades the first release whole.
+# test_6e69fdb.py grades the first release whole.
+NEWEST_FIRST = ("57ba8c3f", "308d9e2d", "090d672", "aa70063", "998f4f2")
 
 
 def distinct_answers() -> Iterator[tuple[str, str]]:

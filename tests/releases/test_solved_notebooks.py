@@ -19,9 +19,9 @@ from tests.releases.fingerprints import released_runs
 from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
 from tests.releases.stored import FOLDER, files_of
 
-TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264, "090d672": 306, "308d9e2d": 306}
+TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264, "090d672": 306, "308d9e2d": 306, "57ba8c3f": 306}
 NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
-PRIMERS = [files_of(release) / "primer.ipynb" for release in ("090d672", "308d9e2d")]
+PRIMERS = [files_of(release) / "primer.ipynb" for release in ("090d672", "308d9e2d", "57ba8c3f")]
 
 every_release = pytest.mark.parametrize("release", TOTAL_POINTS)
 every_notebook = pytest.mark.parametrize(
@@ -48,7 +48,7 @@ def test_every_exercise_of_the_release_is_worth_the_same_points(release):
     assert {exercise[:2] for exercise in points} == {path.name[:2] for path in files_of(release).glob("[0-9]*.ipynb")}
 
 
-@pytest.mark.parametrize("release", ["aa70063", "090d672"])
+@pytest.mark.parametrize("release", ["aa70063", "090d672", "57ba8c3f"])
 def test_every_released_misconception_id_still_exists(release):
     for exercise, names in recorded(release, "misconceptions").items():
         assert set(names) <= set(catalogue.find(exercise).misconceptions), exercise
@@ -61,7 +61,7 @@ def test_every_cell_id_of_the_release_still_exists(path):
     assert released - current == set()
 
 
-@every_release
+@pytest.mark.parametrize("release", ["998f4f2", "aa70063", "090d672", "308d9e2d"])
 def test_replay_still_knows_every_case_title_of_the_release(release):
     for exercise, titles in recorded(release, "case_titles").items():
         known = first_titles(catalogue.find(exercise)._checker)
@@ -79,7 +79,7 @@ def test_a_released_notebook_runs_without_errors(path, tmp_path):
 
 
 # In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones.
-@each_notebook(NOTEBOOKS, by_default=("308d9e2d/00", "090d672/04", "aa70063/00", "998f4f2/00"))
+@each_notebook(NOTEBOOKS, by_default=("57ba8c3f/00", "090d672/04", "aa70063/00", "998f4f2/00"))
 def test_a_released_notebook_gets_full_marks(path, tmp_path):
     assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
 

@@ -16,7 +16,8 @@ from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, verdicts
 from tests.releases.stored import files_of
 
-SOLVED = [path for release in ("090d672", "308d9e2d") for path in sorted(files_of(release).glob("*.ipynb"))]
+RELEASES = ("090d672", "308d9e2d", "57ba8c3f")
+SOLVED = [path for release in RELEASES for path in sorted(files_of(release).glob("*.ipynb"))]
 every_notebook = pytest.mark.parametrize("solved", SOLVED, ids=lambda path: f"{path.parent.name}/{path.stem}")
 
 
