@@ -114,13 +114,15 @@ class Judge:
     def verdict(
         self, exercise: Exercise, answer: Answer, seed: int, full: bool = False, only=None, once: bool = False
     ) -> Verdict:
-        """Return the verdict on an answer. The check runs as in grading with `full`, else as in a notebook."""
+        """Return the verdict on an answer.
+
+        The test is the same either way. With `full`, it runs as the grader runs it: without screening, concurrent
+        lanes or recorded lines.
+        """
         with Sandbox(self._zygote) as sandbox:
             answer.launch = sandbox.launch
             if full:
-                return run_check(
-                    exercise, answer, seed=seed, full=True, lend=self._servers.lend, only=only, has_lines=False
-                )
+                return run_check(exercise, answer, seed=seed, lend=self._servers.lend, only=only, has_lines=False)
             with self.warm_servers.for_check() as lend:
                 verdict = run_check(exercise, answer, seed=seed, lend=lend, interactive=True, only=only, once=once)
             return slips.explain(exercise, verdict, answer)

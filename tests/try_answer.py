@@ -20,7 +20,7 @@ def main() -> int:
     parser.add_argument("file")
     parser.add_argument("--seed", type=int, default=1, help="of the first run; each further one takes the next")
     parser.add_argument("--repeat", type=int, default=1)
-    parser.add_argument("--full", action="store_true", help="as in grading")
+    parser.add_argument("--full", action="store_true", help="as the grader runs it: no screening, one lane at a time")
     parser.add_argument("--production", action="store_true", help="run the production cases instead")
     args = parser.parse_args()
     exercise = catalogue.find(args.exercise)
@@ -33,7 +33,6 @@ def main() -> int:
             exercise,
             answer,
             seed=seed,
-            full=args.full,
             interactive=not args.full,
             only=only,
         )

@@ -143,13 +143,13 @@ class Run:
     Args:
         exercise: The exercise that is being checked.
         seed: The seed of `random`, from which the check generates its inputs.
-        full: Whether to run the more numerous and longer test cases that grading uses, instead of those for a notebook.
+        full: Has no effect. The attribute is always True, for checks that were written for an earlier release.
         interrupted: An event that is set when the learner interrupts the check.
         lend: Takes a service class such as `RabbitMQ`, and returns a context manager for a running server. The server
             may be reused for later checks, so each check should work in a namespace of its own.
         interactive: Whether a learner is waiting for the check of their own code. The check then saves time: it runs
             test cases concurrently (see the `lanes` module), and trusts the child process's reports (see the
-            `screening` module). A grader must not set it.
+            `screening` module). It runs the same test. A grader must not set it.
         only: The titles of the test cases to run. By default, these are all graded cases.
         once: Whether each simulated case runs exactly once, with `seed` as the seed of that run. On real servers, the
             last case is then recorded even if it passes.

@@ -13,13 +13,14 @@ from __future__ import annotations
 import contextlib
 import pkgutil
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.child import ChildEnded, Tell
 from labsupport.checks.child.nodes import side_effects_forbidden
 from labsupport.checks.child.process import MAX_REPORT_BYTES
 from labsupport.sim import watchdog
+from labsupport.sim.evidence import fingerprint
 from labsupport.sim.world import World
 
 # This is the timeout for one simulation in the child process. After a timeout, the check repeats the simulation in its
@@ -28,6 +29,14 @@ RUN_TIMEOUT_S = 5.0
 # This is the largest trace that a simulation in the child process may produce. The check repeats a larger simulation in
 # its own process, to find out whether it exceeds `MAX_REPORT_BYTES`.
 MAX_TRACE_BYTES = MAX_REPORT_BYTES // 4
+
+
+class Sample(NamedTuple):
+    """The run that `Trial.sample` chose in the child process, and the fingerprint of its trace there."""
+
+    title: str
+    seed: int
+    fingerprint: str
 
 
 class Screening(contextlib.AbstractContextManager["Screening"]):
@@ -53,13 +62,14 @@ class Screening(contextlib.AbstractContextManager["Screening"]):
         self.has_reached_goals = bool(report.get("has_reached_goals"))
         return bool(report)
 
-    def is_reproducible(self) -> bool:
-        """Return whether the child process got an identical trace when it repeated one of its simulations.
+    def reproduced_sample(self) -> Sample | None:
+        """Return the run that the child process has repeated, or None unless it got an identical trace.
 
         Call this after the last simulation.
         """
-        self._is_complete = bool(self._report("reproduced"))
-        return self._is_complete
+        report = self._report("reproduced")
+        self._is_complete = bool(report)
+        return Sample(*report["sample"]) if report else None
 
     def __exit__(self, *_: object) -> None:
         self._child.close()
@@ -105,5 +115,6 @@ def screen(given: Any, tell: Tell, trial: str, names: list[str], runs: list[tupl
             yield one
 
     with side_effects_forbidden(), watchdog.watching(kinds.values()):
-        if base.sample(passed_trials(), seed).is_reproduced_by(kinds):
-            tell("reproduced")
+        sample = base.sample(passed_trials(), seed)
+        if sample.is_reproduced_by(kinds):
+            tell("reproduced", sample=[sample.title, sample.seed, fingerprint(sample.world.trace)])

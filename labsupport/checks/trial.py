@@ -22,16 +22,18 @@ by the messages and saves in the trace. A note is only a node's own claim.
 
 The first failing case decides the verdict and names the misconception. Put the cases first that the fewest kinds of
 mistake can fail. If more than one mistake could explain a failure, pass "" as the misconception.
+
+A check has two *rounds*: a few runs of every case, which find most mistakes early, and then the remaining runs. Last,
+it repeats one run with a process for each node. A learner and a grader make the same runs in the same order.
 """
 
 from __future__ import annotations
 
 import contextlib
-import copy
 import functools
 import itertools
 import random
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, NoReturn
 
@@ -39,7 +41,18 @@ from labsupport.checkers.finding import Finding
 from labsupport.checks.answer import Answer
 from labsupport.checks.in_process import InProcessSession
 from labsupport.checks.node_judge import Apart, BaseSession, Raised, RemoteNode, Session
-from labsupport.checks.run import PLAYING, Cited, Decided, Misconception, Named, Run, all_cases, first_titles, proved
+from labsupport.checks.run import (
+    PASSED,
+    PLAYING,
+    Cited,
+    Decided,
+    Misconception,
+    Named,
+    Run,
+    all_cases,
+    first_titles,
+    proved,
+)
 from labsupport.checks.screening import Screening
 from labsupport.checks.search import Runs, Search
 from labsupport.errors import LabError, LearnerError
@@ -61,8 +74,7 @@ from labsupport.workloads import Setting, Step
 from labsupport.workloads.clients import AllClients
 from labsupport.workloads.workload import MALFORMED
 
-# Grading multiplies the number of simulations per test case by this factor, compared with a check in a notebook.
-GRADING_RUNS_FACTOR = 3
+RUNS_FACTOR = 3  # The two rounds of a check together have this multiple of the runs of its first round.
 SEEDS = 10**6  # The seed of each simulation is chosen at random below this number.
 # If a simulation produces this many events in one simulated second, the check assumes an endless flood of messages.
 # Correct answers stay below a third of this limit.
@@ -87,7 +99,7 @@ class Trial:
 
     Attributes:
         passed: The summary of a passing verdict.
-        runs: How often each case runs, each time with a different seed.
+        runs: How often each case runs in the first round, with different seeds. The second round has twice as many.
         link: The network's behavior, unless a case overrides it.
         storm: The misconception to report if the nodes send messages without end.
         reply_requirement, storm_requirement: What a missing or malformed reply in `ask` breaks, and what endless
@@ -137,17 +149,16 @@ class Trial:
             for title in run.each(run.cases(cls)):
                 cls._judge_run(answer, run, title, run.seed)
             return "this run passes. Now run the whole check, which tries other runs too"
-        if run.interactive and not run.full and cls._passes_screening(answer, run):
-            return cls.passed
+        runs = cls._plan(run)
         with open_session(answer) as nodes, Apart(answer, nodes.kinds) as apart:
-            times = cls.runs * (GRADING_RUNS_FACTOR if run.full else 1)
-            sample = cls._play_all(nodes.kinds, run, times, answer if run.full and not answer.in_process else None)
+            sample = cls._screen(answer, nodes.kinds, run, runs) if run.interactive else None
+            sample = sample or cls._play_all(nodes.kinds, run, runs, None if answer.in_process else answer)
             # If the same seed gives a different trace, the nodes may share hidden state. In that case, test them again
             # with each node in its own process.
-            if not sample.is_reproduced_by(apart.kinds if run.full and not answer.in_process else nodes.kinds):
+            if not sample.is_reproduced_by(nodes.kinds if answer.in_process else apart.kinds):
                 apart.keeps_processes = False
                 try:
-                    cls._play_all(apart.kinds, run, 1)
+                    cls._play_all(apart.kinds, run, _flattened(cls._seeds(run, 1, run.random)))
                 except Decided as found:
                     found.summary = f"when each node runs in a separate process, {found.summary}"
                     found.fields["again"] = ""  # `replay` uses a single process, so it cannot reproduce this failure.
@@ -165,8 +176,7 @@ class Trial:
         generator = random.Random(f"search/{run.seed}")
 
         def next_round() -> Runs:
-            seeds = cls._seeds(run, cls.runs * GRADING_RUNS_FACTOR, generator)
-            runs = [(title, seed) for title in seeds for seed in seeds[title]]
+            runs = _flattened(cls._seeds(run, cls.runs * RUNS_FACTOR, generator))
             generator.shuffle(runs)  # A short search then reaches the last cases too.
             return runs
 
@@ -179,34 +189,40 @@ class Trial:
         return search.summary
 
     @classmethod
-    def _passes_screening(cls, answer: Answer, run: Run) -> bool:
-        """Try a fast path: simulate all test cases inside a child process, which reports only whether each passed.
+    def _screen(cls, answer: Answer, kinds: Mapping[str, type[Node]], run: Run, runs: Runs) -> Trial | None:
+        """Try a fast path: simulate all runs inside a child process, which reports only whether each passed.
 
         The first run that does not pass there is repeated (*judged*) in this process's simulator, to get a verdict.
 
         Returns:
-            True if the answer has passed. False if the screening was inconclusive, so that all runs must be judged.
+            The same trial as `_play_all`, or None if the screening was inconclusive, so that all runs must be judged.
 
         Raises:
-            Decided: The judged run failed as well.
+            Decided: A judged run failed.
         """
-        # Copy the random number generator, so that the same seeds are generated again if the simulations must be
-        # repeated in this process.
-        seeds = cls._seeds(run, cls.runs, copy.copy(run.random))
-        runs = [(title, seed) for title in seeds for seed in seeds[title]]
-        with Screening(answer, cls, runs, run.seed) as screening, open_session(answer) as nodes:
-            for title in run.each(seeds):
-                for seed in seeds[title]:
-                    passed = screening.next_run_passed()
-                    # If a simulation failed in the child process, repeat it in this process to get a verdict. Always
-                    # repeat the first simulation too, to confirm that the learner's class also works through a
-                    # `RemoteNode` proxy.
-                    if not passed or (title, seed) == runs[0]:
-                        cls(nodes.kinds, title, seed, run).play_case()
-                    if not passed:
-                        return False
-                    run.record_goals(title, screening.has_reached_goals)
-            return screening.is_reproducible()
+
+        @functools.cache
+        def judge(title: str, seed: int) -> Trial:
+            trial = cls(kinds, title, seed, run)
+            trial.play_case()
+            return trial
+
+        with Screening(answer, cls, runs, run.seed) as screening:
+            for title, seed in _with_progress(run, runs):
+                # The first run confirms that the learner's class also works through a `RemoteNode` proxy.
+                if (title, seed) == runs[0]:
+                    judge(title, seed)
+                if not screening.next_run_passed():
+                    judge(title, seed)
+                    return None
+                run.record_goals(title, screening.has_reached_goals)
+            chosen = screening.reproduced_sample()
+        if chosen is None:
+            return None
+        run.situations[chosen.title] = PLAYING
+        sample = judge(chosen.title, chosen.seed)
+        run.situations[chosen.title] = PASSED
+        return sample if fingerprint(sample.world.trace) == chosen.fingerprint else None
 
     @classmethod
     def runs_of(cls, title: str, times: int) -> int:
@@ -220,29 +236,34 @@ class Trial:
         return {title: [generator.randrange(SEEDS) for _ in range(count)] for title, count in counts.items()}
 
     @classmethod
-    def _play_all(cls, kinds: Mapping[str, type[Node]], run: Run, times: int, batched: Answer | None = None) -> Trial:
-        """Simulate each test case `times` times. Return one of the finished `Trial` objects, chosen by `sample`.
+    def _plan(cls, run: Run) -> Runs:
+        """Return the runs of both rounds, in order."""
+        seeds = cls._seeds(run, cls.runs * RUNS_FACTOR, run.random)
+        counts = {title: max(cls.runs_of(title, cls.runs), 1) for title in seeds}
+        first_round = {title: seeds[title][:count] for title, count in counts.items()}
+        second_round = {title: seeds[title][count:] for title, count in counts.items()}
+        return _flattened(first_round) + _flattened(second_round)
+
+    @classmethod
+    def _play_all(cls, kinds: Mapping[str, type[Node]], run: Run, runs: Runs, batched: Answer | None = None) -> Trial:
+        """Judge all `runs`. Return one of the finished `Trial` objects, chosen by `sample`.
 
         With the answer `batched`, the runs are judged in a `Batch` for as long as they pass.
         """
-        seeds = cls._seeds(run, times, run.random)
 
         def passed_trials(already: Iterator[Trial]) -> Iterator[Trial]:
-            for title in run.each(seeds):
-                for seed in seeds[title]:
-                    if (trial := next(already, None)) is None:
-                        trial = cls(kinds, title, seed, run)
-                        trial.play_case()
-                    run.record_goals(title, trial.has_reached_goals)
-                    yield trial
+            for title, seed in _with_progress(run, runs):
+                if (trial := next(already, None)) is None:
+                    trial = cls(kinds, title, seed, run)
+                    trial.play_case()
+                run.record_goals(title, trial.has_reached_goals)
+                yield trial
 
-        with contextlib.closing(cls._play_batch(batched, run, seeds)) as already:
+        with contextlib.closing(cls._play_batch(batched, run, runs)) as already:
             return cls.sample(passed_trials(already), run.seed)
 
     @classmethod
-    def _play_batch(
-        cls, answer: Answer | None, run: Run, seeds: Mapping[str, Sequence[int]]
-    ) -> Generator[Trial, None, None]:
+    def _play_batch(cls, answer: Answer | None, run: Run, runs: Runs) -> Generator[Trial, None, None]:
         """Yield the finished trials in order, up to the first that does not pass."""
         if answer is None:
             return
@@ -256,14 +277,14 @@ class Trial:
 
         batch = Batch(answer)
         with batch:
-            yield from batch.results(functools.partial(play, title, seed) for title in seeds for seed in seeds[title])
+            yield from batch.results(functools.partial(play, title, seed) for title, seed in runs)
 
     @staticmethod
     def sample(trials: Iterable[Trial], seed: int) -> Trial:
         """Choose one of the finished `trials` to repeat, as a test that the learner's nodes are deterministic.
 
         The choice is a random trial in which no node restarted, or the first trial if there is none. That excludes a
-        trial that tried every crash point, although its last simulation has no crash: grading would repeat all its
+        trial that tried every crash point, although its last simulation has no crash: the check would repeat all its
         simulations with a new process for every node.
         """
         chosen: Trial | None = None
@@ -712,6 +733,26 @@ class Trial:
 
 class ReplayEnded(Exception):
     """An exception that stops `Trial.replay` at the point where a real check would fail the learner's answer."""
+
+
+def _flattened(seeds: Mapping[str, Sequence[int]]) -> Runs:
+    return [(title, seed) for title in seeds for seed in seeds[title]]
+
+
+def _with_progress(run: Run, runs: Runs) -> Iterator[tuple[str, int]]:
+    """Yield each run while its test case is shown as running.
+
+    A case counts as passed from its first round until one of its runs fails. An answer with a rare bug therefore
+    never earns less partial credit than the same answer with a further bug, which the first round finds.
+    """
+    remaining = deque(runs)
+    for title in run.each(title for title, _ in runs):
+        while remaining and remaining[0][0] == title:
+            yield remaining.popleft()
+    for title, seed in remaining:
+        run.situations[title] = PLAYING
+        yield title, seed
+        run.situations[title] = PASSED
 
 
 def open_session(answer: Answer) -> BaseSession:

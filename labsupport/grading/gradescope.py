@@ -100,6 +100,8 @@ def graded(place: Path, lesson: Lesson, seed: int | None = None) -> dict[str, An
     wanted = " or ".join(filter(None, [f"{lesson.notebook}.ipynb", lesson.project_file]))
     options = grade.Options(jobs=1, seed=seed, modules=(module,), submitter="submission")
     with tempfile.TemporaryDirectory() as out:
+        # Gradescope records a score at once, so a failure that depends on the seed cannot wait for a review.
+        Path(out, "term.toml").write_text('seed_failures = "pass"\n', "utf-8")
         try:
             found = grade.grade([str(place)], Path(out), options, lambda done, of: print(f"{done} of {of} exercises"))
         except LearnerError as error:

@@ -64,7 +64,7 @@ PHRASES = {
     "with_remove": Phrase(" with --remove", ""),
     "settle_seeds": Phrase(
         'to decide all such marks, set seed_failures = "pass" or "fail" in term.toml',
-        learner="to find the bug, check with full=True and other seeds, such as seed=2, and then submit again",
+        learner="to find the bug, check with other seeds, such as seed=2, and then submit again",
     ),
 }
 
@@ -110,8 +110,7 @@ class Kind(enum.Enum):
     )
     # This text omits the seed, because Gradescope shows it to learners who can still resubmit.
     SEED_FAILURE = (
-        "{exercise} passes the full check with the default seed, but fails with the class's seed ({summary}); "
-        "{settle_seeds}"
+        "{exercise} passes the check with the default seed, but fails with the class's seed ({summary}); {settle_seeds}"
     )
 
     # The late penalty is not known.

@@ -27,7 +27,7 @@ SUSPECT_FAILURE = (
 )
 SAVED_PASS = "the saved notebook shows PASS for {exercise}, but the grader's verdict is {outcome}: {summary}"
 # This text omits the seed, because Gradescope shows it to learners who can still resubmit.
-SEED_FAILURE = "passes the full check with the default seed, but fails with the class's seed"
+SEED_FAILURE = "passes the check with the default seed, but fails with the class's seed"
 SECRET_SEEDS = 2**52  # A seed from this number on is too large to guess, and JavaScript still reads it exactly.
 
 
@@ -87,9 +87,9 @@ class Verdicts:
         verdict = apply_exemption(judgment.verdict, answer)
         if verdict.outcome is Outcome.FAIL and judgment.is_suspect:
             verdict = Verdict(exercise, Outcome.UNKNOWN, self._why_suspect(judgment, seed), seed=seed)
-        is_seed_failure = verdict.outcome is Outcome.FAIL and judgment.passes_default_seed
+        is_seed_failure = verdict.outcome in (Outcome.FAIL, Outcome.NOT_STARTED) and judgment.passes_default_seed
         if is_seed_failure and seed_failures == "pass":
-            summary = f"your answer earns its points: it {SEED_FAILURE}, {seed} ({verdict.summary})"
+            summary = f"your answer earns its points: it {SEED_FAILURE} ({verdict.summary})"
             verdict = Verdict(exercise, Outcome.PASS, summary, seed=seed)
         if verdict and (how := borrowed(answer)):
             return Judged(verdict, f"{exercise}: {how}")

@@ -24,7 +24,7 @@ class Attempt:
 
     Attributes:
         path: The file that contains the answer, or None if the learner has passed objects.
-        seed, full, stage: See `check`.
+        seed, stage: See `check`.
         case: The title of one test case to run once. In the simulator, `seed` is then the seed of that run.
         search: The search that follows a pass.
     """
@@ -32,7 +32,6 @@ class Attempt:
     exercise: Exercise
     path: str | None = None
     seed: int = SEED
-    full: bool = False
     stage: int | None = None
     case: str | None = None
     search: Search | None = None
@@ -58,7 +57,7 @@ class Attempt:
     @property
     def call(self) -> str:
         """The Python call that repeats the check."""
-        options = ", full=True" * self.full + (f", stage={self.stage}" if self.stage else "")
+        options = f", stage={self.stage}" if self.stage else ""
         if self.case is not None and self.exercise._is_recorded:
             return f"replay({self.arguments}, case={self.case!r}, seed={self.seed})"
         return self._call(f"seed={self.seed}{options}")
@@ -70,7 +69,7 @@ class Attempt:
         case, seed = failing_run(verdict) or (self.case, self.seed)
         if case is not None:
             return self._command("--case", case, "--seed", str(seed))
-        options = ["--full"] * self.full + (["--stage", str(self.stage)] if self.stage else [])
+        options = ["--stage", str(self.stage)] if self.stage else []
         return self._command("--seed", str(seed), *options)
 
     def remarks(self, verdict: Verdict) -> list[tuple[str, str]]:
@@ -84,18 +83,11 @@ class Attempt:
         if verdict.outcome is Outcome.FAIL and ipython_shell():
             apply = "run its cell" if self.path is None else "save the file"
             return [("next", f"Edit your code, {apply}, and run this check again.")]
-        if not verdict or self.scope:
+        if not verdict or self.scope or not is_milestone(self.exercise) or not self.exercise.replay:
             return []
-        if not self.full:
-            full = self._command("--full") if self.in_terminal else self._call("full=True")
-            return [("quick check", f"For the full check that grading uses, run `{full}`.")]
-        if not is_milestone(self.exercise):
-            return []
-        text = "This check ran at grading strength. The grader uses another seed."
-        if self.exercise.replay:
-            call = f"from labsupport import search_seeds; search_seeds({self.arguments}, minutes=5)"
-            text += f" To try more runs, use `{self._command('--search', '5') if self.in_terminal else call}`."
-        return [("strength", text)]
+        call = f"from labsupport import search_seeds; search_seeds({self.arguments}, minutes=5)"
+        search = self._command("--search", "5") if self.in_terminal else call
+        return [("more runs", f"The grader runs this check with another seed. To try more seeds, use `{search}`.")]
 
     def _call(self, options: str) -> str:
         return f"{'check' if self.path is None else 'check_file'}({self.arguments}, {options})"

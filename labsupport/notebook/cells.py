@@ -99,7 +99,7 @@ def check(
         exercise_id: The exercise, such as "12.1".
         objects: The functions or classes that the exercise asks for, in the stated order.
         seed: The seed from which the test cases are generated.
-        full: Whether to check at grading strength, which tries more runs and takes longer.
+        full: Has no effect. Every check runs the test that is graded.
         stage: For an exercise with stages, check only the stages up to this number. Progress is not recorded.
 
     Returns:
@@ -118,7 +118,7 @@ def check(
     """
     exercise = _find(exercise_id)
     _require_objects(exercise, objects)
-    return run_attempt(Attempt(exercise, None, seed, full, stage), objects)
+    return run_attempt(Attempt(exercise, None, seed, stage), objects)
 
 
 def check_file(
@@ -146,7 +146,7 @@ def check_file(
     ...     bool(check_file("00.1", path))
     False
     """
-    return run_attempt(Attempt(_find(exercise_id), os.fspath(path), seed, full, stage))
+    return run_attempt(Attempt(_find(exercise_id), os.fspath(path), seed, stage))
 
 
 def search_seeds(exercise_id: str, *objects: Any, minutes: float = 1.0, seed: int | None = None) -> VerdictCard:
@@ -175,7 +175,7 @@ def search_seeds(exercise_id: str, *objects: Any, minutes: float = 1.0, seed: in
     return run_attempt(plan_search(exercise, path, minutes, seed), () if path else objects)
 
 
-def plan_search(exercise: Exercise, path: str | None, minutes: float, seed: int | None, full: bool = False) -> Attempt:
+def plan_search(exercise: Exercise, path: str | None, minutes: float, seed: int | None) -> Attempt:
     """Validate the arguments of a search, and return the attempt that runs it."""
     if not isinstance(minutes, int | float) or not minutes > 0:
         raise LearnerError(f"A search cannot take {minutes!r} minutes.", do="pass a number above 0")
@@ -184,7 +184,7 @@ def plan_search(exercise: Exercise, path: str | None, minutes: float, seed: int 
     _require_simulator(exercise, "searched")
     cores = capacity.workers(memory_mb=CHILD_MEMORY_MB)
     seed = random.SystemRandom().randrange(10**6) if seed is None else seed
-    return Attempt(exercise, path, seed, full, search=Search(60 * minutes, cores))
+    return Attempt(exercise, path, seed, search=Search(60 * minutes, cores))
 
 
 def _path_in(objects: Sequence[Any]) -> str | None:
@@ -281,20 +281,20 @@ def _judge(attempt: Attempt, answer: Answer, code: Code, only: Sequence[str] | N
 
     def explained(copy: Answer, **options: Any) -> Verdict:
         options |= {"only": only, "once": attempt.case is not None, "search": search}
-        verdict = run_check(exercise, copy, seed=attempt.seed, full=attempt.full, **options)
+        verdict = run_check(exercise, copy, seed=attempt.seed, interactive=True, **options)
         if not IN_BROWSER:
             verdict = with_cause_in_environment(verdict, copy)
         return with_output_of_failing_run(exercise, slips.explain(exercise, verdict, copy, code), copy)
 
     if IN_BROWSER:
-        return explained(InProcessAnswer.like(answer), interactive=True)
+        return explained(InProcessAnswer.like(answer))
     playing = NowPlaying(search)
     try:
         with _fork_server.for_check(exercise.module) as server, _warm_servers.for_check(bool(only)) as lend:
             forked = Answer(
                 answer.takes, answer.kind, answer.data, answer.name, files=answer.files, launch=server.launch
             )
-            return explained(forked, lend=lend, watch=playing.tell, interactive=not attempt.full)
+            return explained(forked, lend=lend, watch=playing.tell)
     except KeyboardInterrupt:
         if search:
             return _stopped(attempt, search)
@@ -502,6 +502,7 @@ class NowPlaying:
         self._began = self._since = time.monotonic()
         self._now, self._words = GETTING_READY, ""
         self._line: Any = None
+        self._is_repeating = False
 
     def tell(self, situations: Mapping[str, str]) -> None:
         """Show the title of the running test case and how long it has been running. `situations` maps the title of each
@@ -512,9 +513,13 @@ class NowPlaying:
             return
         now = next((title for title, state in situations.items() if state == PLAYING), self._now)
         if now != self._now:
+            titles = list(situations)
+            self._is_repeating |= self._now in titles[titles.index(now) :]
             self._now, self._since = now, time.monotonic()
         past_s = int(time.monotonic() - self._since) // 5 * 5
         place = f"{list(situations).index(now) + 1} of {len(situations)}: " if now in situations else ""
+        if self._is_repeating:
+            place = f"more runs of {place}"
         words = f"{place}{now} …" + (f" ({past_s} s)" if past_s else "")
         if self._can_show and words != self._words and time.monotonic() - self._began >= QUICK_S:
             self._words = words

@@ -32,9 +32,9 @@ def main(arguments: argparse.Namespace) -> int:
         _require_one(exercises, "--stage, --case and --search apply")
     if arguments.search is None:
         seed = SEED if arguments.seed is None else arguments.seed
-        attempts = [Attempt(one, str(path), seed, arguments.full, arguments.stage, arguments.case) for one in exercises]
+        attempts = [Attempt(one, str(path), seed, arguments.stage, arguments.case) for one in exercises]
     else:
-        attempts = [plan_search(exercises[0], str(path), arguments.search, arguments.seed, arguments.full)]
+        attempts = [plan_search(exercises[0], str(path), arguments.search, arguments.seed)]
     cards = _check_each(attempts)
     if arguments.report:
         report.write(arguments.report, path, cards)

@@ -10,7 +10,7 @@ uses a single process, so the class is divided among one such process per core. 
 time.
 
 Lesson 00 is graded by labsupport and by nbgrader too. The work differs there: nbgrader runs the whole notebook with its
-quick checks, and labsupport runs only the answers, at grading strength.
+checks, and labsupport runs only the answers.
 
 The last rows measure lessons whose exercises are checked against real servers. ``bench grading/peers`` leaves them out,
 ``grading/nbgrader`` leaves Otter out too, and ``grading/02,04`` measures only those lessons. ``grading/release,04``

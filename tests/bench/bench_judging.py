@@ -1,4 +1,4 @@
-"""Measure the processor time of judging each reference solution at grading strength.
+"""Measure the processor time of judging each reference solution as the grader does.
 
 For a simulated exercise, the baseline is the same runs of the same cases in one process, so the ratio is the price of
 keeping the answer out of the judge's process. ``bench judging/07.2,17`` takes some exercises and lessons.
@@ -15,7 +15,6 @@ from pathlib import Path
 
 import psutil
 
-from labsupport.checks import trial
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import Run
@@ -72,5 +71,5 @@ def in_one_process_s(exercise: Exercise, source: str) -> float:
         check = exercise._checker
         run = Run(exercise, SEED, True, threading.Event(), lend=contextlib.nullcontext)
         before_s = time.process_time()
-        check._play_all(kinds, run, check.runs * trial.GRADING_RUNS_FACTOR)
+        check._play_all(kinds, run, check._plan(run))
         return time.process_time() - before_s

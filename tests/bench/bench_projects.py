@@ -1,6 +1,6 @@
 """Measure the processor time that a project's milestone check takes to reject each stored wrong answer.
 
-Each answer is checked as a learner's own check would be, or with ``--full`` if only that rejects it. The time includes
+Each answer is checked as a learner's own check would be. The time includes
 the child processes and the shrinking of a random run. ``bench projects/17.2,19`` takes any exercises and lessons, and
 ``--quick`` takes one answer per exercise.
 """
@@ -47,11 +47,10 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
 
 def time_to_reject_s(exercise: Exercise, path: pathlib.Path) -> float:
     """Check a wrong answer, and return the processor time that this took."""
-    for full in (False, True):
-        before_s = processor_time_s()
-        verdict = run_check(exercise, Answer.from_file(exercise.takes, path), seed=SEED, full=full, interactive=True)
-        if verdict.outcome is Outcome.FAIL:
-            return processor_time_s() - before_s
+    before_s = processor_time_s()
+    verdict = run_check(exercise, Answer.from_file(exercise.takes, path), seed=SEED, interactive=True)
+    if verdict.outcome is Outcome.FAIL:
+        return processor_time_s() - before_s
     raise LabBug(f"The wrong answer {path} got the verdict {verdict.outcome.value}: {verdict.summary}")
 
 

@@ -1,4 +1,4 @@
-"""Measure which directed cases reach their goals in each stored right design, at grading strength.
+"""Measure which directed cases reach their goals in each stored right design.
 
 Only the cases that state a goal count (see `ScriptedWorld.reach`). ``bench reach/11.1,17`` takes some exercises and
 lessons. Each case that a design misses gets a row of its own. These designs avoid a situation:

@@ -1,4 +1,4 @@
-"""Check that the reference solutions pass on many seeds, with the full set of cases that the grader uses.
+"""Check that the reference solutions pass on many seeds, judged as the grader does.
 
 A class is graded on one seed, so a seed on which a correct answer fails affects every learner. ``bench seeds/13.2``
 takes one exercise, and ``bench seeds/13`` one lesson. Each row names the seeds that did not pass.

@@ -13,7 +13,7 @@ Each row also gives the processor time of the whole machine, the time in which a
 which no process was ready to run. These overlap, so they do not add up to the elapsed time.
 
 ``bench waiting/08`` takes one lesson, ``bench waiting/05.2,07`` several exercises or lessons, and ``waiting/servers``
-all exercises on real servers. Run it on an idle Linux machine. ``bench waiting/release,08`` also measures 1.2.0.
+all exercises on real servers. Run it on an idle Linux machine. ``bench waiting/release,08`` also measures 1.3.0.
 """
 
 from __future__ import annotations
@@ -39,16 +39,17 @@ from labsupport.lessons import catalogue
 from tests.bench.copies import export
 from tests.judging import default_answers
 
-RELEASE = "308d9e2d"
+RELEASE = "57ba8c3f"
 CALLS = ("first", "repeated", "failing")
 WRONG_ANSWERS = 2
-GOAL = 0.6  # On real servers, repeated and failing checks should take at most this share of the release's time.
+GOAL = 1.5  # On real servers, repeated and failing checks should take at most this multiple of the release's time.
 SAMPLE_INTERVAL_S = 0.02
 # This program runs in both releases. The names that it needs later begin with an underscore, because the solution's
 # cells run in the same namespace.
 PROGRAM = """
 import json as _json, pathlib, sys, time
 from labsupport import check, check_file as _check_file
+from labsupport.formats import VERSION
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.notebooks import read
 from labsupport.lessons import catalogue
@@ -63,6 +64,8 @@ _call = compile(exercise.call, "check", "eval")
 _clock = time.monotonic
 _calls = []
 _starts = []
+# In 1.3.0, a learner's check ran a shorter test than the grader, which some wrong answers pass.
+_outcomes = ("fail", "pass") if VERSION == "1.3.0" else ("fail",)
 _id, *_wrong = sys.argv[1:]
 _start_server = Service.start
 
@@ -85,7 +88,7 @@ for _path in _wrong:
     _card = _check_file(_id, _path)
     _card._repr_mimebundle_()
     _calls.append([_start, _clock()])
-    assert _card.verdict.outcome.value == "fail", _card.text()
+    assert _card.verdict.outcome.value in _outcomes, _card.text()
 print(_json.dumps([_calls, _starts]))
 """
 

@@ -10,7 +10,7 @@ import types
 from collections.abc import Iterator
 
 from labsupport.checks.run import Decided, Run
-from labsupport.checks.trial import GRADING_RUNS_FACTOR, Trial
+from labsupport.checks.trial import RUNS_FACTOR, Trial
 from labsupport.lessons import catalogue
 from labsupport.lessons.l17_raft_project.checks.variants import variants_of
 from tests.lessons.edited_solution import run_source
@@ -18,8 +18,11 @@ from tests.lessons.edited_solution import run_source
 _numbers = itertools.count()
 
 
-def trials(name: str, source: str, seed: int, *, full: bool = True) -> Iterator[Trial]:
-    """Yield the runs that an exercise's check makes of the answer `source`, without playing them."""
+def trials(name: str, source: str, seed: int, *, factor: int = RUNS_FACTOR) -> Iterator[Trial]:
+    """Yield the runs that an exercise's check makes of the answer `source`, case by case, without playing them.
+
+    With a `factor` of 1, there are only as many as in the first round.
+    """
     exercise = catalogue.find(name)
     module = types.ModuleType(f"direct_answer_{next(_numbers)}")
     module.__file__ = f"{module.__name__}.py"
@@ -29,8 +32,8 @@ def trials(name: str, source: str, seed: int, *, full: bool = True) -> Iterator[
     if "RaftNode" in kinds:
         kinds = variants_of(kinds["RaftNode"])
     check = exercise._checker
-    run = Run(exercise, seed, full, threading.Event(), lend=contextlib.nullcontext)
-    for title, seeds in check._seeds(run, check.runs * (GRADING_RUNS_FACTOR if full else 1), run.random).items():
+    run = Run(exercise, seed, True, threading.Event(), lend=contextlib.nullcontext)
+    for title, seeds in check._seeds(run, check.runs * factor, run.random).items():
         for run_seed in seeds:
             trial = check(kinds, title, run_seed, run)
             trial.explains = False

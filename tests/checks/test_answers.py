@@ -1,7 +1,7 @@
 """Test the checks with model-written answers: a right one passes, and each mistake gets its diagnosis.
 
-The two tiers judge the answers that default_answers.txt lists, at notebook strength. `test --all` and
-`test --changed` judge every stored answer at grading strength, and one per misconception at notebook strength too.
+The two tiers judge the answers that default_answers.txt lists, as a notebook does. `test --all` and `test --changed`
+also judge all other stored answers, as the grader does. The test is the same, so each answer is judged once.
 tests/judging.py explains the file names.
 """
 
@@ -49,31 +49,27 @@ judge = judging.judge
 
 
 def pytest_generate_tests(metafunc):
-    if "full" not in metafunc.fixturenames:
+    if metafunc.function is not test_a_stored_answer_gets_its_expected_verdict:
         return
-    listed = {(path, False) for path in default_answers()}
+    listed = set(default_answers())
     first = {path.parent: path for path in reversed(default_answers())}
-    runs = set(listed)
 
-    def tier(path, full):
-        if (path, full) not in listed:
+    def tier(path):
+        if path not in listed:
             return [pytest.mark.long]
         return [] if first[path.parent] == path and path.parent.name != NEEDS_SPARK else [pytest.mark.second]
 
-    if metafunc.config.option.all or metafunc.config.option.changed:
-        everything = answer_files()
-        named = {(path.parent, misconception(path)): path for path in everything if misconception(path)}
-        runs |= {(path, False) for path in named.values()} | {(path, True) for path in everything}
+    paths = answer_files() if metafunc.config.option.all or metafunc.config.option.changed else listed
     # The answers to one exercise run in the same process, so that they share its servers.
     cases = [
         pytest.param(
             path,
             exercise,
-            full,
-            id=f"{exercise.id}-{path.stem}-{'grading' if full else 'notebook'}",
-            marks=[pytest.mark.xdist_group(exercise.id), *tier(path, full)],
+            path not in listed,
+            id=f"{exercise.id}-{path.stem}",
+            marks=[pytest.mark.xdist_group(exercise.id), *tier(path)],
         )
-        for path, full in sorted(runs)
+        for path in sorted(paths)
         for exercise in exercises_of(path)
     ]
     metafunc.parametrize(("path", "exercise", "full"), cases)
@@ -94,12 +90,12 @@ def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: E
 def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge):
     verdict = verdict_on(path, judge, full=full, exercise=exercise)
     assert is_right(verdict, misconception(path)), VerdictCard(verdict).text()
-    if full and misconception(path) is not None:
+    if misconception(path) is not None:
         has_raised = verdict.expected == "no exception" or "What to do:" in verdict.summary
         assert verdict.requirement or has_raised, VerdictCard(verdict).text()
         for number in (number for number, witness in witnesses(exercise.id).items() if witness == path):
             assert judging.cites(verdict, exercise, number), VerdictCard(verdict).text()
-    if not full and (proof := PROOFS.get(f"{exercise.id}/{path.stem}")):
+    if proof := PROOFS.get(f"{exercise.id}/{path.stem}"):
         assert_proved(verdict, proof)
 
 

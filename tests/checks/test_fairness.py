@@ -5,7 +5,7 @@ import pytest
 from labsupport import Node
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check, situation
-from labsupport.checks.trial import ReplayEnded
+from labsupport.checks.trial import RUNS_FACTOR, ReplayEnded
 from labsupport.checks.weighted import WeightedTrial
 from labsupport.lessons import catalogue
 from labsupport.node.letters import letter
@@ -21,9 +21,9 @@ SEARCH_CASE = "random faults, after which only a majority recovers"
 MATRIX = [(exercise, mistake, design) for (exercise, mistake), designs in MISTAKES.items() for design in designs]
 
 
-def first_failure(exercise, source, case="", seed=1, *, full=False):
+def first_failure(exercise, source, case="", seed=1, *, factor=1):
     """Return the first rejection in the cases whose titles contain `case`, or None."""
-    runs = [trial for trial in trials(exercise, source, seed, full=full) if case in trial.title]
+    runs = [trial for trial in trials(exercise, source, seed, factor=factor) if case in trial.title]
     assert runs
     return next(filter(None, map(failure_of, runs)), None)
 
@@ -32,7 +32,7 @@ def first_failure(exercise, source, case="", seed=1, *, full=False):
 @pytest.mark.parametrize(("exercise", "mistake", "design"), MATRIX)
 def test_a_safety_mistake_fails_in_every_design_and_with_every_seed(exercise, mistake, design):
     for seed in (1, 2, 3):
-        assert first_failure(exercise, mistaken_source(exercise, mistake, design), seed=seed, full=True)
+        assert first_failure(exercise, mistaken_source(exercise, mistake, design), seed=seed, factor=RUNS_FACTOR)
 
 
 def test_every_edit_of_the_matrix_applies():
@@ -158,7 +158,9 @@ def test_a_case_whose_situation_never_arises_is_not_applicable(interactive):
 @pytest.mark.long
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_a_rare_duel_of_proposers_costs_no_points(seed):
-    assert not first_failure("11.1", edited_source(f"right_answers/{mistakes.FLAGS}.py"), SEARCH_CASE, seed, full=True)
+    assert not first_failure(
+        "11.1", edited_source(f"right_answers/{mistakes.FLAGS}.py"), SEARCH_CASE, seed, factor=RUNS_FACTOR
+    )
 
 
 @pytest.mark.parametrize(

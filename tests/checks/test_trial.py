@@ -192,7 +192,7 @@ def test_each_run_of_a_batch_matches_the_same_run_in_one_process(tmp_path, monke
 def test_a_batch_does_not_change_the_verdict_on_a_rare_mistake(tmp_path, monkeypatch, slip):
     def graded():
         answer = answered(tmp_path, f"{RIGHT}    if ctx.random.random() < 0.1:\n        {slip}\n")
-        return run_check(exercise(), answer, seed=3, full=True)
+        return run_check(exercise(), answer, seed=3)
 
     batched = graded()
     monkeypatch.setattr(batch, "WIDTH", 0)
@@ -424,7 +424,8 @@ def test_nodes_that_share_in_process_state_are_rejudged_in_separate_processes(tm
     assert verdict.summary == "when each node runs in a separate process, a number came twice"
 
 
-def test_grading_detects_shared_state_that_is_reset_on_start(tmp_path):
+@pytest.mark.parametrize("interactive", [False, True])
+def test_shared_state_that_is_reset_on_start_is_detected(tmp_path, interactive):
     """The reset leaves no state from an earlier run to detect, but separate processes still expose the sharing."""
     methods = """
 def on_start(self, ctx):
@@ -436,7 +437,7 @@ def on_ask(self, message, sender, ctx):
     string.count += 1
     ctx.reply(message, Answered(string.count))
 """
-    verdict = run_check(exercise(Numbering), answered(tmp_path, methods), seed=1, full=True)
+    verdict = run_check(exercise(Numbering), answered(tmp_path, methods), seed=1, interactive=interactive)
     assert verdict.summary == "when each node runs in a separate process, a number came twice"
 
 
@@ -597,14 +598,41 @@ def test_screening_does_not_change_the_verdict(tmp_path, name):
     assert screened == verdict_on(tmp_path, methods, trial)
 
 
-@pytest.mark.parametrize(("full", "judged_runs"), [(False, 1), (True, 13)])
-def test_screening_leaves_one_judged_run_except_in_grading(tmp_path, monkeypatch, full, judged_runs):
+def test_a_learner_screens_the_runs_that_the_grader_judges(tmp_path, monkeypatch):
     judged = []
+    screened = []
     play_case = Trial.play_case
-    monkeypatch.setattr(Trial, "play_case", lambda trial: (judged.append(trial), play_case(trial)))
+
+    def screen(answer, trial, runs, seed):
+        screened.extend(runs)
+        return screening.Screening(answer, trial, runs, seed)
+
+    monkeypatch.setattr(Trial, "play_case", lambda trial: (judged.append((trial.title, trial.seed)), play_case(trial)))
+    monkeypatch.setattr("labsupport.checks.trial.Screening", screen)
     monkeypatch.setattr(screening, "RUN_TIMEOUT_S", 120.0)
-    verdict = run_check(exercise(), answered(tmp_path, RIGHT), seed=1, full=full, interactive=True)
-    assert (verdict.outcome, len(judged)) == (Outcome.PASS, judged_runs)
+    monkeypatch.setattr(batch, "TIMEOUT_S", 120.0)
+    assert run_check(exercise(), answered(tmp_path, RIGHT), seed=1)
+    *graded, sample = judged
+    first, second = Asking.asked.situation, Asking.restarted.situation
+    assert [title for title, _ in graded] == [first] * 2 + [second] * 2 + [first] * 4 + [second] * 4
+    judged.clear()
+    assert run_check(exercise(), answered(tmp_path, RIGHT), seed=1, interactive=True)
+    assert screened == graded
+    assert set(judged) == {graded[0], sample}
+
+
+def test_a_failure_in_the_second_round_keeps_the_credit_for_the_other_cases(tmp_path):
+    seeds = []
+
+    class Rare(Asking):
+        @situation("a client asks two nodes")
+        def asked(self):
+            seeds.append(self.seed)
+            self.play(1, 0.1)
+            self.must(self.seed in seeds[: self.runs], "", "a rare bug")
+
+    verdict = verdict_on(tmp_path, RIGHT, Rare)
+    assert [state for _, state in verdict.situations] == ["failed", "passed"]
 
 
 class Saver(Node):

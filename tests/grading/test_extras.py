@@ -31,7 +31,7 @@ def test_an_exercise_that_needs_an_extra_is_graded_inside_the_sandbox():
     answer = answer_to(exercise)
     with sandbox.Zygote(isolated=True) as zygote, sandbox.Sandbox(zygote) as box:
         answer.launch = box.launch
-        verdict = run_check(exercise, answer, seed=1, full=True)
+        verdict = run_check(exercise, answer, seed=1)
     assert verdict.outcome is Outcome.PASS, VerdictCard(verdict).text()
 
 
@@ -43,6 +43,6 @@ def test_an_extra_that_cannot_be_installed_gives_an_unknown_verdict(exercise, mo
     monkeypatch.setattr(pins, "_add", refuse)
     thrift_calls.definition.cache_clear()
     answer = answer_to(exercise)
-    verdict = run_check(exercise, answer, seed=1, full=True)
+    verdict = run_check(exercise, answer, seed=1)
     assert answer.children == [], "none of them can have failed for it"
     assert (verdict.outcome, verdict.summary) == (Outcome.UNKNOWN, "thrift cannot be installed here")

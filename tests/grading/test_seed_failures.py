@@ -1,4 +1,4 @@
-"""An answer that passes the learner's own full check loses no points without the instructor's decision."""
+"""An answer that passes the learner's own check loses no points without the instructor's decision."""
 
 import dataclasses
 import json
@@ -45,11 +45,42 @@ def test_another_failed_attempt_does_not_hide_the_pass():
     assert judging._better(rare, further) == judging._better(further, rare) == expected
 
 
-def test_gradescope_advises_the_learner_and_keeps_the_seed_secret(grade, monkeypatch):
-    done = grade({ANN: RARE_BUG}, "--seed", "987654")
-    monkeypatch.setattr(gradescope.grade, "grade", lambda *_: done.results)
-    shown = json.dumps(gradescope.graded(done.out, catalogue.lesson("00")))
-    assert [text in shown for text in ("other seeds", "not final", "term.toml", "987654")] == [True, True, False, False]
+def test_an_unfinished_branch_that_only_the_class_seed_reaches_goes_to_review(grade, monkeypatch):
+    def unfinished(exercise, *_):
+        return Judgment(Verdict(exercise, Outcome.NOT_STARTED, SUMMARY), passes_default_seed=True)
+
+    monkeypatch.setattr(downloads, "_judgment", unfinished)
+    [learner] = grade({ANN: RARE_BUG}).results.learners
+    assert not learner.papers[0].is_final and "fails with the class's seed" in learner.open[0]
+
+
+@pytest.mark.usefixtures("grade")
+def test_gradescope_awards_the_points_and_keeps_the_seed_secret(tmp_path):
+    path = tmp_path / "00_start_here.ipynb"
+    path.write_bytes(RARE_BUG)
+    shown = gradescope.graded(path, catalogue.lesson("00"), seed=987654)
+    assert (shown["score"], shown["output"]) == (5, "")
+    assert SUMMARY in shown["tests"][0]["output"] and "987654" not in json.dumps(shown)
+
+
+@pytest.mark.second
+@pytest.mark.parametrize(
+    ("line", "timeout_s"),
+    [
+        ("__import__('time').sleep(600)", 3),
+        ("raise MemoryError", 300),
+        ("raise OSError(24, __import__('os').strerror(24))", 300),
+    ],
+)
+def test_an_answer_beyond_a_limit_that_only_the_grader_has_goes_to_review(monkeypatch, line, timeout_s):
+    monkeypatch.setattr(worker, "is_scarce", lambda *_: False)
+    monkeypatch.setattr("grading_course.PATIENCE_S", 600)
+    cell = classes.RIGHT["99.1"].replace("self.time += 1", line)
+    order = Order(exercises={"99.1": Code((Part("x-99-1", cell),))}, seed=7, timeout_s=timeout_s)
+    with worker.Grader(Settings(("grading_course",), isolated=False)) as grader:
+        judgment = grader.execute(order).judgments["99.1"]
+    assert judgment.is_provisional
+    assert "only the grader has" in judgment.review or judgment.verdict.outcome is Outcome.UNKNOWN
 
 
 @pytest.mark.second
@@ -70,7 +101,7 @@ def test_only_a_failure_that_may_depend_on_the_seed_is_checked_twice(monkeypatch
             seeds.clear()
             order = Order(exercises={"99.1": Code((Part("x-99-1", cell),))}, seed=seed)
             judgment = grader.execute(order).judgments["99.1"]
-            assert judgment.verdict.replay.endswith(f"seed={seed}, full=True)")
+            assert judgment.verdict.replay.endswith(f"seed={seed})")
             return judgment.verdict.outcome.value, judgment.passes_default_seed, seeds
 
         assert judged(right) == ("pass", False, [7])
@@ -78,5 +109,9 @@ def test_only_a_failure_that_may_depend_on_the_seed_is_checked_twice(monkeypatch
         assert judged(right.replace("max", "min")) == ("fail", False, [7, 1])
         assert judged(right.replace("max", "min"), seed=1) == ("fail", False, [1])
         assert judged("1 / 0") == ("fail", False, [7])
+        rare = right.replace("time) + 1", "time) + (time != 51 or exec('raise ERROR'))")
+        assert judged(rare.replace("ERROR", "MemoryError")) == ("fail", True, [7, 1])
+        assert judged(rare.replace("ERROR", "NotImplementedError")) == (Outcome.NOT_STARTED.value, True, [7, 1])
         monkeypatch.setattr("grading_course.PATIENCE_S", 0.2)
-        assert judged(right.replace("self.time += 1", "__import__('time').sleep(600)"))[2].count(1) == 0
+        outcome, _, used = judged(right.replace("self.time += 1", "__import__('time').sleep(600)"))
+        assert 1 in used or outcome == "unknown"

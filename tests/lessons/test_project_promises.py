@@ -47,7 +47,7 @@ class RaftNode(Reference):
 def test_a_promise_that_a_later_feature_breaks_is_cited(answer, citation):
     exercise = catalogue.find(answer[:4])
     source = (TESTS / "wrong_answers" / f"{answer}.py").read_text("utf-8")
-    (trial,) = [run for run in trials(exercise.id, source, 2, full=False) if PROBING_CASES[answer[:2]] in run.title]
+    (trial,) = [run for run in trials(exercise.id, source, 2, factor=1) if PROBING_CASES[answer[:2]] in run.title]
     assert exercise.cite(failure_of(trial).fields["requirement"]).endswith(citation)
 
 
@@ -56,7 +56,7 @@ def test_a_promise_that_a_later_feature_breaks_is_cited(answer, citation):
 )
 def test_membership_changes_do_not_require_sessions(answer):
     source = (TESTS / "wrong_answers" / f"{answer}.py").read_text("utf-8")
-    (trial,) = [run for run in trials("17.6", source, 2, full=False) if PROBING_CASES["17"] in run.title]
+    (trial,) = [run for run in trials("17.6", source, 2, factor=1) if PROBING_CASES["17"] in run.title]
     assert failure_of(trial) is None
 
 

@@ -81,7 +81,7 @@ def test_a_pass_stands_if_the_learner_interrupts_the_production_cases(monkeypatc
 
 
 def test_grading_runs_no_production_case():
-    verdict = run_check(EXERCISE, Answer.of(["size"], [lambda number: 1]), seed=1, full=True)
+    verdict = run_check(EXERCISE, Answer.of(["size"], [lambda number: 1]), seed=1)
     assert verdict.situations == (("positive", "passed"), ("negative", "passed"))
 
 

@@ -88,7 +88,7 @@ def offered(output, word):
 @pytest.mark.parametrize(
     ("options", "bad", "status"),
     [
-        ("--full", "size == 5", 1),
+        ("", "size == 5", 1),
         ("", "size == 7", 0),
         ("--search --seed 1", "ctx.random.random() < 0.005", 1),
     ],
@@ -134,17 +134,15 @@ def test_a_part_of_a_check_is_not_recorded_as_a_pass(run):
     assert not record.entries("check")
 
 
-def test_every_quick_pass_offers_the_full_check(run):
-    status, full = run(offered(run("check 00.9 FILE", "False")[1], "--full"))
-    assert status == 0 and "quick check" not in full
+def test_the_flag_full_is_accepted_but_changes_nothing(run):
+    status, output = run("check 00.9 FILE", "False")
+    assert status == 0 and "--full" not in output
+    assert run("check 00.9 FILE --full") == (status, output)
 
 
-def test_a_milestone_states_its_strength(run, monkeypatch):
+def test_a_passed_milestone_offers_a_search(run, monkeypatch):
     monkeypatch.setattr(attempt, "is_milestone", lambda exercise: True)
-    _, quick = run("check 00.9 FILE", "False")
-    _, full = run(offered(quick, "--full"))
-    assert "quick check" in quick and "ran at grading strength" in full and offered(full, "--search")
-    assert full.count("size 5") > quick.count("size 5")
+    assert offered(run("check 00.9 FILE", "False")[1], "--search").endswith("--search 5")
 
 
 @pytest.mark.parametrize(

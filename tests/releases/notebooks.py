@@ -27,7 +27,7 @@ def errors_outside_checks(notebook: pathlib.Path, tmp_path: pathlib.Path) -> lis
     """Run every code cell except the checks, from top to bottom, and return the errors that a learner would see.
 
     The notebook gets the current `idl` folder, as it does after an update of the course. The checks are skipped because
-    `marks_of` runs them at grading strength.
+    `marks_of` runs them.
     """
     folder = tmp_path / "lessons"
     shutil.copytree(ROOT / "lessons" / "idl", folder / "idl")

@@ -60,7 +60,7 @@ def test_a_change_selects_the_tests_that_depend_on_it(name, test, is_affected):
 
 
 def test_the_lesson_of_a_test_comes_from_its_parameters():
-    names = ["t[12.1-auto_ack-grading]", "t[998f4f2/05_kafka]", "t[l10_raft]", "t[10]", "t[99.1]", "t"]
+    names = ["t[12.1-auto_ack]", "t[998f4f2/05_kafka]", "t[l10_raft]", "t[10]", "t[99.1]", "t"]
     assert [lesson_of(name) for name in names] == ["12", "05", "10", None, None, None]
 
 

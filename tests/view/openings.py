@@ -49,8 +49,6 @@ def check_and_record(judge: Judge, path: pathlib.Path) -> tuple[Verdict, Recordi
     """Return a stored answer's verdict, and the recording that a notebook would show."""
     exercise = catalogue.find(path.parent.name)
     verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1)
-    if verdict:  # The quick check misses some rare mistakes.
-        verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1, full=True)
     view = view_failure(exercise, verdict, Answer.from_file(exercise.takes, path))
     return verdict, view.run if isinstance(view, RunViewer) else None
 

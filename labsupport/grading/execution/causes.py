@@ -33,6 +33,7 @@ class Doubt(enum.Enum):
     NOT_COPIED = "the answer may be right, but it uses an object that the grader cannot copy"
     MISSING = f"the answer needs a module or file that the grader does not have in Python {python_versions.GRADER}"
     REFUSED = "the grader's machine refused a system call or killed the answer's process"
+    LIMIT = "the answer exceeded a limit that only the grader has"
 
     def explained(self, evidence: str) -> str:
         """Return the reason for the review."""
@@ -50,6 +51,11 @@ BY_EXCEPTION = {
 # The kernel or the sandbox lacks or refuses a system call.
 REFUSED_BY_THE_SYSTEM = tuple(
     map(os.strerror, (errno.ENOSYS, errno.EPERM, errno.EACCES, errno.EAFNOSUPPORT, errno.EOPNOTSUPP, errno.ENFILE))
+)
+# The sandbox limits an answer's threads, processes and files.
+LIMIT_ERRORS = (
+    "can't start new thread",
+    *map(os.strerror, (errno.EAGAIN, errno.EMFILE, errno.EFBIG, errno.ENOSPC, errno.EROFS)),
 )
 
 
@@ -91,6 +97,23 @@ def reason_for_review(verdict: Verdict, code: Code, is_simulated: bool = False, 
     source = "\n".join(sources)
     reasons = (python_versions.doubt(one.lines[-1], one.lines, source, code.python) for one in raised)
     return next(filter(None, reasons), "")
+
+
+def exceeded_limit(verdict: Verdict, is_overdue: bool, raised: Sequence[Failure]) -> str:
+    """Return a reason for a review if the answer failed at a limit that a learner's own check does not have.
+
+    Args:
+        is_overdue: Whether the grader stopped the check at its overall time limit.
+    """
+    if verdict.outcome is not Outcome.FAIL:
+        return ""
+    if is_overdue or verdict.cause is Cause.OUT_OF_MEMORY:
+        return Doubt.LIMIT.explained(verdict.summary)
+    for failure in raised:
+        is_from_system = failure.kind in ("OSError", "BlockingIOError", "RuntimeError") or _is_from_library(failure)
+        if is_from_system and any(text in failure.message for text in LIMIT_ERRORS):
+            return Doubt.LIMIT.explained(failure.lines[-1])
+    return ""
 
 
 def _doubt(failure: Failure) -> Doubt | None:

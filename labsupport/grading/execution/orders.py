@@ -75,7 +75,7 @@ class Judgment:
         reference: For a failure, the outcome of the reference solution, which was judged afterward on the same machine.
             It is None if the reference solution was not judged.
         worker: The name of the remote worker that judged the reference solution, or an empty string.
-        passes_default_seed: For a failure, whether the answer passes the full check as a learner runs it.
+        passes_default_seed: For a failure, whether the answer passes the check as a learner runs it.
     """
 
     verdict: Verdict

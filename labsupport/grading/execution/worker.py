@@ -22,7 +22,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.child import Child, ChildEnded
 from labsupport.checks.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
 from labsupport.checks.child.process import MAX_REPORT_BYTES, IsolatedLaunch
-from labsupport.checks.run import DEFAULT_SEED, NO_PROGRESS, Decided, Run, run_check
+from labsupport.checks.run import DEFAULT_SEED, Decided, Run, run_check
 from labsupport.grading import records
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.execution import causes
@@ -130,7 +130,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
     def _judgment(self, sandbox: Sandbox, order: Order, exercise_id: str, objects: bytes) -> Judgment:
         """Run the check for one exercise of a grading request, and return the result.
 
-        A failed answer is also checked with the learner's seed, unless it did not load or exceeded a limit.
+        An answer that loads but does not pass is also checked with the learners' seed.
 
         Args:
             objects: The answer's pickled objects. If this is empty, the answer's cells are run to define them.
@@ -150,9 +150,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
                 prepare=functools.partial(_define, cells=code.parts, path=self._made[exercise_id], cell_s=order.cell_s),
             )
             with watched(order.timeout_s, answer.interrupted.set) as samples:
-                verdict = run_check(
-                    exercise, answer, seed=order.seed, full=True, lend=self.servers.lend, has_lines=False
-                )
+                verdict = run_check(exercise, answer, seed=order.seed, lend=self.servers.lend, has_lines=False)
             has_started = any(child.has_started for child in answer.children)
             if verdict.outcome is Outcome.UNKNOWN and answer.interrupted.is_set() and has_started:
                 summary = f"your code did not finish the check within {order.timeout_s:g} seconds"
@@ -166,7 +164,10 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         was_killed = self._node_exceeded_memory or sandbox.exceeded_memory()
         verdict = causes.with_memory_limit(_short(verdict), was_killed, raised)
         review = causes.reason_for_review(verdict, code, bool(verdict.situations and exercise.replay), raised)
-        if order.seed == DEFAULT_SEED or starved or review or not _may_depend_on_seed(verdict, answer):
+        is_last_run = order.seed == DEFAULT_SEED or not _may_depend_on_seed(verdict, answer)
+        if is_last_run:
+            review = review or causes.exceeded_limit(verdict, answer.interrupted.is_set(), raised)
+        if is_last_run or starved or review:
             return Judgment(verdict, starved=starved, review=review)
         second = self._judgment(sandbox, dataclasses.replace(order, seed=DEFAULT_SEED), exercise_id, answer.data)
         review = f"with the default seed, {second.review or second.verdict.summary}" if second.is_provisional else ""
@@ -209,10 +210,11 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
 
 
 def _may_depend_on_seed(verdict: Verdict, answer: Answer) -> bool:
-    """Return whether an answer failed although its cells loaded and it stayed within the limits on time and memory."""
-    timed_out = answer.interrupted.is_set() or answer.is_endless or verdict.summary.endswith(NO_PROGRESS)
-    exceeded_limit = timed_out or verdict.cause is Cause.OUT_OF_MEMORY
-    return verdict.outcome is Outcome.FAIL and bool(answer.data) and not exceeded_limit
+    """Return whether an answer was rejected although its cells loaded.
+
+    Only some seeds may reach an endless loop, or a branch that raises NotImplementedError.
+    """
+    return verdict.outcome in (Outcome.FAIL, Outcome.NOT_STARTED) and bool(answer.data)
 
 
 def _define(answer: Answer, run: Run, cells: Cells, path: Sequence[str], cell_s: float) -> None:
