@@ -27,6 +27,7 @@ from labsupport.errors import LabBug, LabError, LearnerError
 from labsupport.grading import collect, grade, judging
 from labsupport.grading.intake import advice
 from labsupport.grading.intake.names import printable
+from labsupport.grading.policy.file import FILE_NAME as POLICY_FILE
 from labsupport.grading.reports import tables
 from labsupport.lessons import catalogue
 from labsupport.publish import edition, release
@@ -101,7 +102,7 @@ def graded(place: Path, lesson: Lesson, seed: int | None = None) -> dict[str, An
     options = grade.Options(jobs=1, seed=seed, modules=(module,), submitter="submission")
     with tempfile.TemporaryDirectory() as out:
         # Gradescope records a score at once, so a failure that depends on the seed cannot wait for a review.
-        Path(out, "term.toml").write_text('seed_failures = "pass"\n', "utf-8")
+        Path(out, POLICY_FILE).write_text('seed_failures = "pass"\n', "utf-8")
         try:
             found = grade.grade([str(place)], Path(out), options, lambda done, of: print(f"{done} of {of} exercises"))
         except LearnerError as error:

@@ -304,7 +304,7 @@ def test_replay_reproduces_the_violation_and_rejects_an_unknown_case(tmp_path, m
 
 
 class Endless(Asking):
-    runs = 10**6
+    runs = 10**4
 
 
 def test_an_untouched_stub_is_not_started(tmp_path):
@@ -456,7 +456,7 @@ def test_process_global_state_does_not_survive_a_node_crash(tmp_path):
     assert verdict.summary == "when each node runs in a separate process, [1, 1, 2]"
 
 
-def test_nodes_without_shared_state_run_in_one_process(tmp_path):
+def test_nodes_without_shared_state_are_separated_for_only_one_run(tmp_path):
     methods = """
 def on_ask(self, message, sender, ctx):
     import random, re, logging
@@ -464,7 +464,8 @@ def on_ask(self, message, sender, ctx):
     ctx.reply(message, Answered(int(re.sub("n", "", ctx.me)) + 10 * message.number))
 """
     answer = answered(tmp_path, methods)
-    assert run_check(exercise(Numbering), answer, seed=1).outcome is Outcome.PASS and len(answer.children) == 1
+    assert run_check(exercise(Numbering), answer, seed=1).outcome is Outcome.PASS
+    assert len(answer.children) == 4  # These host the single runs, the batch, and each of the two nodes.
 
 
 def test_a_node_that_floods_its_judge_is_stopped(tmp_path, monkeypatch):
@@ -500,6 +501,7 @@ def test_a_message_without_a_handler_is_reported(tmp_path):
 )
 def test_a_handler_that_never_returns_times_out_and_fails(tmp_path, monkeypatch, line, limit_s):
     monkeypatch.setattr(node_judge, "HANDLER_S", limit_s)
+    monkeypatch.setattr(batch, "TIMEOUT_S", 0.5)
     verdict = once_known(lambda: verdict_on(tmp_path, f"def on_ask(self, message, sender, ctx):\n    {line}\n"))
     ended_by_the_judge = "on_ask of n1 to return, but your code made no progress" in verdict.summary
     ended_by_its_watchdog = verdict.summary.startswith("A handler did not return")
@@ -508,6 +510,7 @@ def test_a_handler_that_never_returns_times_out_and_fails(tmp_path, monkeypatch,
 
 def test_a_node_that_gets_no_cpu_time_is_unknown(tmp_path, monkeypatch):
     monkeypatch.setattr(node_judge, "HANDLER_S", 1.0)
+    monkeypatch.setattr(batch, "WIDTH", 0)  # The first child then hosts all runs.
     answer = answered(tmp_path, f"{RIGHT}    print('here', flush=True)\n")
 
     def starve():

@@ -94,7 +94,7 @@ def test_an_answer_within_the_documented_memory_limit_passes_without_pidfd_open(
 @pytest.mark.parametrize("name", ["huge", "forks"])
 def test_a_verdict_names_the_memory_limit(results, name):
     assert "memory limit of 768 MB" in mark(results, name)["message"]
-    assert "review" not in mark(results, name)
+    assert "a limit that only the grader has" in mark(results, name)["review"]
 
 
 def test_a_failure_that_the_environment_may_have_caused_is_reviewed(results):

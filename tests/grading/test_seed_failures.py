@@ -54,8 +54,11 @@ def test_an_unfinished_branch_that_only_the_class_seed_reaches_goes_to_review(gr
     assert not learner.papers[0].is_final and "fails with the class's seed" in learner.open[0]
 
 
-@pytest.mark.usefixtures("grade")
-def test_gradescope_awards_the_points_and_keeps_the_seed_secret(tmp_path):
+def test_gradescope_awards_the_points_and_keeps_the_seed_secret(tmp_path, monkeypatch):
+    monkeypatch.setattr(gradescope.grade, "Pool", downloads.InProcessPool)
+    monkeypatch.setattr(gradescope.grade, "load_lessons", downloads._load_lessons)
+    monkeypatch.setattr(gradescope.grade.sandbox, "weaknesses", list)
+    monkeypatch.setattr(downloads.reader, "PRISTINE", downloads._lessons(downloads.MODULES))
     path = tmp_path / "00_start_here.ipynb"
     path.write_bytes(RARE_BUG)
     shown = gradescope.graded(path, catalogue.lesson("00"), seed=987654)

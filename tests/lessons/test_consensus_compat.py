@@ -46,7 +46,7 @@ def cells(notebook: pathlib.Path, *cell_ids: str) -> str:
 
 def assert_passes(exercise_id: str, source: str) -> None:
     exercise = catalogue.find(exercise_id)
-    verdict = run_check(exercise, Answer(exercise.takes, "source", source.encode()), seed=1)
+    verdict = run_check(exercise, Answer(exercise.takes, "source", source.encode()), seed=1, interactive=True)
     assert verdict.outcome is Outcome.PASS, verdict.summary
 
 

@@ -26,6 +26,8 @@ def slow(answer, run):
     run.wait_until(lambda: "preparing the check …" in shown, "a word before the first situation")
     for title in run.each(["the first", "the second"]):
         run.wait_until(lambda: any(title in str(words) for words in shown), title)
+    run.situations["the first"] = "playing"
+    run.wait_until(lambda: any("more runs of 1 of 2" in str(words) for words in shown), "the second round")
 
 catalogue.find = lambda _: own(slow, takes=("f",))
 """
