@@ -14,7 +14,7 @@ from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers, exercises
 from tests import given
 from tests.judging import answer_files, default_answers, misconception
-from tests.lessons.edited_solution import full_source
+from tests.lessons.edited_solution import RELEASE, full_source
 from tests.machine import skip_if_a_program_is_missing
 from tests.notebook_tests import learner
 from tests.workspace.editions import edit, sources
@@ -23,14 +23,21 @@ SECOND_TIER = ("00", "02")  # One is simulated, and one has a real server.
 EXPECTED = {"right": "pass", "wrong": "fail"}
 
 
+def source_of(path: Path) -> str:
+    """Return a stored answer's code, including the released Raft from which the answers to lesson 17 inherit."""
+    raft = sources(RELEASE / "17_raft_project.ipynb")["x-17"] if path.parent.name.startswith("17") else ""
+    statement = "from tests.lessons.raft_reference import Reference"
+    return full_source(path).replace(statement, f"{raft}\nReference = RaftNode")
+
+
 def wrong_answer(lesson: Lesson) -> tuple[Exercise, str]:
     """Return an exercise and a stored wrong answer to it that needs nothing from tests/, which the sandbox hides."""
     paths = [*default_answers(), *answer_files()]
     return next(
-        (exercise, full_source(path))
+        (exercise, source_of(path))
         for exercise in lesson.exercises
         for path in paths
-        if path.parent.name == exercise.id and misconception(path) and "from tests" not in full_source(path)
+        if path.parent.name == exercise.id and misconception(path) and "from tests" not in source_of(path)
     )
 
 
@@ -61,7 +68,7 @@ def test_check_testbook_and_grade_agree(lesson: Lesson, tmp_path: Path) -> None:
     skip_if_a_program_is_missing(lesson.number)
     exercise, wrong = wrong_answer(lesson)
     notebook = f"{lesson.notebook}.ipynb"
-    cell_id = f"x-{exercise.id.replace('.', '-')}"
+    cell_id = f"x-{lesson.number}" if lesson.project_file else f"x-{exercise.id.replace('.', '-')}"
     code = {"right": sources(catalogue.SOLUTIONS / notebook)[cell_id], "wrong": wrong}
     for name, expected in EXPECTED.items():
         folder = tmp_path / "class" / name
