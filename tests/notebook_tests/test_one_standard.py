@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -13,8 +14,9 @@ from labsupport.grading import grade
 from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers, exercises
 from tests import given
-from tests.judging import answer_files, default_answers, misconception
-from tests.lessons.edited_solution import RELEASE, full_source
+from tests.judging import TESTS, answer_files, default_answers, misconception
+from tests.lessons import raft_reference
+from tests.lessons.edited_solution import full_source
 from tests.machine import skip_if_a_program_is_missing
 from tests.notebook_tests import learner
 from tests.workspace.editions import edit, sources
@@ -24,10 +26,13 @@ EXPECTED = {"right": "pass", "wrong": "fail"}
 
 
 def source_of(path: Path) -> str:
-    """Return a stored answer's code, including the released Raft from which the answers to lesson 17 inherit."""
-    raft = sources(RELEASE / "17_raft_project.ipynb")["x-17"] if path.parent.name.startswith("17") else ""
+    """Return a stored answer's code, including the right answer from which a wrong answer to a project inherits."""
+    source = full_source(path)
+    if base := re.search(r'base = importlib.import_module\("tests.right_answers.18.(\w+)"\)', source):
+        inherited = full_source(TESTS / "right_answers" / "18" / f"{base[1]}.py")
+        return inherited + source.replace(base[0], "").replace("base.", "")
     statement = "from tests.lessons.raft_reference import Reference"
-    return full_source(path).replace(statement, f"{raft}\nReference = RaftNode")
+    return source.replace(statement, f"{raft_reference.SOURCE}\nReference = RaftNode")
 
 
 def wrong_answer(lesson: Lesson) -> tuple[Exercise, str]:
@@ -37,7 +42,7 @@ def wrong_answer(lesson: Lesson) -> tuple[Exercise, str]:
         (exercise, source_of(path))
         for exercise in lesson.exercises
         for path in paths
-        if path.parent.name == exercise.id and misconception(path) and "from tests" not in source_of(path)
+        if path.parent.name == exercise.id and misconception(path) and not re.search(r"\btests\.\w", source_of(path))
     )
 
 
