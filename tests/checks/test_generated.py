@@ -83,10 +83,10 @@ def inputs(seed, full):
     return Inputs(Run(EXERCISE, seed, full, threading.Event(), lend=None))
 
 
-def test_grading_has_several_of_everything_and_more_than_a_usual_table_holds():
-    assert (inputs(1, False).many("IDs", 20), len(inputs(1, False).several("keys", "abcd", quick=1))) == (20, 1)
+def test_the_inputs_are_the_same_for_a_learner_and_a_grader():
     for seed in range(50):
-        assert inputs(seed, True).many("IDs", 20) > 1024
+        assert inputs(seed, True).many("IDs", 20) == inputs(seed, False).many("IDs", 20) == 20
+        assert inputs(seed, True).several("keys", "abcd") == inputs(seed, False).several("keys", "abcd")
         assert len(set(inputs(seed, True).several("keys", "abcd", quick=1))) >= 2
         assert sorted(inputs(seed, True).several("keys", "ab", quick=1)) == ["a", "b"]
 

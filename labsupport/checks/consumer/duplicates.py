@@ -40,9 +40,9 @@ class DuplicateCases(StoreFailureCases):
         self.process(*self.inputs.interleaved("published jobs", *twins))
         self.must_be_right("", "each job of a batch was published twice")
 
-    def many_jobs_pass(self, quick: int) -> None:
-        """Let the worker finish `quick` new jobs, which is more than a small table of recent IDs would hold."""
-        self.process(*self.more(self.inputs.tell("jobs in between", quick)))
+    def many_jobs_pass(self, count: int) -> None:
+        """Let the worker finish `count` new jobs, which is more than a small table of recent IDs would hold."""
+        self.process(*self.more(self.inputs.tell("jobs in between", count)))
 
     def old_jobs_are_duplicated(self, misconception: Misconception, what: str) -> None:
         """Publish the first job again much later, and a random choice of the others. None may be applied twice."""
