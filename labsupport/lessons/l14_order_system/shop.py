@@ -28,6 +28,7 @@ from labsupport.checks.wiretap import Caption, WireEvent
 from labsupport.lessons.l09_leader_election import leases
 from labsupport.lessons.l14_order_system import pieces
 from labsupport.lessons.l14_order_system.parts import ROUND_S, run_api_service, run_packer, run_scheduler
+from labsupport.processes.stalls import StallMonitor
 from labsupport.services import Etcd
 from labsupport.services import etcd_client as etcd
 
@@ -290,17 +291,25 @@ class Shop(Stage):
 
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None, *, requirement: Cited = "") -> T:
         """Wait until `condition` returns a truthy value, restarting any process that crashes in the meantime."""
+        self.supervise()
+        monitors = [StallMonitor(child.pid) for child in self.processes.values()]
         began = time.monotonic()
         rounds = self._rounds()
         while True:
-            self.supervise()
             with contextlib.suppress(OSError):  # etcd may be electing a leader or waiting for its disk.
                 if value := condition():
                     return value
+            for monitor in monitors:
+                monitor.update()
             waited_s = time.monotonic() - began
             worked = self._rounds() - rounds
             # A busy machine, on which the relay runs less often, gets three times as long.
             if waited_s > TIMEOUT_S and (worked > MIN_RELAY_CALLS or waited_s > 3 * TIMEOUT_S):
+                stalled_s = max(max(monitor.starved_s, waited_s - monitor.usable_s) for monitor in monitors)
+                if stalled_s > waited_s / 2:
+                    self.run.unknown(
+                        f"a process stalled for {stalled_s:.0f} s; the machine may be too busy, so run the check again"
+                    )
                 told = [event["what"] for who in SCHEDULERS for event in self.processes[who].heard("outage")]
                 ended = told[-1:] if len(told) >= worked else []  # Every call to the relay raised an exception.
                 sentence = (
@@ -315,6 +324,7 @@ class Shop(Stage):
                     requirement=requirement,
                 )
             self.sleep(POLL_INTERVAL_S)
+            self.supervise()
 
     # ---------------------------------------------------------------- the audit
 
