@@ -62,10 +62,6 @@ PHRASES = {
     "in_column_due": Phrase(" in a column due of changes.csv", ""),
     "mark_column": Phrase("the column mark", "its own field"),
     "with_remove": Phrase(" with --remove", ""),
-    "settle_seeds": Phrase(
-        'to decide all such marks, set seed_failures = "pass" or "fail" in term.toml',
-        learner="to find the bug, check with other seeds, such as seed=2, and then submit again",
-    ),
 }
 
 
@@ -108,9 +104,9 @@ class Kind(enum.Enum):
     UNFILED = (
         "{file}: {why} (its assignment is not known, so grade it with --lesson NN, or discard it with --remove {id})"
     )
-    # This text omits the seed, because Gradescope shows it to learners who can still resubmit.
     SEED_FAILURE = (
-        "{exercise} passes the check with the default seed, but fails with the class's seed ({summary}); {settle_seeds}"
+        "{exercise} passes the check with the default seed, but fails with the class's seed ({summary}); "
+        'to decide all such marks, set seed_failures = "pass" or "fail" in term.toml'
     )
 
     # The late penalty is not known.

@@ -113,7 +113,7 @@ class TransactionTrial(ScriptedTrial):
 
     @staticmethod
     def sample(trials: Iterable[Trial], seed: int) -> Trial:
-        """Choose a case with a single simulation, because grading repeats it with a new process for every node."""
+        """Choose a case with a single simulation, because the check repeats it with a new process for each node."""
         short_trials = (trial for trial in trials if isinstance(trial, TransactionTrial) and trial.simulations == 1)
         return Trial.sample(short_trials, seed)
 
