@@ -56,7 +56,7 @@ def test_a_learner_checks_a_project_submits_and_updates(course, tmp_path):
     git(course, "remote", "add", "--fetch", "origin", "../upstream")
     git(course, "branch", "--set-upstream-to", "origin/" + git(course, "branch", "--show-current").strip())
 
-    calls = code_lines(DOCS / "learning.md", "python")
+    calls = ['check("00.2", Pinger)', *code_lines(DOCS / "learning.md", "python")]
     cells = ["from labsupport import Node, check, hint, message, progress", SOLVED["messages"], SOLVED["x-00-2"]]
     write(course, {"cells.py": "\n".join(cells + calls).encode()})
     assert "PASS" in run(["python3", "cells.py"], course)
