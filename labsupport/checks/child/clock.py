@@ -116,9 +116,11 @@ class Clock:
         return now + type(now)(self.offset_s * ticks_per_s)
 
     def _sleep(self, real: Callable[[float], Any], seconds: Any) -> Any:
-        if not isinstance(seconds, int | float) or not MIN_SLEEP_S < seconds < threading.TIMEOUT_MAX:
+        if not isinstance(seconds, int | float) or not 0 <= seconds < threading.TIMEOUT_MAX:
             return real(seconds)  # This also raises the usual error for an invalid length.
         self.on_sleep(seconds)
+        if seconds <= MIN_SLEEP_S:
+            return real(seconds)
         if real(MIN_SLEEP_S):  # A signal handler has set the event.
             return True
         self._obey()
