@@ -27,7 +27,6 @@ INTERFACES = {
     for path in sorted(pathlib.Path(__file__).parent.glob("*/interface.json"))
 }
 ABSENT = object()
-HIDDEN_FLAGS = {"check": {"--full"}}  # The help omits these. tests/notebook/test_terminal.py passes them.
 
 
 def find(path):
@@ -73,8 +72,7 @@ def flags_of(command):
     """Return the flags in a command's help, or None if the command does not exist."""
     argv = [sys.executable, "-m", "labsupport", command, "--help"]
     result = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True)
-    flags = set(re.findall(r"--[a-z][a-z-]*", result.stdout)) | HIDDEN_FLAGS.get(command, set())
-    return flags if result.returncode == 0 else None
+    return set(re.findall(r"--[a-z][a-z-]*", result.stdout)) if result.returncode == 0 else None
 
 
 def missing_commands(recorded):
