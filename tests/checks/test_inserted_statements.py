@@ -133,6 +133,8 @@ def run(judge, journal, monkeypatch):
         names = {child.pid: child.name for child in answers[-1].children}
         entries = [Entry(*json.loads(line)) for line in journal.read_text().splitlines()]
         _, began_at = scenes[-1].cases[-1] if scenes[-1].cases else ("", -math.inf)
+        if scenes[-1].children:  # The first case of a lane has no start time, but it follows the earlier lanes.
+            began_at = max(began_at, scenes[-1].children[0].began)
         return verdict, {
             (entry.verb + " earlier" * (entry.began_at < began_at), entry.line, names[entry.session])
             for entry in entries
