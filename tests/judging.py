@@ -64,6 +64,13 @@ def cites(verdict: Verdict, exercise: Exercise, number: int) -> bool:
     return verdict.requirement.endswith(f"(item {number})")
 
 
+def demands_too_early(verdict: Verdict, exercise: Exercise) -> bool:
+    """Return whether a failure cites a requirement that the statement lists only under a later stage."""
+    cited = re.search(r"\(item (\d+)\)$", verdict.requirement)
+    reached = exercise._staircase.plans[: verdict.stages_done + 1]
+    return bool(cited and verdict.stages) and not any(int(cited[1]) in plan.requirements for plan in reached)
+
+
 def exercises_of(path: pathlib.Path) -> tuple[Exercise, ...]:
     """Return the exercises that a stored answer is for. A folder named after a project serves all its milestones."""
     name = path.parent.name
@@ -96,11 +103,15 @@ def is_right(verdict: Verdict, wrong: str | None) -> bool:
 
 
 class Judge:
-    """Judges one answer at a time. Use it as a context manager."""
+    """Judges one answer at a time. Use it as a context manager. It starts sooner if it is given its exercises."""
+
+    def __init__(self, *exercises: Exercise) -> None:
+        self._exercises = exercises or [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises]
 
     def __enter__(self) -> Judge:
-        checks = [exercise.module for lesson in catalogue.lessons() for exercise in lesson.exercises]
-        checks += ["celery.apps.worker", "celery.worker.consumer", "celery.concurrency.prefork"]  # 13.1 needs these.
+        checks = [exercise.module for exercise in self._exercises]
+        if any(exercise.id == "13.1" for exercise in self._exercises):
+            checks += ["celery.apps.worker", "celery.worker.consumer", "celery.concurrency.prefork"]
         with contextlib.ExitStack() as stack:
             self._zygote = stack.enter_context(Zygote(checks, isolated=False))
             self._servers = stack.enter_context(Servers())

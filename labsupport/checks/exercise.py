@@ -7,6 +7,8 @@ import importlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from labsupport.checks.staircase import Staircase
+
 
 @dataclasses.dataclass(frozen=True)
 class Requirement:
@@ -45,8 +47,8 @@ class Exercise:
             The check is imported on first use, so that showing a hint does not load client libraries.
         misconceptions: Maps the ID of each known mistake to the explanation that the learner sees.
         hints: Three hints of increasing detail: where to look, a guiding question and an outline of the solution.
-        stages: Maps the title of each stage, in order, to the titles of the test cases that it adds. A learner can
-            check a long exercise one stage at a time. Only the complete check earns the points.
+        stages: Maps the title of each stage, in order, to its `StagePlan`. The check runs the stages in this order, and
+            partial credit follows them. Plain lists of case titles only serve ``check(..., stage=N)``.
         requirements: The numbered requirements of the statement. If a requirement has several parts, each may have
             an entry, and its number alone cites the first.
         related_requirements: Those of the project's other milestones, which only a name cites. See `as_milestones`.
@@ -128,6 +130,10 @@ class Exercise:
             return getattr(self._checker, "lists_processes", False)
         except ImportError:
             return False
+
+    @property
+    def _staircase(self) -> Staircase:
+        return Staircase(self.stages)
 
     @property
     def _is_recorded(self) -> bool:

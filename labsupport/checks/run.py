@@ -100,12 +100,13 @@ def production_cases(exercise: Exercise) -> tuple[str, ...]:
 
 
 def case_requirements(exercise: Exercise) -> dict[str, Cited]:
-    """Map the title of each graded test case to the requirement that it tests."""
-    return {
+    """Map the title of each graded test case to the requirement that it tests, in the order in which the cases run."""
+    cited = {
         title: getattr(getattr(kind, name), "requirement", "")
         for kind in check_classes(exercise)
         for title, name in situations(kind).items()
     }
+    return {title: cited[title] for title in exercise._staircase.ordered(cited)}
 
 
 def check_classes(exercise: Exercise) -> list[type]:
@@ -206,11 +207,14 @@ class Run:
             return situations(stage)
         return {title: name for title, name in all_cases(stage).items() if title in self.only}
 
-    def each(self, titles: Iterable[str]) -> Iterator[str]:
-        """Yield the title of each test case in turn, and record which cases have passed, for display to the learner."""
+    def _list_cases(self, titles: Iterable[str]) -> None:
         self.situations = dict.fromkeys(titles, "not reached")
         if not self.situations:
             raise LookupError(f"the check of {self.exercise.id} has no test cases, so no answer could fail it")
+
+    def each(self, titles: Iterable[str]) -> Iterator[str]:
+        """Yield the title of each test case in turn, and record which cases have passed, for display to the learner."""
+        self._list_cases(titles)
         for title in self.situations:
             self.situations[title] = PLAYING
             self.scene.begin(title)
@@ -533,12 +537,19 @@ def _verdict(exercise: Exercise, answer: Answer, run: Run, decided: Decided) -> 
     if failed_start := _failed_start(answer, decided):
         decided = failed_start
     elif (missing := answer.not_started) and decided.outcome is not Outcome.PASS:
-        decided = Decided(Outcome.NOT_STARTED, _missing_part(missing))
-    if decided.outcome is Outcome.FAIL:
+        if PASSED in run.situations.values():
+            decided = Decided(Outcome.FAIL, _missing_part(missing), cause=Cause.UNFINISHED)
+        else:
+            decided = Decided(Outcome.NOT_STARTED, _missing_part(missing))
+    has_failed = decided.outcome is Outcome.FAIL and decided.fields.get("cause") is not Cause.UNFINISHED
+    if has_failed:
         decided.fields["requirement"] = _broken_requirement(run, decided.fields)
-    if answer.detail and (decided.outcome is Outcome.FAIL or (run.once and decided.outcome is Outcome.PASS)):
+    if answer.detail and (has_failed or (run.once and decided.outcome is Outcome.PASS)):
         decided.fields |= _recorded(answer, run, decided.fields)
     call = f"{exercise.call[:-1]}, seed={run.seed})"
+    results = run.results(decided.outcome)
+    if run.only is None and run.search is None:
+        decided.fields["stages"] = exercise._staircase.results(results, decided.outcome)
     return Verdict(
         exercise=exercise.id,
         outcome=decided.outcome,
@@ -546,6 +557,6 @@ def _verdict(exercise: Exercise, answer: Answer, run: Run, decided: Decided) -> 
         seed=run.seed,
         replay=call,
         printed=answer.printed,
-        situations=run.results(decided.outcome),
+        situations=results,
         **decided.fields,
     )

@@ -1,8 +1,9 @@
 """Write a check that runs a learner's code in child processes, with or without real servers.
 
-A check is a subclass of `Stage` with one `@situation` method per test case. The cases run in the order in which they
-are defined, and the first one that fails decides the verdict. The learner's code never runs in the check's process.
-Instead, `launch` starts a child process, in which a module-level *driver* function calls that code.
+A check is a subclass of `Stage` with one `@situation` method per test case. The cases run in the order of the
+exercise's stages, or else of their definition, and the first one that fails decides the verdict. The learner's code
+never runs in the check's process. Instead, `launch` starts a child process, in which a module-level *driver* function
+calls that code.
 
 This is a complete check of an ordinary function, `dedupe(ids)`, which must remove repeated message IDs:
 
@@ -188,12 +189,12 @@ class Stage:
     def _lanes(cls, run: Run) -> list[tuple[list[str], Step | None]]:
         """Split the test cases into groups that can run concurrently. Return each group's titles and setup method."""
         lanes: list[tuple[list[str], Step | None]] = []
-        for kind in (cls, *cls.further):
-            for title, name in run.cases(kind).items():
-                setup = getattr(getattr(kind, name), "lane_setup", None)
-                if setup or not lanes:
-                    lanes.append(([], setup))
-                lanes[-1][0].append(title)
+        cases = {title: getattr(kind, name) for kind in (cls, *cls.further) for title, name in run.cases(kind).items()}
+        for title in run.exercise._staircase.ordered(cases):
+            setup = getattr(cases[title], "lane_setup", None)
+            if setup or not lanes:
+                lanes.append(([], setup))
+            lanes[-1][0].append(title)
         return lanes
 
     @classmethod

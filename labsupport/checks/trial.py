@@ -23,8 +23,8 @@ by the messages and saves in the trace. A note is only a node's own claim.
 The first failing case decides the verdict and names the misconception. Put the cases first that the fewest kinds of
 mistake can fail. If more than one mistake could explain a failure, pass "" as the misconception.
 
-A check has two *rounds*: a few runs of every case, which find most mistakes early, and then the remaining runs. Last,
-it repeats one run with a process for each node. A learner and a grader make the same runs in the same order.
+A stage has two *rounds*: a few runs of every case, which find most mistakes early, and then the remaining runs. Last,
+the check repeats one run with a process for each node. A learner and a grader make the same runs in the same order.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ import contextlib
 import functools
 import itertools
 import random
-from collections import Counter, deque
+from collections import Counter
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, NoReturn
 
@@ -233,16 +233,19 @@ class Trial:
     def _seeds(cls, run: Run, times: int, generator: random.Random) -> dict[str, list[int]]:
         """Return the seeds of each test case's runs."""
         counts = {title: cls.runs_of(title, times) for title in run.cases(cls)}
-        return {title: [generator.randrange(SEEDS) for _ in range(count)] for title, count in counts.items()}
+        # The seeds are generated in the order of definition, so that a case keeps its runs in any stage.
+        seeds = {title: [generator.randrange(SEEDS) for _ in range(count)] for title, count in counts.items()}
+        return {title: seeds[title] for title in run.exercise._staircase.ordered(seeds)}
 
     @classmethod
     def _plan(cls, run: Run) -> Runs:
-        """Return the runs of both rounds, in order."""
+        """Return the runs of both rounds of each stage, in order."""
         seeds = cls._seeds(run, cls.runs * RUNS_FACTOR, run.random)
         counts = {title: max(cls.runs_of(title, cls.runs), 1) for title in seeds}
         first_round = {title: seeds[title][:count] for title, count in counts.items()}
         second_round = {title: seeds[title][count:] for title, count in counts.items()}
-        return _flattened(first_round) + _flattened(second_round)
+        staircase = run.exercise._staircase
+        return sorted(_flattened(first_round) + _flattened(second_round), key=lambda one: staircase.number_of(one[0]))
 
     @classmethod
     def _play_all(cls, kinds: Mapping[str, type[Node]], run: Run, runs: Runs, batched: Answer | None = None) -> Trial:
@@ -296,7 +299,7 @@ class Trial:
             candidates += is_candidate
             if chosen is None or (is_candidate and generator.randrange(candidates) == 0):
                 chosen = trial
-        # There is at least one trial, because `Run.each` raises an error if a check has no test cases.
+        # There is at least one trial, because `Run` raises an error if a check has no test cases.
         assert chosen is not None
         return chosen
 
@@ -745,11 +748,8 @@ def _with_progress(run: Run, runs: Runs) -> Iterator[tuple[str, int]]:
     A case counts as passed from its first round until one of its runs fails. An answer with a rare bug therefore
     never earns less partial credit than the same answer with a further bug, which the first round finds.
     """
-    remaining = deque(runs)
-    for title in run.each(title for title, _ in runs):
-        while remaining and remaining[0][0] == title:
-            yield remaining.popleft()
-    for title, seed in remaining:
+    run._list_cases(title for title, _ in runs)
+    for title, seed in runs:
         run.situations[title] = PLAYING
         yield title, seed
         run.situations[title] = PASSED

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from labsupport.errors import LearnerError
-from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.node.verdict import Cause, Outcome, StageResult, Verdict
 
 T = TypeVar("T")
 PLAIN = (str, int, bool, float)
@@ -190,6 +190,7 @@ def _verdict(data: Mapping[str, Any]) -> Verdict:
     fields["trace"] = None if data.get("trace") is None else PackedTrace(data["trace"])
     fields["outcome"] = Outcome(fields["outcome"])
     fields["evidence"] = tuple(fields["evidence"])
+    fields["stages"] = tuple(StageResult(*stage) for stage in fields.get("stages", ()))
     fields["situations"] = tuple(map(tuple, fields.get("situations", ())))
     fields["nodes"] = tuple(fields.get("nodes", ()))
     fields["events"] = tuple(fields.get("events", ()))

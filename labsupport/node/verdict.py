@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from labsupport.node.case_record import CaseRecord
 
@@ -16,6 +16,7 @@ Misconception = str
 Named = Misconception | Mapping[Misconception, object]
 # This is a requirement's number in the statement, or a name from its `Requirement.known_as`. "" cites none.
 Cited = int | str
+CLEARED = ("passed", "not applicable")  # A test case with one of these results has found no fault.
 
 
 def proved(named: Named) -> str:
@@ -52,6 +53,15 @@ class Cause(str, enum.Enum):
     CELLS_TOO_SLOW = "cells too slow"
     KILLED = "killed"
     OUT_OF_MEMORY = "out of memory"
+    UNFINISHED = "unfinished"
+
+
+class StageResult(NamedTuple):
+    """One stage of an exercise in a verdict, with the share of the points that it earns when it is done."""
+
+    title: str
+    is_done: bool
+    share: float
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,8 +87,10 @@ class Verdict:
         events: The events that show the failure, as indexes in the whole run, of which `trace` is an excerpt.
         log_index: The index of the log entry that the failure is about, if the check gives one.
         deadline_s: The simulated time by which something had to happen, if the failure is that it did not.
-        cause: Why the check ended early: "check raised", "cells too slow", "killed", "out of memory" or None.
+        cause: Why the check ended early: "check raised", "cells too slow", "killed", "out of memory", "unfinished"
+            (it reached a part that is still a stub) or None.
         record: The events of the failing test case on real servers, of which `evidence` is the text. It is not stored.
+        stages: A (title, is_done, share) tuple for each stage, if the exercise has stages and was checked as a whole.
 
     >>> from labsupport import Outcome, Verdict
     >>> verdict = Verdict("12.1", Outcome.FAIL, "job 3 was lost")
@@ -106,6 +118,7 @@ class Verdict:
     deadline_s: float | None = None
     cause: Cause | None = None
     record: CaseRecord | None = dataclasses.field(default=None, compare=False, repr=False)
+    stages: tuple[StageResult, ...] = ()
 
     def __bool__(self) -> bool:
         return self.outcome is Outcome.PASS
@@ -113,14 +126,27 @@ class Verdict:
     @property
     def cleared_share(self) -> float:
         """The share of the test cases that found no fault. A case that does not apply must not lower partial credit."""
-        cleared = [state in ("passed", "not applicable") for _, state in self.situations]
+        cleared = [state in CLEARED for _, state in self.situations]
         return sum(cleared) / len(cleared) if cleared else 0.0
+
+    @property
+    def stages_done(self) -> int:
+        """The number of stages that the answer has passed. They are always the first ones."""
+        return sum(stage.is_done for stage in self.stages)
+
+    @property
+    def credit(self) -> float:
+        """The share of the points that partial credit awards: that of the finished stages, or else `cleared_share`."""
+        if self:
+            return 1.0
+        return sum(stage.share for stage in self.stages if stage.is_done) if self.stages else self.cleared_share
 
     def as_json(self) -> dict[str, Any]:
         """Return the verdict as a dictionary that can be serialized as JSON."""
         lists: dict[str, Any] = {
             "evidence": list(self.evidence),
             "situations": [list(each) for each in self.situations],
+            "stages": [list(each) for each in self.stages],
         }
         lists |= {"nodes": list(self.nodes), "events": list(self.events)}
         enums = {"outcome": self.outcome.value, "cause": self.cause.value if self.cause else None}

@@ -18,7 +18,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.child.fork_server import WarmForkServer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.in_process import InProcessAnswer
-from labsupport.checks.run import PLAYING, all_cases, load_check, production_cases, run_check
+from labsupport.checks.run import PLAYING, all_cases, case_requirements, load_check, production_cases, run_check
 from labsupport.checks.search import CHILD_MEMORY_MB, Search
 from labsupport.checks.warm_servers import WarmServers
 from labsupport.compat.case_titles import OLD_CASE_TITLES
@@ -262,6 +262,7 @@ def _selected_cases(attempt: Attempt) -> list[str] | None:
         return [attempt.case]
     # On real servers, a case continues with the processes and the data that the earlier ones have left.
     production = production_cases(exercise)
+    titles = exercise._staircase.ordered(titles)
     earlier = titles[: titles.index(attempt.case) + 1]
     return [title for title in earlier if (title in production) == (attempt.case in production)]
 
@@ -272,6 +273,8 @@ def _cases_up_to(exercise: Exercise, stage: int) -> list[str]:
     if type(stage) is not int or not 1 <= stage <= count:
         do = f"pass a number from 1 to {count}" if count else "check the whole exercise, without a stage"
         raise LearnerError(f"Exercise {exercise.id} has no stage {stage!r}.", do=do)
+    if staircase := exercise._staircase:
+        return [title for title in case_requirements(exercise) if staircase.number_of(title) <= stage]
     return [title for titles in list(exercise.stages.values())[:stage] for title in titles]
 
 

@@ -31,7 +31,7 @@ def checked_numbers(exercise) -> list[int]:
     (statement,) = [text for text in texts if f'hint("{exercise.id}")' in text and "**Requirements.**" in text]
     requirements = statement.partition("**Requirements.**")[2].partition("**Production cases")[0]
     items = re.findall(r"^(\d+)\. (.*(?:\n +.*)*)", requirements, re.MULTILINE)
-    return [int(number) for number, text in items if "This is not checked." not in " ".join(text.split())]
+    return sorted({int(number) for number, text in items if "This is not checked." not in " ".join(text.split())})
 
 
 def test_the_exercise_lists_the_requirements_of_its_statement(exercise):
