@@ -2,7 +2,7 @@
 
 A check sees only behavior, and a missing ``await`` behaves like a missing call. So after any check that did not pass,
 `explain` reads the learner's source (`code`), the lesson's spelling of names (`vocabulary`) and the exceptions that the
-code raised. The rules in `exceptions`, `names`, `statements` and `values` know no particular exercise.
+code raised. The rules in `exceptions`, `names`, `recorded`, `statements` and `values` know no particular exercise.
 
 A *certain* slip is a defect whatever the learner intended. It replaces the diagnosis, which returns with the next check
 if it still applies. An exception that caused a failure on real servers comes before the diagnosis, and any other slip
@@ -18,7 +18,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import production_cases
 from labsupport.node.verdict import Outcome, Verdict
-from labsupport.notebook.slips import exceptions, names, statements, values
+from labsupport.notebook.slips import exceptions, names, recorded, statements, values
 from labsupport.notebook.slips.code import Code, Slip
 from labsupport.notebook.slips.vocabulary import Vocabulary
 from labsupport.view.cards import as_sentence
@@ -34,7 +34,7 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     if verdict.misconception and dict(verdict.situations).keys() & set(production_cases(exercise)):
         return verdict
     code = code or Code.of_files(answer)
-    slips = [*exceptions.find(code, verdict, answer), *in_source(exercise, code)]
+    slips = [*recorded.find(code, verdict), *exceptions.find(code, verdict, answer), *in_source(exercise, code)]
     certain = [slip for slip in slips if slip.is_certain]
     causes = [slip for slip in slips if slip.is_cause]
     slips = certain or causes or (slips if verdict.outcome is Outcome.FAIL else [])

@@ -1,0 +1,95 @@
+"""Find the slips that raise no visible error, but show in the recorded lines of a failing run on real servers."""
+
+from __future__ import annotations
+
+import ast
+import collections
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from labsupport.checks.child.recording.snapshots import TYPE
+from labsupport.node.case_record import CaseEvent, EventKind, Nature, Place
+from labsupport.node.verdict import Verdict
+from labsupport.notebook.slips.code import Code, Slip, name_of
+
+RESULT_TYPES = {"encode": bytes, "bytes": bytes, "decode": str, "str": str}
+REDIS_CLIENTS = ("Redis", "Pipeline")
+REDIS_READS = ("get", "getdel", "getset", "hget", "lindex", "lpop", "rpop")
+# Redis's client rejects a value of the wrong type, and its server a wrong command or script.
+REFUSALS = ("DataError", "ResponseError")
+# Right answers catch these to learn that something is absent.
+ABSENCES = ("KeyError", "IndexError", "StopIteration", "StopAsyncIteration")
+
+
+def find(code: Code, verdict: Verdict) -> Iterator[Slip]:
+    """Yield each comparison of bytes with a string, and each line whose exception is caught every time."""
+    by_line: dict[Place, list[CaseEvent]] = collections.defaultdict(list)
+    for event in verdict.record.events if verdict.record else ():
+        if event.place and event.kind in (EventKind.LINE, EventKind.EXCEPTION):
+            by_line[event.place._replace(call=0)].append(event)
+    for place, events in by_line.items():
+        yield from _mixed_comparisons(code, place, events)
+        yield from _swallowed(verdict, place, events)
+
+
+def _swallowed(verdict: Verdict, place: Place, events: list[CaseEvent]) -> Iterator[Slip]:
+    caught = {event.during: event.raised for event in events if event.raised and not event.raised.has_escaped}
+    runs = [event for event in events if event.kind is EventKind.LINE]
+    if not runs or not all(run in caught for run in runs):
+        return
+    error = caught[runs[-1]]
+    # A later test case may provoke the exception on purpose, with a fault or a malformed input.
+    is_first_case = all(state != "passed" for _, state in verdict.situations)
+    is_mistake = error.nature is Nature.MISTAKE or (is_first_case and error.kind in REFUSALS)
+    if is_mistake and (is_first_case or not verdict.misconception):
+        text = f"In this test case, this line always raised `{error.kind}: {error.message}`, and your code caught it."
+        is_cause = is_first_case and error.kind not in ABSENCES
+        yield Slip(place.function.file, place.line, place.code, text, is_certain=False, is_cause=is_cause)
+
+
+def _mixed_comparisons(code: Code, place: Place, events: list[CaseEvent]) -> Iterator[Slip]:
+    comparisons = [one for one in code.all(ast.Compare) if one.lineno == place.line]
+    comparisons = [one for one in comparisons if code.slip(one, "").source.strip() == place.code]
+    mixed = {}
+    for node in comparisons:
+        if not isinstance(node.ops[0], ast.Eq | ast.NotEq):
+            continue
+        for event in events:
+            sides = {_type_of(code, side, event.variables or {}): side for side in (node.left, node.comparators[0])}
+            if sides.keys() == {bytes, str}:
+                mixed[node] = ast.unparse(sides[bytes]), ast.unparse(sides[str])
+            elif sides.keys() == {bytes}:
+                return  # The line allows for both types.
+    for node, (raw, text) in mixed.items():
+        advice = f"`{raw}` is bytes and `{text}` is a string, so they are never equal. Compare with `{text}.encode()`."
+        yield Slip(place.function.file, node.lineno, place.code, advice, is_certain=False, is_cause=True)
+
+
+def _type_of(code: Code, node: ast.expr, variables: Mapping[str, Any]) -> type | None:
+    """Return the type of an expression, as far as the source and the recorded variables show it."""
+    match node:
+        case ast.Constant(value=value):
+            return type(value)
+        case ast.JoinedStr():
+            return str
+        case ast.Call(func=function) if name_of(function) in RESULT_TYPES:
+            return RESULT_TYPES[name_of(function)]
+        case ast.Call(func=ast.Attribute(value=owner, attr=command)) if command in REDIS_READS:
+            client = _recorded(owner, variables)
+            kind = client.get(TYPE) if isinstance(client, dict) else client.strip("<>")
+            decodes = any("decode_responses" in source for source in code.sources.values())
+            return bytes if kind in REDIS_CLIENTS and not decodes else None
+    literal = re.match("""(b?)['"](?!\\*+['"])""", str(_recorded(node, variables)))  # A masked value has lost its type.
+    return None if literal is None else bytes if literal[1] else str
+
+
+def _recorded(node: ast.expr, variables: Mapping[str, Any]) -> Any:
+    """Return the recorded tree of a variable or of one of its parts, or "" if there is none."""
+    match node:
+        case ast.Name(id=name):
+            return variables.get(f".{name}", "")
+        case ast.Attribute(value=owner) | ast.Subscript(value=owner) | ast.Call(func=ast.Attribute(value=owner)):
+            tree = _recorded(owner, variables)
+            return tree.get(ast.unparse(node).removeprefix(ast.unparse(owner)), "") if isinstance(tree, dict) else ""
+    return ""

@@ -1,0 +1,58 @@
+"""A type mistake that raises no visible error is traced to its line. The answers are model-written."""
+
+import pytest
+
+from labsupport.checks.answer import Answer
+from labsupport.checks.exercise import Exercise
+from labsupport.checks.run import run_check, situation
+from labsupport.checks.stage import Stage
+from labsupport.notebook import slips
+
+pytestmark = pytest.mark.second
+HEADER = """import json
+import redis
+def answer(body, token):
+    store = redis.Redis()
+    store.get = lambda key: body
+    job = {"body": body}
+"""
+
+
+def call(given, tell):
+    return [given.answer(body, "1") for body in (b"1", b"2")]
+
+
+class Rejects(Stage):
+    @situation("two calls")
+    def two_calls(self):
+        self.launch("answer", call).result()
+        self.must(False, misconception="", sentence="the result is wrong")
+
+
+EXERCISE = Exercise("12.1", "", 1, ("answer",), f"{__name__}:Rejects", {}, ("", "", ""))
+
+
+def caught(statement):
+    return f"try: {statement}\n    except Exception: pass"
+
+
+@pytest.mark.parametrize(
+    ("line", "explanation"),
+    [
+        ("return body == token", "`body` is bytes and `token` is a string"),
+        ("return 'stop' != job['body']", "`job['body']` is bytes"),
+        ("return store.get('lock') == f'{token}'", "`store.get('lock')` is bytes"),
+        (caught("json.loads(str(body))"), "always raised `JSONDecodeError"),
+        (caught("body + token"), "always raised `TypeError"),
+        ("return body.decode() == token", ""),
+        ("return body == token or body == token.encode()", ""),
+        ("return job.get('body') == token.encode()", ""),
+        (caught("return 1 / (int(body) - 1)"), ""),
+    ],
+)
+def test_the_card_names_the_line_of_the_mistake_and_no_other(line, explanation, tmp_path):
+    (tmp_path / "mine.py").write_text(f"{HEADER}    {line}\n")
+    answer = Answer.from_file(EXERCISE.takes, tmp_path / "mine.py")
+    summary = slips.explain(EXERCISE, run_check(EXERCISE, answer, seed=1), answer).summary
+    assert "result is wrong" in summary and explanation in summary
+    assert ("line 7" in summary) == summary.startswith("First fix") == bool(explanation), summary
