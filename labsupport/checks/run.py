@@ -541,13 +541,14 @@ def _verdict(exercise: Exercise, answer: Answer, run: Run, decided: Decided) -> 
             decided = Decided(Outcome.FAIL, _missing_part(missing), cause=Cause.UNFINISHED)
         else:
             decided = Decided(Outcome.NOT_STARTED, _missing_part(missing))
-    has_failed = decided.outcome is Outcome.FAIL and decided.fields.get("cause") is not Cause.UNFINISHED
+    is_unfinished = decided.fields.get("cause") is Cause.UNFINISHED
+    has_failed = decided.outcome is Outcome.FAIL and not is_unfinished
     if has_failed:
         decided.fields["requirement"] = _broken_requirement(run, decided.fields)
     if answer.detail and (has_failed or (run.once and decided.outcome is Outcome.PASS)):
         decided.fields |= _recorded(answer, run, decided.fields)
     call = f"{exercise.call[:-1]}, seed={run.seed})"
-    results = run.results(decided.outcome)
+    results = run.results(Outcome.NOT_STARTED if is_unfinished else decided.outcome)
     if run.only is None and run.search is None:
         decided.fields["stages"] = exercise._staircase.results(results, decided.outcome)
     return Verdict(

@@ -434,7 +434,7 @@ class Gradebook:
         change = self.changes.of(one.owner, *own_scope, work=work) if is_one_of_several else overall
         marks = []
         for exercise, answer in _answers(part, one):
-            verdict, review = self.verdicts.judged(one, answer, part.rules.seed_failures)
+            verdict, review = self.verdicts.judged(one, answer, part.rules.seed_failures, part.rules.partial)
             mark = Mark(exercise, verdict, answer.problems, answer.code, part.rules.partial, NO_CHANGE, review)
             if isinstance(one, Carried):
                 verdict = dataclasses.replace(verdict, misconception=one.misconceptions.get(exercise.id, ""))

@@ -23,6 +23,7 @@ from labsupport.grading.execution.orders import Code, Judgment, Order, Runner
 from labsupport.grading.journal import verdict_key
 from labsupport.grading.verdicts import Job, Verdicts
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.publish import starters
 
 CRASHED = "this answer crashed every grading process that ran it; please review it manually"
 BUSY = "the check timed out on a busy machine, so the result is unknown; the next run judges it again"
@@ -62,7 +63,7 @@ class Judge:
             replace_outdated: Whether to judge answers again if their verdicts come from another version of the course.
         """
         pending = {}
-        too_new = {}
+        answers = {}
         for notebook, answer in self.verdicts.answers(notebooks):
             stored = self.verdicts.stored(notebook, answer.exercise)
             is_outdated = replace_outdated and stored is not None and stored.course != self.verdicts.course
@@ -71,14 +72,16 @@ class Judge:
                 job = Job(notebook.digest, answer.exercise)
                 attempts = [Code(other.parts, other.files, answer.python) for other in answer.alternatives]
                 pending[job] = [Code(answer.parts, answer.files, answer.python), *attempts]
-                too_new[job] = answer.too_new
+                answers[job] = answer
         progress(0, len(pending))
         # A local failure enters the journal only with the reference solution's outcome. After an interruption, it could
         # otherwise be confirmed on another machine, or on one that has been repaired since.
         unconfirmed = {}
         for done, (job, judgment) in enumerate(self._best_attempts(pending, pool), 1):
-            if too_new[job] and judgment.verdict.outcome is not Outcome.PASS:
-                judgment = dataclasses.replace(judgment, review=too_new[job])
+            if answers[job].is_begun:
+                judgment = dataclasses.replace(judgment, verdict=starters.as_begun(judgment.verdict))
+            if answers[job].too_new and judgment.verdict.outcome is not Outcome.PASS:
+                judgment = dataclasses.replace(judgment, review=answers[job].too_new)
             if judgment.verdict.outcome is Outcome.FAIL and not self.is_remote and self._references([job.exercise]):
                 unconfirmed[job] = judgment
             else:
@@ -180,8 +183,10 @@ def _better(first: Judgment, second: Judgment) -> Judgment:
     best = max(first, second, key=_rank)
     if best.verdict.outcome is Outcome.PASS:
         return best
+    further = [one for one in (first.further, second.further) if one is not None and one.credit > best.verdict.credit]
     return dataclasses.replace(
         best,
+        further=max(further, key=lambda one: one.credit, default=None),
         review=best.review or first.review or second.review,
         passes_default_seed=first.passes_default_seed or second.passes_default_seed,
     )
@@ -191,8 +196,8 @@ def _rank(judgment: Judgment) -> tuple[int, float, bool, bool]:
     """Return a sort key that is higher for a better result of an attempt.
 
     An attempt that could not be judged, or whose failure is suspect, might have passed, so it ranks above a failure.
-    Attempts that did not pass are ranked by their share of passed test cases, which determines partial credit.
+    Attempts that did not pass are ranked by their partial credit.
     """
     outcome = Outcome.UNKNOWN if judgment.is_suspect else judgment.verdict.outcome
     level = {Outcome.PASS: 2, Outcome.UNKNOWN: 1}.get(outcome, 0)
-    return level, judgment.verdict.cleared_share, outcome is Outcome.FAIL, judgment.passes_default_seed
+    return level, judgment.verdict.credit, outcome is Outcome.FAIL, judgment.passes_default_seed

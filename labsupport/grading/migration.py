@@ -7,6 +7,7 @@ A migration keeps the random seed and the verdicts. A folder in a newer format i
     format 3   The journal and grades.json state their format, and each verdict names the course that judged it.
     format 4   The folder is a term's record, with term.toml and record/. `term.earlier` carries the old marks into it.
     format 5   The ledger has the learners' identities, and changes.csv can hold marks. Format 4 needs no conversion.
+    format 6   A verdict can list its stages. One without them keeps the credit for its test cases.
 
 A migration first copies the old files to ``format-N/``, and replaces the journal last, in one atomic step. If it is
 interrupted, the folder still has its old format, and the next run starts the migration again.
@@ -110,7 +111,7 @@ def _format_of(folder: Path) -> int:
 
 
 def _migrate(folder: Path, found: int) -> None:
-    if found == 4:
+    if found >= 4:
         path = folder / journal.FILE_NAME
         old, new = (json.dumps([journal.FORMAT, number]).encode() for number in (found, formats.RESULTS.current))
         write_atomically(path, path.read_bytes().replace(old, new, 1))

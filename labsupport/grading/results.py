@@ -55,7 +55,7 @@ class Mark:
     Args:
         problems: Warnings for the instructor, one line each.
         code: The learner's code.
-        partial: Whether each passed test case earns its share of the points.
+        partial: Whether an answer that does not pass earns `Verdict.credit`.
         change: The instructor's change.
         review: Why the instructor must review this mark although it has a verdict, or an empty string.
         is_waived: Whether the exercise does not count, because the learner's release lacked it.
@@ -84,7 +84,7 @@ class Mark:
             return self.exercise.points
         if self.carried and self.partial:
             return _plain(self.carried)
-        part = self.verdict.cleared_share if self.partial else 0
+        part = self.verdict.credit if self.partial else 0
         return _plain(self.exercise.points * part)
 
     @property

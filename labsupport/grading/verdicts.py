@@ -28,6 +28,7 @@ SUSPECT_FAILURE = (
 SAVED_PASS = "the saved notebook shows PASS for {exercise}, but the grader's verdict is {outcome}: {summary}"
 # This text omits the seed, because Gradescope shows it to learners who can still resubmit.
 SEED_FAILURE = "passes the check with the default seed, but fails with the class's seed"
+STAGE_FAILURE = "passes stage {done} with the default seed, but fails stage {failed} with the class's seed"
 SECRET_SEEDS = 2**52  # A seed from this number on is too large to guess, and JavaScript still reads it exactly.
 
 
@@ -73,11 +74,14 @@ class Verdicts:
         """Return the seed of an exercise's check."""
         return seed_of(lesson_of(exercise), self.seed)
 
-    def judged(self, notebook: Notebook, answer: Assembled, seed_failures: str = "review") -> Judged:
+    def judged(
+        self, notebook: Notebook, answer: Assembled, seed_failures: str = "review", partial: bool = False
+    ) -> Judged:
         """Return the final verdict on one answer in a notebook, and any reason why the instructor must review it.
 
         Args:
             seed_failures: The setting of term.toml for a failed answer that passes with the default seed.
+            partial: Whether stages earn points, so that this setting also covers a stage that passes only then.
         """
         exercise = answer.exercise
         seed = self.seed_for(exercise)
@@ -101,6 +105,13 @@ class Verdicts:
             outcome = verdict.outcome.value.upper()
             return Judged(verdict, SAVED_PASS.format(exercise=exercise, outcome=outcome, summary=verdict.summary))
         reason = answer.review or judgment.review
+        if partial and judgment.further is not None:
+            if seed_failures == "pass":
+                verdict = judgment.further
+            elif seed_failures == "review":
+                reason = reason or STAGE_FAILURE.format(
+                    done=judgment.further.stages_done, failed=verdict.stages_done + 1
+                )
         return Judged(verdict, about(exercise, reason) if reason else "")
 
     def count_outdated(self, notebooks: Sequence[Notebook]) -> int:

@@ -135,6 +135,12 @@ class Verdict:
         return sum(stage.is_done for stage in self.stages)
 
     @property
+    def current_stage(self) -> str:
+        """The first stage that is not done, such as "stage 2 of 5: Lose no job", or "" if there is none."""
+        done = self.stages_done
+        return f"stage {done + 1} of {len(self.stages)}: {self.stages[done].title}" if done < len(self.stages) else ""
+
+    @property
     def credit(self) -> float:
         """The share of the points that partial credit awards: that of the finished stages, or else `cleared_share`."""
         if self:

@@ -39,6 +39,7 @@ from labsupport.notebook.slips.code import Code
 from labsupport.processes import capacity
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
+from labsupport.publish import starters
 from labsupport.view.cards import ProductionCard, VerdictCard
 from labsupport.view.course_map import CourseMap
 from labsupport.view.run.viewer import RunViewer
@@ -100,7 +101,7 @@ def check(
         objects: The functions or classes that the exercise asks for, in the stated order.
         seed: The seed from which the test cases are generated.
         full: Has no effect. Every check runs the test that is graded.
-        stage: For an exercise with stages, check only the stages up to this number. Progress is not recorded.
+        stage: Stop after this stage, and record no progress. By default, the check continues until a stage fails.
 
     Returns:
         A `VerdictCard`, whose `verdict` attribute holds the details.
@@ -213,6 +214,8 @@ def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
 
     def judged(only: Sequence[str] | None, search: Search | None = None) -> Verdict:
         verdict = _judge(attempt, answer, code, only, search)
+        if verdict.outcome is Outcome.NOT_STARTED and starters.is_begun(exercise, code.sources.values()):
+            verdict = starters.as_begun(verdict)
         again = verdict.again.replace(Attempt(exercise).arguments, attempt.arguments, 1)
         verdict = dataclasses.replace(verdict, again=again, replay=attempt.call)
         debugger.open_after_cell(exercise, verdict, answer)
@@ -332,7 +335,10 @@ def _report(attempt: Attempt, verdict: Verdict, notes: Sequence[str]) -> CheckRe
     if verdict and verdict.record:
         verdict = dataclasses.replace(verdict, summary=f'your code passes the test case "{verdict.record.title}"')
     if not attempt.scope:
-        record.add("check", exercise=exercise.id, outcome=verdict.outcome.value, misconception=verdict.misconception)
+        result: dict[str, Any] = {"outcome": verdict.outcome.value, "misconception": verdict.misconception}
+        if verdict.stages and verdict.outcome is not Outcome.UNKNOWN:
+            result["stages_done"] = verdict.stages_done
+        record.add("check", exercise=exercise.id, **result)
     elif attempt.stage:  # A stage is not progress, but it shows where the learner is working.
         record.add("stage", exercise=exercise.id, outcome=verdict.outcome.value)
     # A project's solution would give away its later milestones, so the learner has to ask for it.
@@ -342,6 +348,7 @@ def _report(attempt: Attempt, verdict: Verdict, notes: Sequence[str]) -> CheckRe
         title=exercise.title,
         misconception=exercise.misconceptions.get(verdict.misconception, ""),
         hints=exercise.hints if verdict.outcome in (Outcome.FAIL, Outcome.NOT_STARTED) else (),
+        stage_hint=exercise._staircase.hint(verdict.stages_done) if verdict.stages else "",
         solution="" if hides_solution else hints.available_solution(exercise),
         stage=attempt.scope,
         remarks=attempt.remarks(verdict) + [("note", note) for note in notes if note],
@@ -448,6 +455,8 @@ def debug(exercise_id: str, *objects: Any, case: str, seed: int, step: int, fing
 
 def hint(exercise_id: str, rung: int | None = None, *, solution: bool = False) -> Hints:
     """Show the next hint for an exercise: first where to look, then a guiding question, then an outline of the answer.
+
+    If the exercise has stages, the hint for the stage at which your last check stopped comes first.
 
     Args:
         exercise_id: The exercise, such as "12.1".

@@ -24,7 +24,13 @@ class Hints(ShownOnce, Table):
     """The first `rung` hints of an exercise as a table, followed by the next step or the worked solution."""
 
     def __init__(
-        self, exercise: str, rung: int, all_hints: Sequence[str], next_step: str = "", solution: str = ""
+        self,
+        exercise: str,
+        rung: int,
+        all_hints: Sequence[str],
+        next_step: str = "",
+        solution: str = "",
+        of_stage: tuple[str, str] | None = None,
     ) -> None:
         self.exercise = exercise
         self.rung = rung
@@ -32,7 +38,7 @@ class Hints(ShownOnce, Table):
         self.next_step = next_step
         self.solution = solution
         rows = [(f"{number}\xa0of\xa0{len(all_hints)}", text) for number, text in enumerate(self.hints, 1)]
-        super().__init__(f"Hints for exercise {exercise}", ("", "hint"), rows)
+        super().__init__(f"Hints for exercise {exercise}", ("", "hint"), [of_stage, *rows] if of_stage else rows)
 
     def html(self) -> str:
         code = f'<pre tabindex="0">{escape(self.solution)}</pre>' if self.solution else ""
@@ -45,12 +51,17 @@ class Hints(ShownOnce, Table):
 def reveal(exercise: Exercise, rung: int | None, solution: bool, in_terminal: bool = False) -> Hints:
     """Record that the learner has seen more hints, and return them. See `hint` for the arguments."""
     count = len(exercise.hints)
+    done = record.stages_done().get(exercise.id, 0)
+    stage_hint = exercise._staircase.hint(done)
     if rung is None:
-        seen = [entry["rung"] for entry in record.entries("hint") if entry.get("exercise") == exercise.id]
-        rung = count if solution else min(max(seen, default=0) + 1, count)
+        seen = [entry for entry in record.entries("hint") if entry.get("exercise") == exercise.id]
+        # One hint for each stage must not lead to the outline of the whole solution.
+        is_new_stage = bool(stage_hint and seen) and seen[-1].get("stages_done", 0) != done
+        following = max((entry["rung"] for entry in seen), default=0) + (not is_new_stage)
+        rung = count if solution else min(following, count)
     elif not isinstance(rung, int) or not 1 <= rung <= count:
         raise LearnerError(f"Exercise {exercise.id} has no hint {rung!r}.", do=f"pass a number from 1 to {count}")
-    record.add("hint", exercise=exercise.id, rung=rung)
+    record.add("hint", exercise=exercise.id, rung=rung, **({"stages_done": done} if done else {}))
     code = available_solution(exercise) if solution else ""
     if code:
         next_step = "This is the worked solution. Read it, and then write your own without looking at it."
@@ -58,7 +69,8 @@ def reveal(exercise: Exercise, rung: int | None, solution: bool, in_terminal: bo
         next_step = way_to_solution(exercise, in_terminal)
     else:
         next_step = f"For the next hint, run `{hint_call(exercise, in_terminal)}`."
-    return Hints(exercise.id, rung, exercise.hints, next_step, code)
+    of_stage = (f"Stage\xa0{done + 1}", stage_hint) if stage_hint else None
+    return Hints(exercise.id, rung, exercise.hints, next_step, code, of_stage)
 
 
 def hint_call(exercise: Exercise, in_terminal: bool, solution: bool = False) -> str:

@@ -25,8 +25,9 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     attempted, and which exercise is next.
 
     The structure is ``{"done", "of", "next", "lessons": [{"lesson", "title", "notebook", "done", "of", "exercises":
-    [{"id", "title", "state", "checks", "hints"}]}]}``. A state is "done", "tried" or "to do". "next" is the ID of the
-    first unfinished exercise, and a further key, "continue_at", has the first one from where the learner stopped.
+    [{"id", "title", "state", "checks", "hints", "stages", "stages_done"}]}]}``. A state is "done", "tried" or "to do",
+    and "stages" lists the titles of the stages. "next" is the ID of the first unfinished exercise, and a further key,
+    "continue_at", has the first one from where the learner stopped.
     Both are "" if all are done. Each lesson also has ``"activities": [{"name", "title", "state"}]``, which do not
     count. The state of an activity without a verdict is "".
     """
@@ -35,6 +36,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     tries = Counter(entry.get("exercise") for entry in checks)
     hints = {entry.get("exercise"): entry.get("rung", 0) for entry in record.entries("hint", file=file)}
     attempts = record.entries("activity", file=file)
+    climbed = record.stages_done(file)
     lessons, everything = [], []
     for lesson in catalogue.lessons():
         exercises = [
@@ -44,6 +46,8 @@ def standing(file: Path | None = None) -> dict[str, Any]:
                 "state": "done" if one.id in passed else "tried" if tries[one.id] else "to do",
                 "checks": tries[one.id],
                 "hints": hints.get(one.id, 0),
+                "stages": list(one.stages),
+                "stages_done": len(one.stages) if one.id in passed else climbed.get(one.id, 0),
             }
             for one in lesson.exercises
         ]

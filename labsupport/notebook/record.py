@@ -87,6 +87,12 @@ def entries(*kinds: str, file: pathlib.Path | None = None) -> list[Entry]:
     return [entry for entry in [*stored, *own.pending] if entry.get("kind") in kinds]
 
 
+def stages_done(file: pathlib.Path | None = None) -> dict[str, int]:
+    """Map each exercise with stages to the number of them that its latest check has passed."""
+    checks = [entry for entry in entries("check", file=file) if isinstance(entry.get("stages_done"), int)]
+    return {str(entry.get("exercise")): max(entry["stages_done"], 0) for entry in checks}
+
+
 def require_readable() -> None:
     """Raise a `LearnerError` if this release of the course cannot read the format of the progress file."""
     _parse(_read_text(path()), path())

@@ -6,7 +6,6 @@ and an unrelated cell that fails or never ends has no effect on it.
 
 from __future__ import annotations
 
-import ast
 import dataclasses
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -16,10 +15,11 @@ from labsupport import locations, statements
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.grading.assembly import notebooks, projects
-from labsupport.grading.assembly.assemble import Assembled, Pristine
+from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.pack import learners_pristine
 from labsupport.node.verdict import Outcome
+from labsupport.publish import starters
 
 CELL_TIMEOUT_S = 300
 # A further attempt may include every cell that the learner has added, such as a consumer that runs until it is stopped.
@@ -60,12 +60,12 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
         LearnerError: The notebook is the only copy of an instructor's lesson, and has lost its check cells.
     """
     pristine = learners_pristine(lesson).only([exercise.id])
-    names = _own_names(lesson, exercise)
+    names = starters.own_names(lesson, exercise)
     found = Answers()
     for path, source in _project_files(folder, lesson).items():
         mentions_answer = re.search(rf"\b(?:{'|'.join(names)})\b|import \*", source)
         if mentions_answer or not projects.is_project(lesson, path.name, source):
-            is_untouched = _has_starter_code(source, pristine, exercise, names)
+            is_untouched = starters.is_untouched(source, pristine.answers[exercise.id].source, names)
             found.candidates.append(_in_file(exercise, str(path), is_untouched))
 
     notebook = folder / f"{lesson.notebook}.ipynb"
@@ -82,7 +82,7 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
     if answer.checked_file:
         found.candidates.append(_in_file(exercise, answer.checked_file, may_be_untouched=False))
     if answer.parts:
-        found.candidates += _in_notebook(answer, pristine, exercise, names)
+        found.candidates += _in_notebook(answer, exercise)
     elif answer.outcome is not Outcome.NOT_STARTED or answer.review:
         found.problems.append(f"The answer cannot be checked: {answer.review or answer.missing}.")
     else:
@@ -94,9 +94,8 @@ def _in_file(exercise: Exercise, path: str, may_be_untouched: bool) -> Candidate
     return Candidate(f"check_file({exercise.id!r}, {path!r})", may_be_untouched=may_be_untouched)
 
 
-def _in_notebook(answer: Assembled, pristine: Pristine, exercise: Exercise, names: Sequence[str]) -> list[Candidate]:
-    is_untouched = _has_starter_code(answer.code, pristine, exercise, names)
-    first = Candidate(exercise.call, answer.parts, answer.files, is_untouched)
+def _in_notebook(answer: Assembled, exercise: Exercise) -> list[Candidate]:
+    first = Candidate(exercise.call, answer.parts, answer.files, may_be_untouched=not answer.is_begun)
     further = dataclasses.replace(first, cell_timeout_s=FURTHER_CELL_TIMEOUT_S)
     return [first, *(dataclasses.replace(further, cells=one.parts, files=one.files) for one in answer.alternatives)]
 
@@ -136,34 +135,3 @@ def _is_imported(module: str, folder: Path) -> bool:
         if any(module in answer_files.imported_names(cell.source) for cell in cells):
             return True
     return False
-
-
-def _own_names(lesson: Lesson, exercise: Exercise) -> list[str]:
-    """Return the names that an exercise takes, without those of a project's earlier and smaller milestones."""
-    earlier = [one.takes for one in lesson.exercises if lesson.project_file and set(one.takes) < set(exercise.takes)]
-    return [name for name in exercise.takes if not any(name in takes for takes in earlier)]
-
-
-def _has_starter_code(source: str, pristine: Pristine, exercise: Exercise, names: Sequence[str]) -> bool:
-    """Return whether `source` defines `names` as the exercise cell did when the learner received it.
-
-    The milestones of a project share that cell, so an edit of it does not start all of them. The starter code of an
-    instructor's own lesson is unknown, and may be anything.
-    """
-    starter = pristine.answers[exercise.id].source
-    return not starter or _definitions(source, names) == _definitions(starter, names) != []
-
-
-def _definitions(source: str, names: Sequence[str]) -> list[str]:
-    """Return the definitions of `names`, and of the classes and functions that these use, in a comparable form."""
-    try:
-        nodes = ast.parse(source).body
-    except (SyntaxError, ValueError):
-        return []
-    wanted = set(names)
-    while True:
-        found = [node for node in nodes if getattr(node, "name", "") in wanted]
-        used = {one.id for node in found for one in ast.walk(node) if isinstance(one, ast.Name)}
-        if used <= wanted:
-            return list(map(ast.dump, found))
-        wanted |= used

@@ -85,6 +85,7 @@ def _best_result(folder: Path, lesson: Lesson, exercise: Exercise) -> Result:
             results.append(judged)
         elif not candidate.may_be_untouched:
             unfinished.append(Result(Outcome.FAIL, judged.text))
+    results.sort(key=lambda one: -one.credit)
     results += [Result(Outcome.FAIL, problem) for problem in found.problems]
     untouched = f"NOT STARTED {exercise.id} · {exercise.title}\n  The saved notebook has no answer to this exercise."
     unknown = [one for one in results if one.outcome is Outcome.UNKNOWN]

@@ -32,15 +32,17 @@ CHECK_TIMEOUT_S = 3000  # A check limits the answer's time itself, but it may fi
 PORTS = ("shell_port", "iopub_port", "stdin_port", "hb_port", "control_port")
 MACHINE_ERRORS = ("SetupError", "ServiceError", "KeyboardInterrupt")  # These say nothing about the answer.
 # The learner's code may have bound any name, including `check`.
-CHECK = "_lab_card = __import__('labsupport').{call}\n_lab_result = [_lab_card.verdict.outcome.value, _lab_card.text()]"
+CHECK = """_lab_card = __import__('labsupport').{call}
+_lab_result = [_lab_card.verdict.outcome.value, _lab_card.text(), _lab_card.verdict.credit]"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Result:
-    """The outcome of an answer, and the text that explains it."""
+    """The outcome of an answer, the text that explains it, and its partial credit."""
 
     outcome: Outcome
     text: str
+    credit: float = 0.0
 
 
 def judge(candidate: Candidate, folder: Path, modules: Sequence[str]) -> Result:
@@ -86,7 +88,8 @@ def _run(candidate: Candidate, folder: Path, modules: Sequence[str]) -> tuple[Re
     outcome = Outcome(verdict[0]) if verdict else Outcome.FAIL
     if not verdict and any(error.ename in MACHINE_ERRORS for _, error in errors):
         outcome = Outcome.UNKNOWN
-    return Result(outcome, "\n".join([*(verdict[1:] if verdict else ()), *lines]).strip()), missing
+    text, credit = verdict[1:] if verdict else ("", 0.0)
+    return Result(outcome, "\n".join([text, *lines]).strip(), credit), missing
 
 
 def _described(error: nbformat.NotebookNode) -> str:

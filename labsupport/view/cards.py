@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.compat.old_names import old_name
-from labsupport.node.verdict import Outcome, Verdict
+from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.view.looks import BLUE, GREY, NO_MATH, OLIVE, ORANGE
 from labsupport.view.player import sources
 from labsupport.view.spacetime.picture import SpaceTime
@@ -25,6 +25,7 @@ _LOOK = {
     Outcome.UNKNOWN: (OLIVE, "?", "UNKNOWN"),
     Outcome.NOT_STARTED: (GREY, "○", "NOT STARTED"),
 }
+_UNFINISHED = (GREY, "◐", "IN PROGRESS")
 
 LOWERCASE_NAMES = frozenset({"etcd", "gearmand", "pinger", "ponger"})
 
@@ -123,6 +124,7 @@ class VerdictCard(Card):
         next_step: The learner's progress after a pass, and what comes next.
         viewer: The view of the run, which replaces the diagram of the verdict's trace and the list of its events.
         is_run_open: Whether `viewer` is unfolded at first.
+        stage_hint: The hint for the current stage, which comes before `hints`.
     """
 
     verdict: Verdict
@@ -140,9 +142,11 @@ class VerdictCard(Card):
     next_step: Card | None = None
     viewer: Card | None = None
     is_run_open: bool = True
+    stage_hint: str = ""
 
     def __post_init__(self) -> None:
-        self.accent, self._symbol, self._word = _LOOK[self.verdict.outcome]
+        is_unfinished = self.verdict.cause is Cause.UNFINISHED
+        self.accent, self._symbol, self._word = _UNFINISHED if is_unfinished else _LOOK[self.verdict.outcome]
         self.hint_call = self.hint_call or f'hint("{self.verdict.exercise}")'
 
     def __bool__(self) -> bool:
@@ -157,6 +161,8 @@ class VerdictCard(Card):
         """The outcome, followed by the exercise's ID and title."""
         # The stage comes first, because the grader takes a line that starts with PASS for a complete result.
         parts = [self.stage and f"{self.stage}:", self._word, self.verdict.exercise, self.title and f"· {self.title}"]
+        if self.verdict.stages_done and not self.verdict:
+            parts.append(f"· {self.verdict.stages_done} of {len(self.verdict.stages)} stages done")
         return " ".join(filter(None, parts))
 
     def _lines(self) -> list[tuple[str, str]]:
@@ -179,10 +185,26 @@ class VerdictCard(Card):
     def _situations(self) -> list[str]:
         return [f"{_MARK[state]} {title}: {state}" for title, state in self.verdict.situations]
 
+    def _stages(self) -> Iterator[tuple[str, int, str]]:
+        """Yield the symbol, the number and the title of each stage."""
+        for index, stage in enumerate(self.verdict.stages):
+            symbol = "✓" if stage.is_done else self._symbol if index == self.verdict.stages_done else "○"
+            yield symbol, index + 1, stage.title
+
+    def _staircase(self) -> str:
+        current = self.verdict.stages_done + 1
+        items = []
+        for symbol, number, title in self._stages():
+            state = ' class="lab-done"' if number < current else ' aria-current="step"' if number == current else ""
+            items.append(f"<li{state}>{symbol} {number}. {escape(title)}</li>")
+        return f'<ol class="lab-stages" aria-label="Stages" style="--lab-done:{BLUE}">{"".join(items)}</ol>'
+
     def html(self, live: bool = True) -> str:
         """Return the result and its folded sections as HTML. If `live` is False, omit the diagram's script."""
         sign = f'<span aria-hidden="true">{self._symbol}</span>'
         parts = [f'<p><b class="lab-tag">{sign} {escape(self.headline)}</b></p>']
+        if self.verdict.stages:
+            parts.append(self._staircase())
         parts += [_line(label, text) for label, text in self._lines()]
         if self.next_step:
             parts.append(self.next_step.html())
@@ -191,7 +213,11 @@ class VerdictCard(Card):
 
     def _sections(self, live: bool) -> Iterator[str]:
         verdict = self.verdict
-        if self.hints:
+        if self.hints and self.stage_hint:
+            yield _folded(
+                f"Hint for stage {verdict.stages_done + 1}", f"<p>{prose(self.stage_hint)}</p>{self._ladder()}"
+            )
+        elif self.hints:
             yield self._ladder()
         if verdict.situations:
             yield self._cases()
@@ -252,7 +278,13 @@ class VerdictCard(Card):
         lines = [self.headline]
         for label, text in self._lines():
             lines.append(f"  {label + ': ' if label else ''}{text}".replace("\n", "\n  "))
-        lines += [f"  {line}" for line in self._situations]
+        if self.verdict.current_stage:
+            for symbol, number, title in self._stages():
+                lines.append(f"  {symbol} Stage {number}: {title}")
+                if number == self.verdict.stages_done + 1:
+                    lines += [f"      {line}" for line in self._situations if line[0] in "✗?"]
+        else:
+            lines += [f"  {line}" for line in self._situations]
         if self.hints:
             lines.append(f"  hint: {self.hint_call}")
         for title, text in self._details().items():

@@ -61,7 +61,10 @@ class CourseMap(Table):
     def _label(self, exercise: Fields) -> str:
         if "name" in exercise:
             return f"{SIGNS.get(exercise['state'], '·')} {exercise['name']}"
-        return f"{SIGNS[exercise['state']]} {exercise['id']}{'*' * (exercise['id'] in self._starred)}"
+        label = f"{SIGNS[exercise['state']]} {exercise['id']}{'*' * (exercise['id'] in self._starred)}"
+        if exercise["state"] == "tried" and exercise.get("stages_done"):
+            label += f" ({exercise['stages_done']} of {len(exercise['stages'])} stages)"
+        return label
 
     def _link(self, text: str, lesson: Fields, exercise: Fields | None = None) -> str:
         if lesson["notebook"] not in self._notebooks:

@@ -12,7 +12,7 @@ from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_answers import verdict_on
-from tests.climbing import STEPS, WALKED, answer_with, sizes, steps
+from tests.climbing import EXERCISES, STEPS, WALKED, answer_with, sizes, steps
 
 IN_SECOND_TIER = ("00.2", "01.3", "02.1", "04.2", "07.1", "12.1")
 
@@ -40,6 +40,12 @@ def test_each_step_passes_exactly_one_more_stage_and_earns_more(exercise, judge)
     assert [verdict.outcome for verdict in verdicts] == [Outcome.NOT_STARTED, *between, Outcome.PASS]
     credits = [verdict.credit for verdict in verdicts]
     assert credits == sorted({0, *credits, 1})
+
+
+@each(EXERCISES)
+def test_a_starter_earns_nothing_without_its_raise_statements(exercise, judge):
+    verdict = verdict_with(steps(exercise)[0].replace("raise NotImplementedError", "str"), exercise, judge)
+    assert (verdict.outcome, verdict.credit) == (Outcome.FAIL, 0), VerdictCard(verdict).text()
 
 
 @each(one for one in WALKED if one.needs_servers)

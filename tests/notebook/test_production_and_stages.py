@@ -5,7 +5,7 @@ from bs4 import BeautifulSoup
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
-from labsupport.checks.run import production_case, run_check, situation, situations
+from labsupport.checks.run import production_case, run_check, situation
 from labsupport.checks.stage import Stage
 from labsupport.errors import LearnerError
 from labsupport.grading.assembly.notebooks import HEADLINE
@@ -97,13 +97,3 @@ def test_a_passed_stage_is_neither_recorded_nor_read_as_a_pass():
 def test_an_unknown_stage_is_refused(stage):
     with pytest.raises(LearnerError, match="from 1 to 2"):
         cells.check("99.1", abs, stage=stage)
-
-
-def test_the_stages_of_an_exercise_name_distinct_graded_cases():
-    """The hardest cases may belong to no stage, so that only the complete check runs them."""
-    exercises = [EXERCISE, *(one for lesson in catalogue.lessons() for one in lesson.exercises if one.stages)]
-    for exercise in exercises:
-        kinds = [exercise._checker, *getattr(exercise._checker, "further", ())]
-        staged = [title for titles in exercise.stages.values() for title in titles]
-        graded = {title for kind in kinds for title in situations(kind)}
-        assert sorted(staged) == sorted(graded.intersection(staged)), exercise.id

@@ -87,14 +87,14 @@ class Learner:
         self.sees("old-prediction", self.scroll_to("predict-kill").get_by_text("no longer live"))
         self.sees("old-pass", self.scroll_to("check-00-1").get_by_text("PASS 00.1"))
 
-    def answer(self, source: str) -> Locator:
-        """Replace the answer to exercise 00.1, run the cells down to its check, and return the result."""
-        self.scroll_to("x-00-1").locator(".cm-content").click()
+    def answer(self, source: str, exercise: str = "00-1") -> Locator:
+        """Replace the answer to an exercise, run the cells down to its check, and return the result."""
+        self.scroll_to(f"x-{exercise}").locator(".cm-content").click()
         self.page.keyboard.press("ControlOrMeta+a")
         self.page.keyboard.insert_text(source)
-        self.run_down_to("check-00-1")
+        self.run_down_to(f"check-{exercise}")
         self.run()
-        return self.cell("check-00-1").locator(".lab-result")
+        return self.cell(f"check-{exercise}").locator(".lab-result")
 
     def run(self) -> None:
         """Press Shift+Enter, and wait until the cell has finished and the next one has the focus."""

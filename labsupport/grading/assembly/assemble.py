@@ -20,7 +20,7 @@ from labsupport.grading.assembly.attempts import Attempt, Part, Submission
 from labsupport.grading.assembly.notebooks import Cell, read
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
-from labsupport.publish import conversion
+from labsupport.publish import conversion, starters
 
 # To identify a submitted notebook, the grader scores how well it matches each lesson. The score rises by this much for
 # each exercise cell or check cell that the notebook shares with the lesson.
@@ -54,6 +54,7 @@ class Assembled:
         checked_file: The Python file that holds the answer according to the notebook, until that file has been found.
         python: The version of Python that the notebook states, such as "3.13", or an empty string.
         too_new: Why a cell that the answer may need seems to require a newer Python, or an empty string.
+        is_begun: Whether the exercise's own functions or classes differ from the starter code.
     """
 
     exercise: str
@@ -73,6 +74,7 @@ class Assembled:
     checked_file: str = ""
     python: str = ""
     too_new: str = ""
+    is_begun: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -227,8 +229,11 @@ class Pristine:
         first, *others = distinct.values()
         if len(others) >= MAX_ATTEMPTS or len(examined) == MAX_EXAMINED_ATTEMPTS:
             review = f"the notebook has too many attempts at this exercise; at most {MAX_ATTEMPTS} are judged"
+        lesson = catalogue.lesson(self.lesson.number) if self.lesson.project_file else self.lesson  # See `only`.
+        names = starters.own_names(lesson, exercise)
         return Assembled(
             exercise.id,
+            is_begun=not starters.is_untouched(first.code, self.answers[exercise.id].source, names),
             parts=first.parts,
             files=first.files,
             code=first.code,

@@ -19,6 +19,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.copying.own_modules import EVERYWHERE
 from labsupport.grading.assembly.notebooks import Cell
 from labsupport.grading.assembly.slicing import Position, Program
+from labsupport.publish import starters
 
 CHECK_COMMAND = re.compile(r"^!.{0,40}labsupport check ([\d.]+) (\S+\.py)", re.MULTILINE)
 NODE_CODE = re.compile(r"\bon_\w|\.rpc\b")
@@ -84,6 +85,8 @@ class Submission:
         given = self._given.get(cell.name)
         if given is None:
             return False
+        if "exercise" in given.tags and starters.is_released(cell.source):
+            return True
         return cell.source == given.source or statements.form(cell.source) == statements.form(given.source)
 
     def copies(self, name: str) -> list[int]:

@@ -76,6 +76,7 @@ class Judgment:
             It is None if the reference solution was not judged.
         worker: The name of the remote worker that judged the reference solution, or an empty string.
         passes_default_seed: For a failure, whether the answer passes the check as a learner runs it.
+        further: The failure that a learner sees, if it is in a later stage than `verdict`.
     """
 
     verdict: Verdict
@@ -85,6 +86,7 @@ class Judgment:
     reference: Outcome | None = None
     worker: str = ""
     passes_default_seed: bool = False
+    further: Verdict | None = None
 
     @property
     def is_suspect(self) -> bool:

@@ -171,7 +171,9 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
             return Judgment(verdict, starved=starved, review=review)
         second = self._judgment(sandbox, dataclasses.replace(order, seed=DEFAULT_SEED), exercise_id, answer.data)
         review = f"with the default seed, {second.review or second.verdict.summary}" if second.is_provisional else ""
-        return Judgment(verdict, starved=second.starved, review=review, passes_default_seed=bool(second.verdict))
+        seen = second.verdict
+        further = seen if seen.outcome is Outcome.FAIL and seen.stages_done > verdict.stages_done else None
+        return Judgment(verdict, second.starved, review, passes_default_seed=bool(seen), further=further)
 
     def _launcher(self, sandbox: Sandbox, exercise_ids: Collection[str]) -> Any:
         """Return a function that starts a process in the sandbox, with sockets only if an exercise needs them."""

@@ -70,11 +70,15 @@ def of(paper: Paper) -> Comment:
     if paper.lesson.rules.scale or paper.factor != 1 or paper.exported_points != paper.points:
         figures.append(f"total {paper.unscaled_points:g}/{paper.unscaled_of}, scaled to the maximum")
     failures = [
-        f"Check of {mark.exercise.id}: {mark.verdict.summary}"
+        f"Check of {mark.exercise.id}{_stage(mark.verdict)}: {mark.verdict.summary}"
         for mark in paper.marks
         if mark.verdict.outcome is Outcome.FAIL and not mark.is_excused
     ]
     return Comment(tuple(paper.comments), (" · ".join(figures), *failures), paper.exported_points)
+
+
+def _stage(verdict: Verdict) -> str:
+    return f" ({verdict.current_stage})" if verdict.current_stage else ""
 
 
 def _figure(mark: Mark) -> str:

@@ -152,6 +152,7 @@ def _card(mark: Mark) -> VerdictCard:
         title=mark.exercise.title,
         misconception=mark.exercise.misconceptions.get(mark.verdict.misconception, ""),
         hints=mark.exercise.hints if has_run and mark.verdict.outcome is Outcome.FAIL else (),
+        stage_hint=mark.exercise._staircase.hint(mark.verdict.stages_done) if mark.verdict.stages else "",
     )
 
 

@@ -21,7 +21,7 @@ FILE_NAME = "record/reports.json"
 NESTED = ("lesson", "marks", "parts", "files", "submissions", "change")
 _PAPER_FIELDS = operator.attrgetter(*sorted(Paper.__dataclass_fields__.keys() - NESTED))
 _VERDICT_FIELDS = operator.attrgetter(
-    *sorted(Verdict.__dataclass_fields__.keys() - {"outcome", "cause", "trace", "summary"})
+    *sorted(Verdict.__dataclass_fields__.keys() - {"outcome", "cause", "trace", "summary", "stages"})
 )
 
 
@@ -75,7 +75,10 @@ class Stamps:
                 [(file.reply, file.name) for file in paper.files],
                 [None if change is NO_CHANGE else change for change in paper.changes],
                 [(one.points, one.problems, one.review, one.is_waived) for one in paper.marks],
-                [(one.verdict.outcome.value, one.verdict.cause, one.verdict.trace) for one in paper.marks],
+                [
+                    (one.verdict.outcome.value, one.verdict.cause, one.verdict.trace, one.verdict.stages)
+                    for one in paper.marks
+                ],
                 list(map(self._of_paper, paper.parts)),
             ]
             texts = [(one.code, str(one.verdict.summary), _VERDICT_FIELDS(one.verdict)) for one in paper.marks]

@@ -139,6 +139,8 @@ def gradescope_results(learner: Learner) -> dict[str, Any]:
     for mark in (mark for paper in papers for mark in paper.marks if not mark.is_excused):
         misconception = mark.exercise.misconceptions.get(mark.verdict.misconception, "")
         summary = advice.to_learner(mark.verdict.summary)
+        if mark.verdict.current_stage:
+            summary = f"Your answer is at {mark.verdict.current_stage}.\n{summary}"
         tests.append(
             {
                 "number": mark.exercise.id,

@@ -93,7 +93,7 @@ def _verdict_lines(assignment: Assignment, folder: Folder, verdicts: Verdicts) -
     """Return the lines that an earlier release would have exported for any version of a learner's work."""
     found = [(one, Verdict(one, Outcome.NOT_STARTED, NOTHING_SUBMITTED)) for one in assignment.ids]
     found += [
-        (answer.exercise, verdicts.judged(one, answer, assignment.rules.seed_failures)[0])
+        (answer.exercise, verdicts.judged(one, answer, assignment.rules.seed_failures, assignment.rules.partial)[0])
         for one in folder.submissions
         if isinstance(one, Notebook)
         for answer in one.exercises

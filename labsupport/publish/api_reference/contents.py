@@ -89,6 +89,7 @@ INTRODUCED_IN = {"labsupport.services.etcd_client": "08"}
 # The interface for authors of checks, by module. The members of a class are read from its source.
 FOR_AUTHORS = {
     "labsupport.checks.exercise": "Exercise Requirement Lesson as_milestones",
+    "labsupport.checks.staircase": "StagePlan",
     "labsupport.checks.run": "situation production_case Run",
     "labsupport.checks.trial": "Trial",
     "labsupport.checks.scripted": "ScriptedTrial",
@@ -102,7 +103,7 @@ FOR_AUTHORS = {
     "labsupport.checks.rabbitmq": "Queues",
 }
 # An author calls these classes. The course creates the instances of the others.
-CREATED_BY_AUTHORS = {"Exercise", "Requirement", "Lesson", "Action", "FaultInjector", "BrokenInvariant"}
+CREATED_BY_AUTHORS = {"Exercise", "Requirement", "StagePlan", "Lesson", "Action", "FaultInjector", "BrokenInvariant"}
 
 # These members are left out of the reference. Their names are public only because other modules of the package call
 # them.

@@ -1,0 +1,76 @@
+"""Tell an exercise's untouched starter code, of this release or an earlier one, from an answer that has been begun."""
+
+from __future__ import annotations
+
+import ast
+import dataclasses
+import functools
+import json
+from collections.abc import Iterable, Sequence
+
+from labsupport import statements
+from labsupport.checks.exercise import Exercise, Lesson
+from labsupport.lessons import catalogue
+from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.publish import conversion, versions
+
+
+def is_released(source: str) -> bool:
+    """Return whether `source` is an exercise cell as an earlier release gave it out."""
+    return versions.cell_digest({"cell_type": "code", "source": source}) in _released_digests()
+
+
+@functools.cache
+def _released_digests() -> set[str]:
+    notebooks = [cells for known in versions.released().values() for cells in known.values()]
+    return {digest for cells in notebooks for name, digest in cells.items() if name.startswith("x-")}
+
+
+def own_names(lesson: Lesson, exercise: Exercise) -> list[str]:
+    """Return the names that an exercise takes, without those of a project's earlier and smaller milestones."""
+    earlier = [one.takes for one in lesson.exercises if lesson.project_file and set(one.takes) < set(exercise.takes)]
+    return [name for name in exercise.takes if not any(name in takes for takes in earlier)]
+
+
+def is_untouched(source: str, starter: str, names: Sequence[str]) -> bool:
+    """Return whether `source` defines `names` as the exercise cell did when the learner received it.
+
+    The milestones of a project share that cell, so an edit of it does not start all of them. The starter code of an
+    instructor's own lesson may be unknown, and can then be anything.
+    """
+    return not starter or is_released(source) or _definitions(source, names) == _definitions(starter, names) != []
+
+
+def is_begun(exercise: Exercise, sources: Iterable[str]) -> bool:
+    """Return whether the cells or files that define an answer differ from the exercise's starter code."""
+    lesson = next((one for one in catalogue.lessons() if exercise in one.exercises), None)
+    if lesson is None or not (notebook := conversion.unedited(lesson)):
+        return False
+    tagged = [cell for cell in json.loads(notebook)["cells"] if exercise.id in cell["metadata"].get("tags", ())]
+    starter = versions.source_of(tagged[0]) if tagged else ""
+    names = [name for name in own_names(lesson, exercise) if name in statements.bound(starter)]
+    sources = list(filter(None, sources))
+    defining = [source for source in sources if _definitions(source, names)] or sources
+    return not all(is_untouched(source, starter, names) for source in defining)
+
+
+def as_begun(verdict: Verdict) -> Verdict:
+    """Return the verdict on an edited answer. If its first test case has reached a stub, it is unfinished."""
+    if verdict.outcome is not Outcome.NOT_STARTED:
+        return verdict
+    return dataclasses.replace(verdict, outcome=Outcome.FAIL, cause=Cause.UNFINISHED)
+
+
+def _definitions(source: str, names: Sequence[str]) -> list[str]:
+    """Return the definitions of `names`, and of the classes and functions that these use, in a comparable form."""
+    try:
+        nodes = ast.parse(source).body
+    except statements.UNREADABLE:
+        return []
+    wanted = set(names)
+    while True:
+        found = [node for node in nodes if getattr(node, "name", "") in wanted]
+        used = {one.id for node in found for one in ast.walk(node) if isinstance(one, ast.Name)}
+        if used <= wanted:
+            return [statements.form(ast.get_source_segment(source, node) or "") for node in found]
+        wanted |= used
