@@ -76,7 +76,7 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     )
     words = "convert exported marks to the assignment's maximum in the class list"
     grade.add_argument("--scale", action=argparse.BooleanOptionalAction, help=words)
-    words = "give partial credit for the stages that an answer passes"
+    words = "give partial credit for the stages, or else the test cases, that an answer passes"
     grade.add_argument("--partial", action=argparse.BooleanOptionalAction, help=words)
     grade.add_argument("--late-percent", type=_percent, metavar="P", help="percentage deducted from a late lesson")
     words = "do not ask for confirmation where submitted code cannot be isolated"

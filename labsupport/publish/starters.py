@@ -8,11 +8,27 @@ import functools
 import json
 from collections.abc import Iterable, Sequence
 
-from labsupport import statements
+from labsupport import locations, statements
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.publish import conversion, versions
+
+IN_WHEEL = "publish/starters.json"  # The browser edition's package has this file instead of the unedited notebooks.
+
+
+def of_lesson(lesson: Lesson) -> dict[str, str]:
+    """Map the ID of each exercise of a lesson to its starter code, if this copy of the course has the original."""
+    if (packed := locations.PACKAGE / IN_WHEEL).is_file():
+        return json.loads(packed.read_bytes()).get(lesson.number, {})
+    notebook = conversion.unedited(lesson)
+    cells = json.loads(notebook)["cells"] if notebook else []
+    return {
+        exercise.id: versions.source_of(cell)
+        for exercise in lesson.exercises
+        for cell in cells
+        if {"exercise", exercise.id} <= set(cell["metadata"].get("tags", ()))
+    }
 
 
 def is_released(source: str) -> bool:
@@ -44,10 +60,9 @@ def is_untouched(source: str, starter: str, names: Sequence[str]) -> bool:
 def is_begun(exercise: Exercise, sources: Iterable[str]) -> bool:
     """Return whether the cells or files that define an answer differ from the exercise's starter code."""
     lesson = next((one for one in catalogue.lessons() if exercise in one.exercises), None)
-    if lesson is None or not (notebook := conversion.unedited(lesson)):
+    if lesson is None:
         return False
-    tagged = [cell for cell in json.loads(notebook)["cells"] if exercise.id in cell["metadata"].get("tags", ())]
-    starter = versions.source_of(tagged[0]) if tagged else ""
+    starter = of_lesson(lesson).get(exercise.id, "")
     names = [name for name in own_names(lesson, exercise) if name in statements.bound(starter)]
     sources = list(filter(None, sources))
     defining = [source for source in sources if _definitions(source, names)] or sources

@@ -576,7 +576,7 @@ SCREENED = {
     "right": (RIGHT, Asking, Outcome.PASS),
     "wrong in the first run": (f"{RIGHT}    ctx.reply(message, Answered(1))\n", Asking, Outcome.FAIL),
     "raises in a later case": (f"{AFTER_A_RESTART}1 / 0\n", Asking, Outcome.FAIL),
-    "unfinished in a later case": (f"{AFTER_A_RESTART}raise NotImplementedError\n", Asking, Outcome.NOT_STARTED),
+    "unfinished in a later case": (f"{AFTER_A_RESTART}raise NotImplementedError\n", Asking, Outcome.FAIL),
     "exits in a later case": (f"{AFTER_A_RESTART}import os; os._exit(3)\n", Asking, Outcome.FAIL),
     "writes a file in a later case": (
         f"{AFTER_A_RESTART}import pathlib; pathlib.Path('total').write_text('1')\n",

@@ -65,9 +65,9 @@ def test_the_starter_of_a_lesson_that_is_not_released_yet_is_refused(monkeypatch
 
 def test_a_check_is_recorded(fresh_record):
     card = cells.check("00.1", UnfinishedEcho)
-    assert card.verdict.outcome == "not started"
+    assert card.verdict.outcome == "fail"
     (entry,) = [json.loads(line) for line in fresh_record.read_text().splitlines()]
-    assert (entry["kind"], entry["exercise"], entry["outcome"]) == ("check", "00.1", "not started")
+    assert (entry["kind"], entry["exercise"], entry["outcome"]) == ("check", "00.1", "fail")
 
 
 def test_an_interrupted_check_raises_a_learner_error(monkeypatch):
@@ -82,7 +82,7 @@ def test_an_interrupted_check_raises_a_learner_error(monkeypatch):
 
 def test_under_nbgrader_an_answer_that_does_not_pass_raises_its_verdict(monkeypatch):
     monkeypatch.setenv("NBGRADER_EXECUTION", "autograde")
-    with pytest.raises(LearnerError, match=r"NOT STARTED 00\.1"):
+    with pytest.raises(LearnerError, match=r"IN PROGRESS 00\.1"):
         cells.check("00.1", UnfinishedEcho)
 
 

@@ -113,7 +113,7 @@ def test_only_the_answer_decides_the_result(folder, edits, answer, outcome):
         ({"x-00-1": "class Echoer(Node:\n    pass"}, "Cell x-00-1 raised SyntaxError"),
         ({"mine": "class Echoer(Node:\n    pass"}, "Cell mine raised SyntaxError"),
         ({"x-00-1": RIGHT.replace("class Echoer", "class Echoing")}, "name 'Echoer' is not defined"),
-        ({"x-00-1": f"{STUB}\n    seen = []"}, "NOT STARTED 00.1"),
+        ({"x-00-1": f"{STUB}\n    seen = []"}, "IN PROGRESS 00.1"),
         ({"x-00-1": f"import os\nos._exit(1)\n{WRONG}"}, "The kernel exited"),
     ],
     ids=["syntax error", "syntax error elsewhere", "wrong name", "unfinished", "kernel ends"],

@@ -209,6 +209,11 @@ class Pristine:
         starter = "\n".join(cell.source for cell in self.cells if "exercise" in cell.tags)
         return statements.form(source) == statements.form(starter)
 
+    def is_begun(self, exercise: Exercise, source: str) -> bool:
+        """Return whether the exercise's own functions or classes in `source` differ from the starter code."""
+        lesson = catalogue.lesson(self.lesson.number) if self.lesson.project_file else self.lesson  # See `only`.
+        return not starters.is_untouched(source, self.answers[exercise.id].source, starters.own_names(lesson, exercise))
+
     def _answer(self, exercise: Exercise, submission: Submission) -> Assembled:
         name = self.answers[exercise.id].id
         copies = [submission.cells[index] for index in submission.copies(name)]
@@ -229,11 +234,9 @@ class Pristine:
         first, *others = distinct.values()
         if len(others) >= MAX_ATTEMPTS or len(examined) == MAX_EXAMINED_ATTEMPTS:
             review = f"the notebook has too many attempts at this exercise; at most {MAX_ATTEMPTS} are judged"
-        lesson = catalogue.lesson(self.lesson.number) if self.lesson.project_file else self.lesson  # See `only`.
-        names = starters.own_names(lesson, exercise)
         return Assembled(
             exercise.id,
-            is_begun=not starters.is_untouched(first.code, self.answers[exercise.id].source, names),
+            is_begun=self.is_begun(exercise, first.code),
             parts=first.parts,
             files=first.files,
             code=first.code,

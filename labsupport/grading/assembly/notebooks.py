@@ -22,7 +22,7 @@ MAX_CODE_LENGTH = 400_000  # This limits the characters in all code cells togeth
 
 EXERCISE_CELL = re.compile(r"x-\d\d(?:-[a-z0-9-]+)?")
 # This matches the first line of a check's result in a cell's saved output, such as "PASS 12.1".
-HEADLINE = re.compile(r"^(PASS|FAIL|NOT STARTED) (\d\d\.\d+)\b", re.MULTILINE)
+HEADLINE = re.compile(r"^(PASS|FAIL|IN PROGRESS|NOT STARTED) (\d\d\.\d+)\b", re.MULTILINE)
 # This finds a Git merge conflict marker in a notebook file. Valid JSON never has such a line, so a match is reliable.
 CONFLICT = re.compile(rb"^<{7} ", re.MULTILINE)
 

@@ -277,7 +277,10 @@ def _projects(path: str, source: str, lessons: Sequence[Pristine]) -> list[Parse
     for pristine in lessons:
         if not projects.is_project(pristine.lesson, path, source):
             continue
-        answers = [Assembled(one.id, code=source, takes=tuple(one.takes)) for one in pristine.lesson.exercises]
+        answers = [
+            Assembled(one.id, code=source, takes=tuple(one.takes), is_begun=pristine.is_begun(one, source))
+            for one in pristine.lesson.exercises
+        ]
         if pristine.is_starter(source):
             answers = [dataclasses.replace(one, code="", missing="the starter file is unchanged") for one in answers]
         parsed = _parsed(PurePosixPath(path).name, source.encode(), pristine, answers)

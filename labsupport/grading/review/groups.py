@@ -18,10 +18,11 @@ from labsupport.grading.intake import spreadsheets
 from labsupport.grading.results import Mark
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.items import Item, link
-from labsupport.node.verdict import Outcome
+from labsupport.node.verdict import Cause, Outcome
 
-UNDIAGNOSED = {
+UNDIAGNOSED: dict[Outcome | Cause, str] = {
     Outcome.FAIL: "Failed without a diagnosis",
+    Cause.UNFINISHED: "In progress",
     Outcome.UNKNOWN: "Could not be judged",
     Outcome.NOT_STARTED: "Not started",
     Outcome.PASS: "Passed",
@@ -137,9 +138,10 @@ def of_exercise(desk: Desk, assignment: str, exercise: str) -> list[Group]:
         for mark in paper.marks:
             if mark.exercise.id == exercise and paper.files and not mark.is_waived:
                 mistake = mark.verdict.misconception
-                name = mistake or mark.verdict.outcome.name
+                state = Cause.UNFINISHED if mark.verdict.cause is Cause.UNFINISHED else mark.verdict.outcome
+                name = mistake or state.name
                 if name not in found:
-                    title = mistake.replace("_", " ").capitalize() or UNDIAGNOSED[mark.verdict.outcome]
+                    title = mistake.replace("_", " ").capitalize() or UNDIAGNOSED[state]
                     found[name] = Group(assignment, mark.exercise, name, title)
                 found[name].answers.append(Answer(Item(desk, learner, assignment), mark))
     ranks = {outcome.name: rank for rank, outcome in enumerate(UNDIAGNOSED, 1)}

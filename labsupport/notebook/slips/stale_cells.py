@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
-from labsupport.node.verdict import Outcome, Verdict
+from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.processes.notebook_kernel import ipython_shell
 
 # For each call of `check`, this holds the objects that it last received and the length of the kernel's history then.
@@ -27,7 +27,7 @@ def reminder(verdict: Verdict, objects: Sequence[Any]) -> str:
     name = getattr(objects[0], "__name__", "your answer")
     if is_unchanged and re.search(rf"^(class|def|async def) {re.escape(name)}\b", "\n".join(history[position:]), re.M):
         return f"The cell that defines `{name}` did not finish, so this is its old version. Fix that cell, and run it."
-    if verdict.outcome is Outcome.NOT_STARTED:
+    if verdict.outcome is Outcome.NOT_STARTED or (verdict.cause is Cause.UNFINISHED and not earlier):
         return "If you have edited the exercise's cell, run that cell again before the check."
     if is_unchanged:
         return f"`{name}` has not changed since the last check. If you have edited its cell, run that cell again."

@@ -13,7 +13,7 @@ from bs4 import BeautifulSoup
 
 from labsupport import formats
 from labsupport.checks.exercise import Lesson
-from labsupport.publish import edition
+from labsupport.publish import edition, starters
 from labsupport.publish.site.lite import runtime
 
 RECORDED = "labsupport/browser/recorded"  # `labsupport.browser.recordings` reads this folder.
@@ -25,6 +25,8 @@ def write(folder: Path, recordings: Sequence[tuple[Lesson, nbformat.NotebookNode
     """Write the wheel of `labsupport` to `folder`. It has the files of the package that learners receive."""
     files = {name: data for name, data in edition.given_out().items() if name.startswith("labsupport/")}
     files = {name: data for name, data in files.items() if not name.startswith(edition.UNEDITED)}
+    starter_code = {lesson.number: starters.of_lesson(lesson) for lesson, _ in recordings}
+    files[f"labsupport/{starters.IN_WHEEL}"] = json.dumps(starter_code).encode()
     sources = {}
     for lesson, notebook in recordings:
         cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
