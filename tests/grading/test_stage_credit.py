@@ -6,6 +6,9 @@ import json
 import pytest
 
 from labsupport.grading.execution.orders import Judgment
+from labsupport.grading.results import Mark
+from labsupport.grading.review import groups
+from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, StageResult, Verdict
 from tests.grading import downloads
 from tests.grading.downloads import RIGHT, UNTOUCHED
@@ -64,3 +67,11 @@ def test_an_edited_starter_earns_nothing_and_is_begun_if_its_class_has_changed(g
     done = grade({ANN: json.dumps(notebook).encode()}, "--partial")
     assert done.points == {"ann": 0}
     assert done.results.learners[0].papers[0].marks[0].verdict.outcome is outcome
+
+
+def test_the_review_marks_one_mistake_together_only_within_a_stage():
+    exercise = catalogue.find("00.2")
+    verdicts = [dataclasses.replace(failure("00.2", done), misconception="lost") for done in (2, 1, 2)]
+    for partial, sizes in ((True, [1, 2]), (False, [3])):
+        answers = [groups.Answer(None, Mark(exercise, verdict, partial=partial)) for verdict in verdicts]
+        assert list(map(len, groups.Group("00", exercise, "lost", "", answers).batches)) == sizes

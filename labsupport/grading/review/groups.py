@@ -89,8 +89,8 @@ class Group:
     @functools.cached_property
     def batches(self) -> list[list[Answer]]:
         """The sets of answers that share a mistake. Those with similar verdicts are next to each other."""
-        if self.is_diagnosed:
-            return [self.answers]
+        if self.is_diagnosed:  # One mark for all would lower an answer that has earned more stages.
+            return [list(batch) for _, batch in itertools.groupby(sorted(self.answers, key=_earned), _earned)]
         if self.name == Outcome.PASS.name:
             return []
         return [list(batch) for _, batch in itertools.groupby(sorted(self.answers, key=_mistake), _mistake)]
@@ -125,6 +125,10 @@ class Group:
         for batch in self.batches[start:]:
             names = [one.item.owner.name for one in batch if one.is_pending and one.item.owner.name not in without]
             yield from map(self.link, names[:1])
+
+
+def _earned(answer: Answer) -> int:
+    return answer.mark.verdict.stages_done if answer.mark.partial else 0
 
 
 def _mistake(answer: Answer) -> tuple[str, str, str]:

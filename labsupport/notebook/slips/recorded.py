@@ -45,6 +45,8 @@ def _swallowed(verdict: Verdict, place: Place, events: list[CaseEvent]) -> Itera
     if is_mistake and (is_first_case or not verdict.misconception):
         text = f"In this test case, this line always raised `{error.kind}: {error.message}`, and your code caught it."
         is_cause = is_first_case and error.kind not in ABSENCES
+        if is_cause:
+            text += " The input was valid, so check the types of the values on this line."
         yield Slip(place.function.file, place.line, place.code, text, is_certain=False, is_cause=is_cause)
 
 
