@@ -1,6 +1,7 @@
 """The exercises of lesson 00: an echo server, and a pinger that retries and ignores duplicates."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Start here: nodes, messages and failures",
@@ -101,6 +102,28 @@ LESSON = Lesson(
                 "does_not_wait": "Your pinger sent the same ping several times at once. A network outage loses all of "
                 "these messages together, so they add load without replacing a retry. Send one ping, and wait 0.2 "
                 "seconds before you send it again.",
+            },
+            stages={
+                "Send five pings": StagePlan(
+                    "basics",
+                    ["five pings are answered at once"],
+                    requirements=[1, 3, 5],
+                    hint="Send the first ping in `on_start`. Add `on_pong`, which counts the pong, reports the total "
+                    "and sends the next ping unless this was the fifth.",
+                ),
+                "Retry": StagePlan(
+                    "idea",
+                    ["the network is fast and reliable", "messages are lost"],
+                    requirements=[2],
+                    hint="Set a timer whenever you send a ping, and resend the current ping in `on_timer`. Cancel the "
+                    "timer after the fifth pong.",
+                ),
+                "Ignore duplicates": StagePlan(
+                    "idea",
+                    ["messages are delayed", "messages are lost and duplicated", "the network is down for 20 seconds"],
+                    requirements=[4],
+                    hint="Return from `on_pong` at once unless the pong has the number that you are waiting for.",
+                ),
             },
             hints=(
                 "Start from the retrying pinger earlier in the lesson. It already resends a ping on a timer, but it "

@@ -1,6 +1,7 @@
 """The exercises of lesson 01: a failure detector, unique IDs and a reliable broadcast."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Why distributed systems?",
@@ -19,17 +20,20 @@ LESSON = Lesson(
                 Requirement(2, "report each change of a peer's status once", ["repeats_itself"]),
                 Requirement(
                     3,
-                    "suspect a silent peer within 1 second, or 6 if you have restored it before",
+                    "suspect a silent peer within 1 second",
                     [
                         "never_suspects_the_silent",
                         "one_timeout_for_all",
                         "too_patient",
-                        "gives_up_on_who_came_back",
-                        "learns_without_bound",
                         "learns_from_losses",
                         "checks_only_when_hearing",
                         "one_timer_for_all",
                     ],
+                ),
+                Requirement(
+                    3,
+                    "suspect a peer that you have restored before within 6 seconds",
+                    ["gives_up_on_who_came_back", "learns_without_bound"],
                 ),
                 Requirement(4, "tolerate one or two lost heartbeats", ["one_lost_heartbeat"]),
                 Requirement(
@@ -90,6 +94,55 @@ LESSON = Lesson(
                 "one_timer_for_all": "Your detector missed one unreachable peer while another peer was still sending "
                 "heartbeats. If every heartbeat resets the same timer, the timer expires only when all peers fail. "
                 "Track the timeout separately for each peer.",
+            },
+            stages={
+                "Send heartbeats": StagePlan(
+                    "basics",
+                    ["two nodes exchange heartbeats"],
+                    requirements=[1],
+                    hint="In `on_timer`, send a `Heartbeat` to each of `ctx.peers`. A timer fires only once, so set "
+                    "it again.",
+                ),
+                "Suspect a peer": StagePlan(
+                    "idea",
+                    [
+                        "there are no faults",
+                        "one or two heartbeats in a row are lost",
+                        "one of three nodes is permanently partitioned",
+                        "a node crashes after some of its heartbeats were lost",
+                        "the clocks agree but do not start at zero",
+                        "the clocks are skewed",
+                    ],
+                    requirements=[2, 3, 4],
+                    hint="Record `ctx.now()` for each peer at the start, and whenever its heartbeat arrives. In "
+                    "`on_timer`, suspect each peer whose timeout has expired, unless you already do.",
+                ),
+                "Restore it": StagePlan(
+                    "idea",
+                    [
+                        "one of three nodes is temporarily partitioned",
+                        "a node is partitioned before its first heartbeat",
+                        "a node crashes and restarts",
+                    ],
+                    requirements=[2, 5],
+                    hint="When a heartbeat arrives from a suspected peer, remove that peer from the set and report it.",
+                ),
+                "Adapt the timeout": StagePlan(
+                    "idea",
+                    ["one node has a bad link, and a different node crashes"],
+                    requirements=[6],
+                    hint="Double a peer's timeout whenever you restore that peer.",
+                ),
+                "Cap the timeout": StagePlan(
+                    "hardening",
+                    [
+                        "a node restarts and later crashes permanently",
+                        "a node crashes repeatedly",
+                        "the node with the bad link crashes",
+                    ],
+                    requirements=[3],
+                    hint="Every restart of a peer raises its timeout. Use `min` to keep the timeout below 6 seconds.",
+                ),
             },
             hints=(
                 'Reread the section "Failure detection". Your detector has to react to three events: the node '
@@ -177,13 +230,19 @@ LESSON = Lesson(
                 Requirement(2, "`ReadOk` lists each value exactly once", ["seen_mark_lost_at_restart"]),
                 Requirement(
                     3,
-                    "an acknowledged value reaches every node and is never lost",
+                    "an acknowledged value reaches every node",
                     [
                         "sends_once",
                         "starts_anew_when_told_again",
                         "tells_only_its_neighbours",
                         "gives_up_after_a_few_tries",
                         "one_answer_for_all",
+                    ],
+                ),
+                Requirement(
+                    3,
+                    "an acknowledged value reaches every node even if nodes crash",
+                    [
                         "timer_not_set_after_restart",
                         "forgets_at_restart",
                         "forgets_its_neighbours",
@@ -243,7 +302,7 @@ LESSON = Lesson(
                 "seconds, and cap it if you use exponential backoff.",
                 "one_answer_for_all": "Two values were sent close together, and your node never resent the one that "
                 "was lost. An acknowledgement confirms only the message that it responds to, and not earlier or later "
-                "ones. List the received values in each acknowledgement, and remove only those from the pending set.",
+                "ones. List the received values in each acknowledgement, and stop resending only those.",
                 "timer_not_set_after_restart": "After a restart, your node did not resend a lost message. A crash "
                 "cancels all of a node's timers. Set the retry timer in `on_start`, which also runs after every "
                 "restart.",
@@ -264,34 +323,62 @@ LESSON = Lesson(
                 "single `ctx.save` call, or treat all values as unacknowledged after a restart.",
             },
             stages={
-                "acknowledgements and retries": (
-                    "two nodes run without faults",
-                    "individual messages are lost",
-                    "node and client messages are duplicated, delayed and reordered",
-                    "the grid is partitioned for eight seconds",
-                    "two nodes are partitioned for a minute",
+                "Forward a value": StagePlan(
+                    "basics",
+                    ["the value 20 is broadcast without faults"],
+                    requirements=[1, 2, 3],
+                    hint="In `add_values`, send a `Gossip` to each neighbor. In `on_gossip`, pass the received values "
+                    "to `add_values`.",
                 ),
-                "crash recovery": (
-                    "a value is broadcast after all nodes have restarted",
-                    "an isolated node accepts a value, crashes and restarts",
-                    "delayed duplicates arrive after all nodes have restarted",
-                    "nodes crash while saving",
+                "Resend lost gossip": StagePlan(
+                    "idea",
+                    ["the first gossip with the value 20 is lost"],
+                    requirements=[5],
+                    hint="Set a timer of about 0.3 seconds in `on_start`. In `on_timer`, send your values to each "
+                    "neighbor, and set the timer again.",
                 ),
-                "latency and traffic": (
-                    "nine nodes in a grid run without faults",
-                    "forty values are broadcast in sequence",
+                "Stop when acknowledged": StagePlan(
+                    "idea",
+                    [
+                        "two nodes run without faults",
+                        "individual messages are lost",
+                        "node and client messages are duplicated, delayed and reordered",
+                        "the grid is partitioned for eight seconds",
+                        "two nodes are partitioned for a minute",
+                    ],
+                    requirements=[7],
+                    hint="Respond to every `Gossip` with a `GossipOk`, and record which values each neighbor has "
+                    "acknowledged. Resend only the other values, and send nothing if there are none.",
+                ),
+                "Survive crashes": StagePlan(
+                    "idea",
+                    [
+                        "a value is broadcast after all nodes have restarted",
+                        "an isolated node accepts a value, crashes and restarts",
+                        "delayed duplicates arrive after all nodes have restarted",
+                        "nodes crash while saving",
+                    ],
+                    requirements=[3, 5],
+                    hint="Save the values and the neighbors before you acknowledge them, and load both in `on_start`. "
+                    "After a restart, treat every value as unacknowledged.",
+                ),
+                "Limit latency and traffic": StagePlan(
+                    "hardening",
+                    ["nine nodes in a grid run without faults", "forty values are broadcast in sequence"],
+                    requirements=[4, 6],
+                    hint="Forward only the new values, without waiting for the timer. The neighbor that sent them "
+                    "does not need them back.",
                 ),
             },
             hints=(
-                "Start from the naive broadcaster in the lesson, which already forwards and deduplicates values. Then "
-                "add acknowledgements, retries and persistent state, one at a time. The check tests crashes last.",
+                'Reread the four techniques at the end of the section "Broadcast and gossip". The supplied code '
+                "already deduplicates values, and the stages add the other three.",
                 "How does your node find out that a neighbor has received a value, and what should it do until then? "
                 "Which of this information is lost in a crash, and what can the node safely assume after a restart?",
-                "For each neighbor, keep a set of unacknowledged values. When a new value arrives, save it, add it to "
-                "the set of every neighbor except the sender, and forward it immediately. Acknowledge every gossip "
-                "message, and remove acknowledged values from the sender's set. Use a timer to resend the sets that "
-                "are not empty. After a restart, load the values and the neighbors from disk and treat every value as "
-                "unacknowledged.",
+                "For each neighbor, keep a set of the values that it has acknowledged. When a new value arrives, save "
+                "it and forward it immediately. Acknowledge every gossip message. Use a timer to resend the values "
+                "that are missing from a neighbor's set. After a restart, load the values and the neighbors from "
+                "disk, and start with empty sets.",
             ),
         ),
     ),

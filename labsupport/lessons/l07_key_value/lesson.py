@@ -1,6 +1,7 @@
 """The exercises of lesson 07: consistent hashing, a linearizable register, vector clocks and a PN-Counter."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Building a key-value store: partitioning and replication",
@@ -43,6 +44,38 @@ LESSON = Lesson(
                 "ranges on the ring differ widely in size. Give each node about 100 virtual nodes, each with a "
                 "different hash.",
             },
+            stages={
+                "Find one owner": StagePlan(
+                    "basics",
+                    ["lime has a primary owner"],
+                    requirements=[1],
+                    hint="Hash each node's name, and keep the pairs of token and node in a sorted list. Look up the "
+                    "key's hash with `bisect`, and return that token's node in a list.",
+                ),
+                "Walk the ring": StagePlan(
+                    "idea",
+                    [
+                        "each key has five distinct owners",
+                        "the primary owner does not depend on the count",
+                        "another process builds the same ring",
+                        "the nodes are listed in a different order",
+                        "a sixth node is added",
+                    ],
+                    requirements=[1, 2, 4],
+                    hint="Continue from the primary owner's token, and wrap around at the end of the list. Collect "
+                    "distinct nodes until you have `count` of them.",
+                ),
+                "Balance the load": StagePlan(
+                    "idea",
+                    [
+                        "the keys are balanced across five nodes",
+                        "twelve nodes with similar names are listed in a different order",
+                    ],
+                    requirements=[3],
+                    hint="Give each node about 100 tokens, by hashing its name with a separator and an index. Your "
+                    "walk must skip the nodes that it has already collected.",
+                ),
+            },
             hints=(
                 'Reread the section "Consistent hashing". Its code shows how to compute several tokens for each '
                 "node, and the text explains how to find a key's preference list.",
@@ -65,18 +98,20 @@ LESSON = Lesson(
                 Requirement(2, "a key that has never been written reads as `None`"),
                 Requirement(
                     3,
-                    "the history is linearizable",
+                    "a read returns the latest write",
                     [
                         "reads_one_copy",
                         "writes_one_copy",
                         "takes_any_answer",
                         "counts_alone",
                         "clock_for_a_version",
-                        "forgets_at_restart",
-                        "equal_versions",
-                        "no_write_back",
                     ],
                 ),
+                Requirement(
+                    3, "acknowledged writes survive a crash of all nodes", ["forgets_at_restart"], known_as=["durable"]
+                ),
+                Requirement(3, "after concurrent writes, all reads agree", ["equal_versions"], known_as=["one order"]),
+                Requirement(3, "the history is linearizable", ["no_write_back"], known_as=["linearizable"]),
                 Requirement(4, "two connected nodes respond within 1 second", ["waits_for_all"]),
             ),
             misconceptions={
@@ -90,8 +125,8 @@ LESSON = Lesson(
                 "stored on fewer than a majority of the replicas, a read quorum can miss it. Wait until a majority "
                 "has stored the value before you send `WriteOk`.",
                 "takes_any_answer": "Your read returned a stale value although a reachable replica had the newer one. "
-                "Some replicas in a read quorum may be outdated, including the one that responds first. Compare all "
-                "responses, and use the one with the highest version.",
+                "Some replicas in a read quorum may be outdated, including the one that responds first. Give each "
+                "write a higher version than the last, and use the response with the highest version.",
                 "counts_alone": "A write was lost when it went through a node that had missed earlier writes. If a "
                 "node derives the new version from its own replica, the version can be too low, and the other "
                 "replicas ignore the write. Query a majority first, and choose a version above the highest one.",
@@ -108,6 +143,48 @@ LESSON = Lesson(
                 "no_write_back": "One read returned a new value, and a later read returned the old one. The new value "
                 "came from an unfinished write that had not reached a majority, so the second read missed it. Before "
                 "a read responds, write the newest version back to a majority and wait for the acknowledgements.",
+            },
+            stages={
+                "Write and read": StagePlan(
+                    "basics",
+                    ["x is written through n1 and read through n3"],
+                    requirements=[1, 2, 3],
+                    hint="In `on_write`, pass a `Store` with the version `[1, 0]` to `call_majority`, and put its "
+                    "version and value into `self.entries` in `on_store`. In `on_read`, reply with the value "
+                    "that `query_newest` finds.",
+                ),
+                "Use versions": StagePlan(
+                    "idea",
+                    requirements=[4],
+                    hint="Begin a write with `query_newest`, and add one to the counter that it finds. A replica "
+                    "stores only a higher version than its own, but always replies.",
+                ),
+                "Survive restarts": StagePlan(
+                    "idea",
+                    ["all nodes crash and restart"],
+                    requirements=[3],
+                    hint="Save the entries before you reply with `StoreOk`, and load them in `on_start`.",
+                ),
+                "Break ties": StagePlan(
+                    "idea",
+                    [
+                        "two keys are written concurrently",
+                        "three clients write concurrently, two of them through the same node",
+                    ],
+                    requirements=[3],
+                    hint="Concurrent writes can choose the same counter. Use a random number as the second part of "
+                    "each version.",
+                ),
+                "Write back": StagePlan(
+                    "idea",
+                    [
+                        "an unfinished write reaches only one replica",
+                        "a node crashes while saving, and each node is partitioned in turn",
+                        "crashes, partitions and message faults occur at random",
+                    ],
+                    requirements=[3],
+                    hint="Before a read replies, store the version and the value that it found on a majority.",
+                ),
             },
             hints=(
                 'Reread the table in the section "The ABD algorithm". Each node has two roles: as a replica it '
@@ -126,7 +203,7 @@ LESSON = Lesson(
             title="Vector clocks and siblings",
             points=3,
             takes=("write", "merge"),
-            checked_by="labsupport.lessons.l07_key_value.checks.siblings",
+            checked_by="labsupport.lessons.l07_key_value.checks.siblings:SiblingsCheck",
             requirements=(
                 Requirement(
                     1,
@@ -187,15 +264,42 @@ LESSON = Lesson(
                 "version can descend from one sibling and still be concurrent with another. Compare it with each "
                 "sibling separately.",
             },
+            stages={
+                "Write": StagePlan(
+                    "basics",
+                    [
+                        "Ann and Bob write their carts",
+                        "writer B has read one version",
+                        "writer B has read two siblings",
+                        "writer B has read nothing",
+                        "writer B has read siblings from different writers",
+                        "100 random writes",
+                    ],
+                    requirements=[1],
+                    hint="Fill a new dictionary with each writer's highest counter in `seen`. Add one to the counter "
+                    "of `writer`, and return the dictionary with the value.",
+                ),
+                "Merge": StagePlan(
+                    "idea",
+                    requirements=[2],
+                    hint="Write a helper that tests whether one clock descends from another. Keep each version from "
+                    "both lists unless a different clock descends from its clock.",
+                ),
+                "Avoid duplicates and side effects": StagePlan(
+                    "hardening",
+                    ["a duplicate version arrives", "100 random merges", "no call modifies its clocks"],
+                    requirements=[3, 4],
+                    hint="Add a version to the result only if it is not there yet. Copy a clock before you change it.",
+                ),
+            },
             hints=(
                 'Reread the two rules and the shopping cart example in the section "Vector clocks and siblings". '
                 "The first rule describes `write`, and the second is the basis of `merge`.",
                 "How do you test whether one clock descends from another when a writer is missing from one of them? "
                 "What does your test return for two equal clocks?",
                 "In `write`, build a new dictionary with each writer's highest counter, and then increase the counter "
-                "of the current writer. In `merge`, start with your own versions and consider each incoming version "
-                "in turn. Skip it if one of your versions descends from it. Otherwise, remove the versions that it "
-                "descends from, and add it to the list.",
+                "of the current writer. In `merge`, consider each version from both lists in turn. Skip it if a "
+                "different clock descends from its clock, or if it is already in your result.",
             ),
         ),
         Exercise(
@@ -205,12 +309,13 @@ LESSON = Lesson(
             takes=("Counter",),
             checked_by="labsupport.lessons.l07_key_value.checks.counter:CounterCheck",
             requirements=(
-                Requirement(1, "respond immediately, even during a partition", ["asks_the_others_first"]),
+                Requirement(1, "respond to `Add` and `Read` immediately", ["asks_the_others_first"]),
                 Requirement(
                     2,
                     "every node converges to the sum of all deltas within 5 seconds",
                     ["merges_by_sum", "one_number_for_all", "only_grows", "sends_once"],
                 ),
+                Requirement(2, "a node counts its own additions", known_as=["own additions"]),
                 Requirement(3, "duplicated messages do not change the result", ["sends_increments"]),
             ),
             misconceptions={
@@ -235,6 +340,35 @@ LESSON = Lesson(
                 "forgets_totals_in_a_crash": "Your node lost acknowledged updates when it restarted. A node that "
                 "counts from zero again has its new total replaced by the older, higher one in the next merge. Save "
                 "the totals before you acknowledge an update, and load them in on_start.",
+            },
+            stages={
+                "Count locally": StagePlan(
+                    "basics",
+                    ["n1 adds 3 and is read"],
+                    requirements=[1, 2],
+                    hint="Add the delta to this node's entry in `self.increments`, under the key `ctx.me`. A read "
+                    "returns the sum of all entries.",
+                ),
+                "Merge": StagePlan(
+                    "idea",
+                    ["one node is updated, and the others are read", "three clients add concurrently"],
+                    requirements=[2],
+                    hint="Send your `Totals` to every peer. In `on_totals`, keep the higher of the two totals for "
+                    "each node.",
+                ),
+                "Subtract": StagePlan(
+                    "idea",
+                    ["some deltas are negative"],
+                    requirements=[2],
+                    hint="Add the size of a negative delta to `self.decrements`, and merge these totals in the same "
+                    "way. A read subtracts their sum.",
+                ),
+                "Survive network faults": StagePlan(
+                    "idea",
+                    requirements=[1, 2, 3],
+                    hint="Send your totals from a repeating timer, so that a later message makes up for a lost one. "
+                    "If you merge by taking the maximum, old messages do no harm.",
+                ),
             },
             hints=(
                 'Reread the description of the G-Counter and the PN-Counter in the section "Conflict-free replicated '

@@ -44,6 +44,7 @@ class Pinging(Trial):
 
     passed = f"all {PINGS} pings were retried until answered, and each was counted exactly once"
     runs = 6
+    checks_intervals = True
 
     @situation("the network is fast and reliable", formerly="nothing gets lost, and all is quick", requirement=2)
     def reliable_network(self) -> None:
@@ -62,6 +63,15 @@ class Pinging(Trial):
     def network_outage(self) -> None:
         start_s = self.random.uniform(0.0, 0.6)  # Some pings may complete before the outage.
         self.simulate(Partition([["pinger"]], start_s, 20.0), link=Link(delay_ms=80))
+
+    @situation("five pings are answered at once", requirement=1)
+    def example(self) -> None:
+        self.checks_intervals = False
+        self.simulate(link=Link(delay_ms=1.0, distribution="constant"))
+
+    @situation("messages are lost", requirement=2)
+    def lost_messages(self) -> None:
+        self.simulate(loss=0.3)
 
     def simulate(self, *plan: Partition, **network: Any) -> None:
         """Simulate a pinger and a ponger, and check each of the pinger's events in order."""
@@ -152,6 +162,8 @@ class Pinging(Trial):
             requirement=5,
         )
         send_times.append(event.at_s)
+        if not self.checks_intervals:
+            return
         wrong_interval = (
             f"ping {number} again after {waited_s:.2f} s, but the retry interval must be {RETRY_INTERVAL_S} s"
         )

@@ -1,6 +1,7 @@
 """The check of exercise 01.3: clients submit values to the learner's nodes, and every value must reach every node.
 
-Each value is a distinct six-digit number, so the check can find it in any message, whatever format the learner uses.
+Apart from the statement's example, each value is a distinct six-digit number, so the check can find it in any message,
+whatever format the learner uses.
 
 The exercise is modeled on Maelstrom's broadcast workload: https://github.com/jepsen-io/maelstrom, doc/workloads.md.
 """
@@ -126,13 +127,17 @@ class Broadcasts(Trial):
             if_missing="gives_up_after_a_few_tries",
             silent="answers_only_when_all_have_it",
         )
-        self.check_retry_intervals(values)
+        self.check_retry_intervals(values, may_repeat=True)
 
-    def check_retry_intervals(self, values: Sequence[int]) -> None:
-        """Check that nodes retry often enough. A message without a value, such as a probe, counts as a retry too."""
+    def check_retry_intervals(self, values: Sequence[int], may_repeat: bool = False) -> None:
+        """Check that nodes retry often enough. A message without a value, such as a probe, counts as a retry too.
+
+        With `may_repeat`, old values that accompany a new one are not late retries. A later stage limits that traffic.
+        """
         last_sent_s: dict[tuple[str, str, int], float] = {}
         for event in self.sent:
             carried = [value for value in values if mentions(event, value)]
+            has_new_value = any((event.node, event.peer, value) not in last_sent_s for value in carried)
             at_s = event.at_s
             for value in carried or values:
                 link_and_value = (event.node, event.peer, value)
@@ -140,7 +145,7 @@ class Broadcasts(Trial):
                 sentence = (
                     f"{event.node} waited from {previous_s:.1f} s until {at_s:.1f} s to resend {value} to {event.peer}"
                 )
-                if at_s - previous_s < RECOVERY_LIMIT_S:
+                if at_s - previous_s < RECOVERY_LIMIT_S or (may_repeat and has_new_value):
                     last_sent_s[link_and_value] = at_s
                 else:
                     expected = f"a retry within {RECOVERY_LIMIT_S:g} s"
@@ -225,6 +230,20 @@ class Broadcasts(Trial):
             self.broadcast_and_read([(1.0, "n1")], 75.0, partition, nodes=2, if_missing="gives_up_after_a_few_tries")
         )
 
+    @situation("the value 20 is broadcast without faults", requirement=3)
+    def example(self) -> None:
+        self.broadcast_and_read([(1.0, "n1")], 10.0, nodes=2, values=[20], must_stop=False)
+        self.broadcast_and_read(
+            [(1.0, "n1")], 10.0, nodes=4, values=[20], must_stop=False, if_missing="tells_only_its_neighbours"
+        )
+
+    @situation("the first gossip with the value 20 is lost", requirement=3)
+    def example_with_loss(self) -> None:
+        partition = Partition([["n1"]], 0.9, 0.2)
+        self.broadcast_and_read(
+            [(1.0, "n1")], 30.0, partition, nodes=2, values=[20], must_stop=False, if_missing="sends_once"
+        )
+
     # ------------------------------------------------------------------------------------------------------ helpers
 
     def broadcast_and_read(
@@ -233,10 +252,12 @@ class Broadcasts(Trial):
         read_s: float,
         *plan: Planned,
         nodes: int = len(GRID),
+        values: Sequence[int] = (),
+        must_stop: bool = True,
         if_missing: str | None = "",
         if_duplicated: str = "no_dedupe",
         **options: Any,
-    ) -> list[int]:
+    ) -> Sequence[int]:
         """Broadcast values at the given times, read from all nodes later, and return the values.
 
         Args:
@@ -244,17 +265,20 @@ class Broadcasts(Trial):
             read_s: The time of the final reads.
             plan: The faults to inject.
             nodes: The number of nodes.
+            values: The value of each request. By default, they are chosen at random.
+            must_stop: Whether the nodes must stop sending once they all have every value.
             if_missing: The misconception to report if a node lacks a value. With None, `diagnose_crash` chooses it.
             if_duplicated: The misconception to report if a node lists a value more than once.
             options: Further arguments for `Trial.ask`.
         """
-        values = self.random.sample(range(100_000, 1_000_000), len(broadcasts))
+        values = values or self.random.sample(range(100_000, 1_000_000), len(broadcasts))
         steps = [
             (at_s, node, Step("broadcast", value=value)) for value, (at_s, node) in zip(values, broadcasts, strict=True)
         ]
         reads = [(read_s, node, Step("read")) for node in names_of(nodes)]
         history = self.ask("broadcast", nodes, [*steps, *reads], *plan, **options)
-        self.go_on(read_s + 4.0)
+        if must_stop:
+            self.go_on(read_s + 4.0)
         trace = self.world.trace
         self.sent = list(filter(among_nodes, trace.of_kind("send")))
         counts = {
@@ -298,6 +322,8 @@ class Broadcasts(Trial):
                     about=[operation, Last("send", node, "read_ok")],
                     requirement=3,
                 )
+        if not must_stop:
+            return values
         for event in self.sent:
             misconception = "no_dedupe" if trace[event.cause].kind == "deliver" else "resends_for_ever"
             self.must(

@@ -33,8 +33,12 @@ class Detection(Trial):
         requirement=3,
     )
     def temporary_partition(self) -> None:
+        self.isolate_one_node(for_s=2.5, duration_s=7.0)
+
+    def isolate_one_node(self, for_s: float, duration_s: float) -> None:
+        """Partition one of three nodes, and diagnose a missing suspicion by the side on which it is missing."""
         isolated, *others = self.shuffled_nodes(3)
-        violations = find_violations(self.play(3, 7.0, Partition([[isolated]], 2.0, 2.5)).trace, 7.0)
+        violations = find_violations(self.play(3, duration_s, Partition([[isolated]], 2.0, for_s)).trace, duration_s)
         slow_monitors = frozenset(violation.monitor for violation in violations if violation.kind in ("never", "late"))
         causes = {frozenset([isolated]): "checks_only_when_hearing", frozenset(others): "one_timer_for_all"}
         misconceptions = {
@@ -122,6 +126,15 @@ class Detection(Trial):
     )
     def node_with_bad_link_crashes(self) -> None:
         self.stall_link(crash_behind_bad_link=True, **AFTER_RESTORE)
+
+    @situation("two nodes exchange heartbeats", requirement=1)
+    def example(self) -> None:
+        violations = find_violations(self.play(2, 2.0).trace, 2.0)
+        self.reject_first([one for one in violations if REQUIREMENT_OF[one.kind] == 1], mute="timer_set_once")
+
+    @situation("one of three nodes is permanently partitioned", requirement=3)
+    def permanent_partition(self) -> None:
+        self.isolate_one_node(for_s=10.0, duration_s=4.5)
 
     def stall_link(self, crash_behind_bad_link: bool = False, **misconceptions: str) -> None:
         """Repeatedly drop one node's messages, then crash either that node or one with a healthy link."""

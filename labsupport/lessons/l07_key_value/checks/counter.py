@@ -91,6 +91,20 @@ class CounterCheck(Trial):
                 about=read,
             )
 
+    @situation("n1 adds 3 and is read", requirement="own additions")
+    def example(self) -> None:
+        # Either read may show the update, because a node has five seconds to converge.
+        steps = [(1.0, "n1", Step("add", value=3)), (1.05, "n1", Step("read")), (6.0, "n1", Step("read"))]
+        _, first, last = self.ask("pn-counter", 3, steps)
+        self.must(
+            3 in (first.result, last.result),
+            misconception="",
+            sentence=f"a client added 3 through n1, but n1 then returned {last.result}",
+            expected=3,
+            got=last.result,
+            about=last,
+        )
+
     @production_case("a node restarts during a partition")
     def restart_during_partition(self) -> None:
         deltas = {0.5: 100, 0.7: -40, 6.5: 7, 9.0: 5, 9.2: -2}

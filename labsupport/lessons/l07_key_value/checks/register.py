@@ -54,7 +54,7 @@ class RegisterCheck(Trial):
         self.must_be_linearizable(steps)
         self.must_read_none_from_new_key()
 
-    @situation("one node is down", formerly="one node is dead", requirement=4)
+    @situation("one node is down", formerly="one node is dead", requirement=3)
     def one_node_down(self) -> None:
         steps = [write_at(2.0, "n1", 7), read_at(4.0, "n2"), write_at(6.0, "n2", 8), read_at(8.0, "n1")]
         self.must_be_linearizable(steps, Crash("n3", 1.0, 30.0), silent="waits_for_all")
@@ -143,7 +143,7 @@ class RegisterCheck(Trial):
         ]
         self.must_be_linearizable(steps, Skew("n1", 60.0), Skew("n3", -60.0), misconception="clock_for_a_version")
 
-    @situation("all nodes crash and restart", formerly="all nodes die, and start again", requirement=3)
+    @situation("all nodes crash and restart", formerly="all nodes die, and start again", requirement="durable")
     def all_nodes_restart(self) -> None:
         steps = [write_at(1.0, "n1", 7), write_at(1.5, "n1", 8, key="y"), *(read_at(4.0, name) for name in NODES)]
         self.must_be_linearizable(steps, *(Crash(name, 2.0, 0.5) for name in NODES), misconception="forgets_at_restart")
@@ -151,7 +151,7 @@ class RegisterCheck(Trial):
     @situation(
         "three clients write concurrently, two of them through the same node",
         formerly="three write at the same moment, two of them through one node",
-        requirement=3,
+        requirement="one order",
     )
     def concurrent_writes_through_one_node(self) -> None:
         self.reply_requirement = 1
@@ -167,7 +167,9 @@ class RegisterCheck(Trial):
                 misconception="equal_versions",
             )
 
-    @situation("an unfinished write reaches only one replica", formerly="a write is torn apart", requirement=3)
+    @situation(
+        "an unfinished write reaches only one replica", formerly="a write is torn apart", requirement="linearizable"
+    )
     def write_reaches_one_replica(self) -> None:
         """Only the coordinator stores the new value. It crashes, restarts, serves a read and is then partitioned.
 
@@ -192,7 +194,7 @@ class RegisterCheck(Trial):
     @situation(
         "a node crashes while saving, and each node is partitioned in turn",
         formerly="a node dies while it saves, and each is cut off in turn",
-        requirement=3,
+        requirement="linearizable",
     )
     def crash_while_saving(self) -> None:
         """Crash a node before and after each save in turn, while partitions force a different quorum for each phase."""
@@ -205,7 +207,11 @@ class RegisterCheck(Trial):
         for _ in self.whenever_it_dies(run_requests):
             self.must_satisfy(linearizable(self.world.trace.history()), misconception="")
 
-    @situation("crashes, partitions and message faults occur at random", formerly="whatever goes wrong", requirement=3)
+    @situation(
+        "crashes, partitions and message faults occur at random",
+        formerly="whatever goes wrong",
+        requirement="linearizable",
+    )
     def random_faults(self) -> None:
         for _ in range(2):
             steps = [self.random_request(0.02 * index, value=index) for index in range(1, 150)]
@@ -228,6 +234,12 @@ class RegisterCheck(Trial):
                 read_at(2.0, "n1"),
             ]
         )
+
+    @situation("x is written through n1 and read through n3", requirement=3)
+    def example(self) -> None:
+        self.reply_requirement = 1
+        self.must_be_linearizable([write_at(1.0, "n1", 2), read_at(3.0, "n3")])
+        self.must_read_none_from_new_key()
 
     def must_read_none_from_new_key(self) -> None:
         """Read a key that no client has written, in a separate simulation."""
@@ -257,4 +269,4 @@ class RegisterCheck(Trial):
     ) -> None:
         """Run the clients' reads and writes, and reject the answer unless the history is linearizable."""
         history = self.ask("lin-kv", len(NODES), steps, *plan, **options)
-        self.must_satisfy(linearizable(history), misconception=misconception, requirement=3)
+        self.must_satisfy(linearizable(history), misconception=misconception)

@@ -24,6 +24,12 @@ LOOKUP_TIMEOUT_S = 60.0  # An answer that rebuilds the ring for every key needs 
 OwnersByKey = dict[str, list[str]]  # This maps each key to its owners.
 
 
+def run_example(given: Any, tell: Tell, nodes: list[str]) -> tuple[list[str], str]:
+    """In the child process, look up the primary owner of "lime". Return the result as a list and as text."""
+    owners = given.Ring(nodes).owners("lime", 1)
+    return list(owners or ()), repr(owners)
+
+
 def run_ring(given: Any, tell: Tell, nodes: list[str]) -> tuple[OwnersByKey, OwnersByKey]:
     """In the child process, look up the owners of all keys, and then their primary owners in reverse order."""
     given.Ring(["other-ring-1", "other-ring-2"]).owners(KEYS[0], 1)  # Rings must not share state.
@@ -45,18 +51,33 @@ class RingCheck(Stage):
     passed = "every process found the same owners, the load was balanced, and keys moved only to the new node"
 
     def begin(self) -> None:
-        lookups = [self.look_up_owners(nodes) for nodes in CLUSTERS]
-        # Both lists have one item for each of the CLUSTERS.
-        self.owners = [all_owners for all_owners, _ in lookups]
-        self.primary_owners = [primary_owners for _, primary_owners in lookups]
+        # The case `five_distinct_owners` gives both lists one item for each of the CLUSTERS.
+        self.owners: list[OwnersByKey] = []
+        self.primary_owners: list[OwnersByKey] = []
 
     def look_up_owners(self, nodes: list[str]) -> tuple[OwnersByKey, OwnersByKey]:
         """Build the learner's ring in a new process, and return each key's five owners and its primary owner."""
         with self.answer.start(run_ring, nodes=nodes) as child:
             return child.result(LOOKUP_TIMEOUT_S, what="your ring to return the owners of all keys")
 
+    @situation("lime has a primary owner", requirement=1)
+    def example(self) -> None:
+        nodes = ["n1", "n2", "n3"]
+        with self.answer.start(run_example, nodes=nodes) as child:
+            owners, shown = child.result(LOOKUP_TIMEOUT_S, what="your ring to return the owner of lime")
+        self.must(
+            len(owners) == 1 and owners[0] in nodes,
+            misconception="",
+            sentence=f"owners('lime', 1) returned {shown} on a ring of n1, n2 and n3",
+            expected="a list with one of the nodes, such as ['n2']",
+            got=shown,
+        )
+
     @situation("each key has five distinct owners", requirement=1)
     def five_distinct_owners(self) -> None:
+        lookups = [self.look_up_owners(nodes) for nodes in CLUSTERS]
+        self.owners = [all_owners for all_owners, _ in lookups]
+        self.primary_owners = [primary_owners for _, primary_owners in lookups]
         for cluster, owners_by_key in zip(CLUSTERS, self.owners, strict=True):
             # If the ring does not wrap around, only the keys near its end have too few owners.
             incomplete_keys = sum(len(owners) < REPLICAS for owners in owners_by_key.values())
@@ -182,4 +203,6 @@ class RingCheck(Stage):
         return next((key for key in KEYS if owners_by_key[key] != self.owners[0][key]), KEYS[0])
 
     def facts(self) -> list[str]:
+        if not self.owners:
+            return []
         return [f"the owners of {key} are {', '.join(owners)}" for key, owners in list(self.owners[0].items())[:5]]

@@ -6,14 +6,12 @@ The rules follow G. DeCandia and others, *Dynamo: Amazon's Highly Available Key-
 from __future__ import annotations
 
 import random
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
-from labsupport.checks.answer import Answer
 from labsupport.checks.child import Tell
-from labsupport.checks.run import Run
-
-needs_servers = False
+from labsupport.checks.run import situation
+from labsupport.checks.stage import Stage
 
 Clock = dict[str, int]
 Version = tuple[Clock, str]
@@ -24,14 +22,16 @@ class Case(NamedTuple):
 
     Attributes:
         title: The title of the test case. The random calls share a title.
-        arguments: One list of versions for `write`, or two for `merge`.
+        function: "write" or "merge".
+        arguments: The arguments of the call.
         description: The call as a verdict shows it.
         expected: The correct result, as `_format_versions` writes it.
         mistakes: Maps a misconception to the wrong results that identify it, separated by "|".
     """
 
     title: str
-    arguments: list[list[Version]]
+    function: str
+    arguments: list[Any]
     description: str
     expected: str
     mistakes: dict[str, str]
@@ -46,6 +46,10 @@ WRITES: dict[str, tuple[str, dict[str, str]]] = {
         {"sees_one_sibling_only": "A2B2:new|A1B5:new", "adds_clocks_up": "A3B6:new"},
     ),
     "writer B has read nothing": ("", {}),
+    "writer B has read siblings from different writers": (
+        "A1:x C1:y",
+        {"leaves_out_a_writer": "A1B1:new|B1C1:new|B1:new"},
+    ),
 }
 MERGES: dict[str, tuple[str, str, dict[str, str]]] = {
     "a newer version arrives": ("A1:x", "A1B1:y", {"keeps_what_was_seen": "A1:x A1B1:y"}),
@@ -58,13 +62,8 @@ MERGES: dict[str, tuple[str, str, dict[str, str]]] = {
     "a new version replaces one of two siblings": ("A1:x B1:y", "A2:z", {"replaces_all_or_nothing": "A1:x A2:z B1:y"}),
 }
 RANDOM_MERGES = "100 random merges"
-# These cases run after the merges, so that an answer that fails both gets the diagnosis of the merge case.
-LATER_WRITES: dict[str, tuple[str, dict[str, str]]] = {
-    "writer B has read siblings from different writers": (
-        "A1:x C1:y",
-        {"leaves_out_a_writer": "A1B1:new|B1C1:new|B1:new"},
-    ),
-}
+DISJOINT_MERGES = "random merges without duplicates"
+EXAMPLE = "Ann and Bob write their carts"
 RANDOM_WRITES = "100 random writes"
 
 
@@ -87,85 +86,113 @@ def _descends_from(one: Clock, other: Clock) -> bool:
     return all(one.get(writer, 0) >= count for writer, count in other.items())
 
 
-def new_version(seen: Sequence[Version], writer: str) -> Version:
+def new_version(seen: Sequence[Version], writer: str, value: str) -> Version:
     """Return the version that a writer creates after reading these versions."""
     merged: Clock = {}
     for clock, _ in seen:
         for name, count in clock.items():
             merged[name] = max(merged.get(name, 0), count)
     merged[writer] = merged.get(writer, 0) + 1
-    return merged, "new"
+    return merged, value
 
 
-def run_versions(given: Any, tell: Tell, calls: list[Any]) -> list[list[Any]]:
-    """In the child process, call the learner's functions and report whether each call modified its clocks.
-
-    A call with one list of versions goes to `write`, and a call with two lists goes to `merge`.
-    """
-    results: list[list[Any]] = [[] for _ in calls]
-    has_merged = False
-    # All writes come first, so that the check knows which function is running if one never returns.
-    for index, call in sorted(enumerate(calls), key=lambda numbered: len(numbered[1])):
-        if len(call) == 2 and not has_merged:
-            has_merged = True
-            tell("merging")
-        arguments = [[(dict(clock), value) for clock, value in versions] for versions in call]
-        clocks = [clock for versions in arguments for clock, _ in versions]  # The lists themselves may change.
-        returned = [given.write(*arguments, "B", "new")] if len(call) == 1 else given.merge(*arguments)
-        modified_input = clocks != [clock for versions in call for clock, _ in versions]
-        results[index] = [modified_input, list(returned)]
+def run_versions(given: Any, tell: Tell, function: str, calls: list[Any]) -> list[list[Any]]:
+    """In the child process, call `write` or `merge`. Return whether each call modified its clocks, and its versions."""
+    results = []
+    for call in calls:
+        originals = call[:1] if function == "write" else call
+        copies = [[(dict(clock), value) for clock, value in versions] for versions in originals]
+        clocks = [clock for versions in copies for clock, _ in versions]  # The lists themselves may change.
+        returned = [given.write(*copies, *call[1:])] if function == "write" else given.merge(*copies)
+        modified_input = clocks != [clock for versions in originals for clock, _ in versions]
+        results.append([modified_input, list(returned)])
     return results
 
 
-def check(answer: Answer, run: Run) -> str:
-    """Call the learner's `write` and `merge` for every case, and reject the answer at the first wrong result."""
-    cases = _generate_cases(run.random)
-    with answer.start(run_versions, calls=[case.arguments for case in cases]) as child:
-        run.requirement = 1
-        child.expect("merging", what="`write` to return")
-        run.requirement = 2
-        results = child.result(what="`merge` to return")
-    for title in run.each(case.title for case in cases):
-        for case, (modified_input, versions) in zip(cases, results, strict=True):
+def _compares(function: str, title: str, requirement: int) -> Callable[..., None]:
+    """Return a test case that compares the results of the calls with this title with the correct ones."""
+
+    @situation(title, requirement=requirement)
+    def compare(self: SiblingsCheck) -> None:
+        for case, (_, versions) in self.results_of(function):
             if case.title == title:
-                _judge(run, case, versions, modified_input)
-    return "newer versions replaced older ones, and concurrent versions were kept as siblings"
+                got = _format_versions(versions)
+                self.must(
+                    got == case.expected,
+                    misconception={name: got in results.split("|") for name, results in case.mistakes.items()},
+                    sentence=f"your function returned {got} instead of {case.expected}",
+                    expected=case.expected,
+                    got=got,
+                    evidence=[case.description],
+                    requirement=_broken_requirement(case, got),
+                )
+
+    return compare
 
 
-def _judge(run: Run, case: Case, versions: Sequence[Any], modified_input: bool) -> None:
-    """Reject the answer if the call modified its input or returned the wrong versions."""
-    if modified_input:
-        run.reject(
-            misconception="",
-            summary="your function modified one of its input clocks, which still belongs to a stored version",
-            expected="unchanged input clocks",
-            got="a modified clock",
-            evidence=[case.description],
-            requirement=4,
-        )
-    got = _format_versions(versions)
-    if got != case.expected:
-        matching = (name for name, wrong_results in case.mistakes.items() if got in wrong_results.split("|"))
-        run.reject(
-            misconception=next(matching, ""),
-            summary=f"your function returned {got} instead of {case.expected}",
-            expected=case.expected,
-            got=got,
-            evidence=[case.description],
-            requirement=_broken_requirement(case, got),
-        )
+class SiblingsCheck(Stage):
+    """Call the learner's `write` and `merge` with fixed and random versions."""
+
+    needs_servers = False
+    passed = "newer versions replaced older ones, and concurrent versions were kept as siblings"
+
+    def begin(self) -> None:
+        self.cases = _generate_cases(self.run.random)
+        self.results: dict[str, list[tuple[Case, Any]]] = {}
+
+    def results_of(self, function: str) -> list[tuple[Case, Any]]:
+        """Return each call of a function with its result. The first use makes all these calls in one process."""
+        if function not in self.results:
+            cases = [case for case in self.cases if case.function == function]
+            with self.answer.start(run_versions, function=function, calls=[case.arguments for case in cases]) as child:
+                self.results[function] = list(zip(cases, child.result(what=f"`{function}` to return"), strict=True))
+        return self.results[function]
+
+    example = _compares("write", EXAMPLE, requirement=1)
+    one_version = _compares("write", "writer B has read one version", requirement=1)
+    two_siblings = _compares("write", "writer B has read two siblings", requirement=1)
+    first_write = _compares("write", "writer B has read nothing", requirement=1)
+    different_writers = _compares("write", "writer B has read siblings from different writers", requirement=1)
+    random_writes = _compares("write", RANDOM_WRITES, requirement=1)
+    newer_version = _compares("merge", "a newer version arrives", requirement=2)
+    older_version = _compares("merge", "an older version arrives late", requirement=2)
+    concurrent_version = _compares("merge", "a concurrent version arrives", requirement=2)
+    same_value = _compares("merge", "a concurrent version has the same value", requirement=2)
+    longer_history = _compares("merge", "one sibling has a longer history", requirement=2)
+    replaces_both = _compares("merge", "a new version replaces both siblings", requirement=2)
+    replaces_one = _compares("merge", "a new version replaces one of two siblings", requirement=2)
+    disjoint_merges = _compares("merge", DISJOINT_MERGES, requirement=2)
+    duplicate_version = _compares("merge", "a duplicate version arrives", requirement=3)
+    random_merges = _compares("merge", RANDOM_MERGES, requirement=2)
+
+    @situation("no call modifies its clocks", requirement=4)
+    def unchanged_clocks(self) -> None:
+        for case, (modified_input, _) in self.results_of("write") + self.results_of("merge"):
+            self.must(
+                not modified_input,
+                misconception="",
+                sentence="your function modified one of its input clocks, which still belongs to a stored version",
+                expected="unchanged input clocks",
+                got="a modified clock",
+                evidence=[case.description],
+            )
 
 
 def _broken_requirement(case: Case, got: str) -> int:
     """Return the number of the requirement that the wrong result `got` breaks."""
-    if len(case.arguments) == 1:
+    if case.function == "write":
         return 1
     return 3 if set(got.split()) == set(case.expected.split()) else 2
 
 
 def _generate_cases(random: random.Random) -> list[Case]:
-    """Return the cases from the tables and the random cases, in the order in which they are judged."""
-    cases = [_write_case(title, _parse_versions(seen), mistakes) for title, (seen, mistakes) in WRITES.items()]
+    """Return the calls of the statement's example, those from the tables and the random ones."""
+    milk = ({"ann": 1}, "milk")
+    cases = [
+        _write_case(EXAMPLE, [], {"does_not_count_its_write": ":milk"}, "ann", "milk"),
+        _write_case(EXAMPLE, [milk], {"forgets_what_it_saw": "bob1:milk, tea"}, "bob", "milk, tea"),
+    ]
+    cases += [_write_case(title, _parse_versions(seen), mistakes) for title, (seen, mistakes) in WRITES.items()]
     for title, (mine, theirs, mistakes) in MERGES.items():
         cases.append(_merge_case(title, _parse_versions(mine), _parse_versions(theirs), mistakes))
     for index in range(100):
@@ -173,17 +200,21 @@ def _generate_cases(random: random.Random) -> list[Case]:
         local = newest(_random_versions(random)) if index else []
         remote = newest(_random_versions(random))
         cases.append(_merge_case(RANDOM_MERGES, local, remote, mistakes={}))
-    cases += [_write_case(title, _parse_versions(seen), mistakes) for title, (seen, mistakes) in LATER_WRITES.items()]
+        if not any(version in local for version in remote):
+            cases.append(_merge_case(DISJOINT_MERGES, local, remote, mistakes={}))
     cases += [_write_case(RANDOM_WRITES, _random_siblings(random), mistakes={}) for _ in range(100)]
     return cases
 
 
-def _write_case(title: str, seen: list[Version], mistakes: dict[str, str]) -> Case:
+def _write_case(
+    title: str, seen: list[Version], mistakes: dict[str, str], writer: str = "B", value: str = "new"
+) -> Case:
     return Case(
         title=title,
-        arguments=[seen],
-        description=f"`write` was called with seen = {_format_versions(seen)}",
-        expected=_format_versions([new_version(seen, "B")]),
+        function="write",
+        arguments=[seen, writer, value],
+        description=f"`write` was called with seen = {_format_versions(seen)} and writer = {writer}",
+        expected=_format_versions([new_version(seen, writer, value)]),
         mistakes=mistakes,
     )
 
@@ -191,6 +222,7 @@ def _write_case(title: str, seen: list[Version], mistakes: dict[str, str]) -> Ca
 def _merge_case(title: str, mine: list[Version], theirs: list[Version], mistakes: dict[str, str]) -> Case:
     return Case(
         title=title,
+        function="merge",
         arguments=[mine, theirs],
         description=f"`merge` was called with mine = {_format_versions(mine)} and theirs = {_format_versions(theirs)}",
         expected=_format_versions(newest([*mine, *theirs])),

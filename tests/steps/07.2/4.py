@@ -1,0 +1,59 @@
+@message
+class Query:
+    key: str
+
+
+@message
+class QueryOk:
+    version: list
+    value: object
+
+
+@message
+class Store:
+    key: str
+    version: list
+    value: object
+
+
+@message
+class StoreOk:
+    pass
+
+
+class Register(QuorumNode):
+    """A replica that also coordinates the reads and writes that clients send to it."""
+
+    def on_start(self, ctx):
+        self.entries = ctx.load("entries", {})
+
+    def entry(self, key):
+        """Return this replica's [version, value] for a key."""
+        return self.entries.get(key, [[0, 0], None])
+
+    def on_query(self, message, sender, ctx):
+        version, value = self.entry(message.key)
+        ctx.reply(message, QueryOk(version, value))
+
+    async def query_newest(self, key, ctx):
+        """Query a majority, and return the QueryOk with the highest version."""
+        responses = await self.call_majority(Query(key), ctx)
+        return max(responses, key=lambda response: response.version)
+
+    async def on_write(self, message, sender, ctx):
+        newest = await self.query_newest(message.key, ctx)
+        version = [newest.version[0] + 1, ctx.random.random()]
+        await self.call_majority(Store(message.key, version, message.value), ctx)
+        ctx.reply(message, WriteOk())
+
+    def on_store(self, message, sender, ctx):
+        current_version, _ = self.entry(message.key)
+        if message.version > current_version:
+            self.entries[message.key] = [message.version, message.value]
+            ctx.save(entries=self.entries)
+        ctx.reply(message, StoreOk())
+
+    async def on_read(self, message, sender, ctx):
+        newest = await self.query_newest(message.key, ctx)
+        # Stage 5: Write the value back before you reply.
+        ctx.reply(message, ReadOk(newest.value))

@@ -1,0 +1,29 @@
+@message
+class Totals:
+    increments: dict
+    decrements: dict
+
+
+class Counter(Node):
+    """A counter that any node can update and that converges on all nodes."""
+
+    def on_start(self, ctx):
+        # Both dictionaries map a node's name to its total.
+        self.increments = {}
+        self.decrements = {}
+        # Stage 4: Send the totals periodically.
+
+    def on_add(self, message, sender, ctx):
+        self.increments[ctx.me] = self.increments.get(ctx.me, 0) + message.delta
+        # Stage 2: Send the totals to the peers.
+        # Stage 3: Count negative deltas separately.
+        ctx.reply(message, AddOk())
+
+    def on_read(self, message, sender, ctx):
+        value = sum(self.increments.values())
+        ctx.reply(message, ReadOk(value))
+
+    def on_totals(self, message, sender, ctx):
+        """Merge a peer's totals into those of this node."""
+        # Stage 2: Merge the increments.
+        # Stage 3: Merge the decrements.
