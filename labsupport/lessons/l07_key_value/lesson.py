@@ -165,25 +165,18 @@ LESSON = Lesson(
                     requirements=[3],
                     hint="Save the entries before you reply with `StoreOk`, and load them in `on_start`.",
                 ),
-                "Break ties": StagePlan(
+                "Make reads agree": StagePlan(
                     "idea",
                     [
                         "two keys are written concurrently",
                         "three clients write concurrently, two of them through the same node",
-                    ],
-                    requirements=[3],
-                    hint="Concurrent writes can choose the same counter. Use a random number as the second part of "
-                    "each version.",
-                ),
-                "Write back": StagePlan(
-                    "idea",
-                    [
                         "an unfinished write reaches only one replica",
                         "a node crashes while saving, and each node is partitioned in turn",
                         "crashes, partitions and message faults occur at random",
                     ],
                     requirements=[3],
-                    hint="Before a read replies, store the version and the value that it found on a majority.",
+                    hint="Concurrent writes can choose the same counter, so use a random number as the second part of "
+                    "each version. Before a read replies, store the version and the value that it found on a majority.",
                 ),
             },
             hints=(

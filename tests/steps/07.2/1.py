@@ -55,5 +55,5 @@ class Register(QuorumNode):
 
     async def on_read(self, message, sender, ctx):
         newest = await self.query_newest(message.key, ctx)
-        # Stage 5: Write the value back before you reply.
+        # Stage 4: Write the value back before you reply.
         ctx.reply(message, ReadOk(newest.value))
