@@ -26,6 +26,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import re
+import reprlib
 import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
@@ -274,6 +275,17 @@ def report(tell: Any, error: Exception) -> None:
     if isinstance(error, NotImplementedError):
         tell.failed(error)
     tell.noticed(error)
+
+
+def describe_value(value: object) -> str:
+    """Name a value of the wrong type for a verdict, as in "the str 'Hello'"."""
+    if value is None:
+        return "None"
+    if isinstance(value, type):
+        return f"the class {value.__name__} itself"
+    if type(value) in (str, bytes, int, float, bool):
+        return f"the {type(value).__name__} {reprlib.repr(value)}"
+    return f"a value of the type {type(value).__name__}"
 
 
 def obey(tell: Any, check: Peer, *functions: Callable[..., Any]) -> None:

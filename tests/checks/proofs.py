@@ -26,10 +26,10 @@ PROOFS = {
         [r"SayHello\(.*'tlh'", "phrase raises KeyError", "ends with INVALID_ARGUMENT"], r"abort\(INVALID_ARGUMENT"
     ),
     "02.2/raises_instead_of_aborting": Proof(
-        ["no authorization metadata", "raises PermissionError"], "SayHello ends with UNKNOWN"
+        ["invalid authorization metadata", "raises PermissionError"], "SayHello ends with UNKNOWN"
     ),
     "02.3/runs_every_copy": Proof(
-        [r"call 1: Deposit\(.*number=1", r"ledger: add\(", r"call 2: Deposit\(.*number=1", r"ledger: add\("],
+        [r"call 3: Deposit\(.*number=1", r"ledger: add\(", r"call 4: Deposit\(.*number=1", r"ledger: add\("],
         r"your Bank -> ledger: add\(",
     ),
     "02.4/no_deadline": Proof([r"Buy\(.* timeout=60 s", r"Take\(.*no deadline"], r"Depot: Price\(.*no deadline"),

@@ -12,6 +12,7 @@ Sources for the behavior that the checks rely on:
 from __future__ import annotations
 
 from labsupport.checks.exercise import Activity, Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 
 def _generated() -> list[str]:
@@ -94,16 +95,57 @@ LESSON = Lesson(
                 "the code to decide what to do next, so different errors need different codes. Use INVALID_ARGUMENT "
                 "for an empty name and NOT_FOUND for an unknown language.",
             },
+            stages={
+                "Answer one request": StagePlan(
+                    "basics",
+                    ["the example: SayHello greets Ada in two languages", "other valid calls to SayHello"],
+                    requirements=[1, 2],
+                    hint="Join the strings from `self.greetings(request, context)` with spaces. Return a "
+                    "`HelloResponse` that has the result as its `message`.",
+                ),
+                "Stream responses": StagePlan(
+                    "idea",
+                    ["valid calls to SayHelloInEach", "a response stream with a slow second lookup"],
+                    requirements=[3],
+                    hint="Loop over the greetings, and yield a `HelloResponse` for each, as `CountTo` does for "
+                    "numbers.",
+                ),
+                "Stream requests": StagePlan(
+                    "idea",
+                    [
+                        "valid calls to SayHelloToAll",
+                        "a valid call of each kind",
+                        "a client that waits for each response before it sends the next request",
+                    ],
+                    requirements=[4, 5],
+                    hint="Both methods loop over `request_iterator`. `SayHelloToAll` collects the greetings and "
+                    "returns after the loop, while `Chat` yields inside it.",
+                ),
+                "Reject bad requests": StagePlan(
+                    "hardening",
+                    ["a request with an empty name", "a request with an unknown language"],
+                    requirements=[6],
+                    hint="In `greetings`, call `context.abort(code, details)` before the loop if the name is empty. "
+                    "Call it too if the lookup raises `KeyError`.",
+                ),
+                "Share the server": StagePlan(
+                    "hardening",
+                    ["concurrent calls with slow lookups", "a client that cancels a call in progress"],
+                    requirements=[7, 8],
+                    hint="Before each lookup, return unless `context.is_active()`. Keep a call's data in local "
+                    "variables.",
+                ),
+            },
             hints=(
                 "Look at the four methods of the Numbers servicer in the lesson. Note which ones receive an iterator "
                 "and which ones use `yield`. Then reread the sections on status codes and on cancellation.",
-                "All four methods handle a single request in the same way: they validate the name and then look up "
-                "each language while the call is still active. Could one helper do this, so that the four methods "
-                "differ only in how they package its greetings?",
-                "Write a generator that takes a request and the context. It aborts if the name is empty. For each "
-                "language, it stops if the call is no longer active, aborts if the lookup fails, and otherwise "
-                "yields a greeting. SayHello and SayHelloToAll join the greetings into one response. SayHelloInEach "
-                "yields a response for each greeting, and Chat yields a response for each request as it arrives.",
+                "All four methods can get their strings from the `greetings` generator, and differ only in how they "
+                "package them. Which methods must respond before they have seen everything? Where can one test "
+                "protect all four?",
+                "SayHello and SayHelloToAll join the greetings into one response. SayHelloInEach yields a response "
+                "for each greeting, and Chat yields a response for each request as it arrives. The generator aborts "
+                "if the name is empty. For each language, it stops if the call is no longer active, and aborts if "
+                "the lookup fails.",
             ),
         ),
         Exercise(
@@ -128,18 +170,22 @@ LESSON = Lesson(
                 Requirement(3, "pass streamed messages on one at a time", ["stream_collected_first"]),
                 Requirement(
                     4,
-                    "record each call once, when it ends, with the status that the client receives",
+                    "record a call once, when it ends, with the status that the client receives",
                     [
                         "metrics_skip_failed_calls",
                         "stream_counted_when_it_starts",
                         "crash_counted_as_ok",
                         "state_shared_between_calls",
                         "abort_counted_as_accident",
-                        "misses_callers_who_leave",
                     ],
                 ),
+                Requirement(4, "record a successful call once, when it ends, with `OK`", known_as=["success"]),
+                Requirement(
+                    4, "record `CANCELLED` if the client cancels a response stream", ["misses_callers_who_leave"]
+                ),
                 Requirement(5, "log one line with the method name and the status code"),
-                Requirement(6, "never reveal the token", ["secret_in_log_line", "secret_in_the_refusal"]),
+                Requirement(6, "never send the token to a client", ["secret_in_the_refusal"]),
+                Requirement(6, "never log or print the token", ["secret_in_log_line"]),
                 Requirement(7, "a call to an unknown method ends with `UNIMPLEMENTED`", ["unknown_method_crashes"]),
             ),
             misconceptions={
@@ -204,33 +250,64 @@ LESSON = Lesson(
                 ),
             },
             stages={
-                "authentication of unary calls": (
-                    "a call to a method that does not exist",
-                    "unary calls with and without the token",
+                "Authenticate": StagePlan(
+                    "basics",
+                    ["unary calls with and without the token"],
+                    requirements=[1, 2, 3, 6],
+                    hint="In `authenticate`, read `authorization` from the metadata, where it may be missing. Unless "
+                    "it has the expected value, call `context.abort` with `UNAUTHENTICATED`.",
                 ),
-                "recording of unary calls": ("unary calls that succeed, fail or are rejected",),
-                "streams": (
-                    "a valid token in each kind of call",
-                    "a missing or wrong token",
-                    "an unauthenticated client that opens a stream and sends no request",
-                    "a bidirectional stream that stays open",
-                    "methods that set a status code, abort or raise an exception",
-                    "two overlapping calls",
-                    "a search for the token in the log and the printed output",
-                    "a client that cancels a response stream",
+                "Record a success": StagePlan(
+                    "idea",
+                    ["a successful unary call, on a server with another token"],
+                    requirements=[4, 5],
+                    hint="In `return_response`, store the response and call `report` with `grpc.StatusCode.OK` "
+                    "before you return it. In `report`, call `self.record` and `self.log`.",
+                ),
+                "Record a failure": StagePlan(
+                    "idea",
+                    ["unary calls that succeed, fail or are rejected"],
+                    requirements=[4],
+                    hint="Start with the code `UNKNOWN`, change it to `OK` once the method has returned, and report "
+                    "in a `finally` block that also covers the authentication. If `context.code()` is set, "
+                    "report that instead.",
+                ),
+                "Wrap streams": StagePlan(
+                    "idea",
+                    [
+                        "a valid token in each kind of call",
+                        "a missing or wrong token",
+                        "a bidirectional stream that stays open",
+                        "methods that set a status code, abort or raise an exception",
+                        "two overlapping calls",
+                    ],
+                    requirements=[3],
+                    hint="Write `stream_responses` like `return_response`, but pass the responses on with `yield "
+                    "from`.",
+                ),
+                "Handle unusual calls": StagePlan(
+                    "hardening",
+                    [
+                        "an unauthenticated client that opens a stream and sends no request",
+                        "a call to a method that does not exist",
+                        "a search for the token in the log and the printed output",
+                        "a client that cancels a response stream",
+                    ],
+                    requirements=[4, 6, 7],
+                    hint="If `continuation` returns `None`, return `None` too. Report `CANCELLED` if "
+                    "`context.is_active()` is false, and never log the metadata.",
                 ),
             },
             hints=(
-                "Start from the LoggingInterceptor in the lesson. The code after it selects among "
-                "the four kinds of handler, and the table shows how to tell which status a call ended with.",
+                "Look at how LoggingInterceptor wraps a method, and at the finally block of ReportingNumbers. The "
+                "table before the exercise shows how to tell which status a call ended with.",
                 "When does the body of a streaming method run: when it is called, or when its responses are "
                 "consumed? Where must you put code that has to run after the last response, even if the method "
                 "aborts or raises an exception?",
-                "If there is no handler, return None. Otherwise write two wrappers: a plain function for methods "
-                "with one response, and a generator for methods that stream responses. Each one aborts if the token "
-                "is wrong and otherwise runs the original function. In a finally block, it works out the status, "
-                "then records and logs it. Build a handler of the same kind as the original from the right wrapper "
-                "and the original serializers.",
+                "Each wrapper authenticates the call and runs the original method inside a try block. Its code "
+                "starts as UNKNOWN and becomes OK after the method has finished, and its finally block reports the "
+                "call. The report prefers CANCELLED if the call is inactive, and then any code that is set on the "
+                "context. If there is no handler, return None.",
             ),
         ),
         Exercise(
@@ -256,19 +333,18 @@ LESSON = Lesson(
                     "a request with a lower number fails and does not change the ledger",
                     ["late_duplicate_runs_again", "older_copy_gets_the_last_reply"],
                 ),
+                Requirement(5, "keep each client's latest response until its next deposit", ["forgets_too_early"]),
+                Requirement(5, "store only each client's latest response", ["table_grows_without_bound"]),
+                Requirement(6, "each deposit gets the next number", ["one_number_for_two_deposits"]),
                 Requirement(
-                    5,
-                    "keep each client's latest response, and no others",
-                    ["table_grows_without_bound", "forgets_too_early"],
+                    6,
+                    "all attempts of a deposit use the same number",
+                    ["new_request_id_per_retry"],
+                    known_as=["same number"],
                 ),
                 Requirement(
                     6,
-                    "each deposit gets the next number, for all of its attempts",
-                    ["new_request_id_per_retry", "one_number_for_two_deposits"],
-                ),
-                Requirement(
-                    6,
-                    "all attempts send the same request, with a client ID that no other client has",
+                    "a request has the account, the amount and a client ID that no other client has",
                     known_as=["request"],
                 ),
                 Requirement(
@@ -283,6 +359,7 @@ LESSON = Lesson(
                     "the result is done after a success, refused after `INVALID_ARGUMENT`, and otherwise unknown",
                     ["timeout_taken_as_did_not_happen", "every_error_taken_for_a_refusal"],
                 ),
+                Requirement(8, "return done and the balance after a success", known_as=["done"]),
             ),
             misconceptions={
                 "new_request_id_per_retry": "Your Teller used a new number when it retried a deposit. The bank "
@@ -345,10 +422,67 @@ LESSON = Lesson(
                     "UUID, to the client ID each time a Teller is created."
                 ),
             },
+            stages={
+                "Apply a deposit": StagePlan(
+                    "basics",
+                    ["the example without faults: deposits of 10 and 5"],
+                    requirements=[2],
+                    hint="Pass the request's account and amount to `self.ledger.add`, and return a `DepositReply` "
+                    "with the new balance.",
+                ),
+                "Detect duplicates": StagePlan(
+                    "idea",
+                    [
+                        "a duplicate request, and new deposits that resemble duplicates",
+                        "a delayed duplicate of an older deposit",
+                    ],
+                    requirements=[3, 4, 5],
+                    hint="Store each client's number and response in `self.latest`. Apply a higher number, repeat "
+                    "the response for an equal one, and abort for a lower one.",
+                ),
+                "Survive a race": StagePlan(
+                    "idea",
+                    [
+                        "a client that cancels a deposit in progress and retries it",
+                        "a duplicate that arrives while the original is running",
+                    ],
+                    requirements=[3],
+                    hint="Create one `threading.Lock` in `__init__`. Hold it from the lookup until the response is "
+                    "stored.",
+                ),
+                "Send a deposit": StagePlan(
+                    "idea",
+                    ["a Teller makes two deposits without faults", "a second client with another name"],
+                    requirements=[6, 7, 8],
+                    hint="Increment `self.number`, build a `DepositRequest` with all four fields, and pass it to "
+                    "`self.stub.Deposit` with the timeout.",
+                ),
+                "Retry": StagePlan(
+                    "idea",
+                    [
+                        "deposits that succeed immediately or after retries",
+                        "a deposit that the bank rejects",
+                        "a deposit whose attempts all fail without a response",
+                        "a bank that fails after it has applied the deposit",
+                    ],
+                    requirements=[6, 7, 8],
+                    hint="Send the same request in a loop, and catch `grpc.RpcError`. Only `INVALID_ARGUMENT` proves "
+                    "that the deposit was not applied.",
+                ),
+                "Protect the bank": StagePlan(
+                    "hardening",
+                    [
+                        "invalid amounts, and a gap in the request numbers",
+                        "a long-running client that makes thousands of deposits",
+                    ],
+                    requirements=[1, 5],
+                    hint="Abort at the start of `Deposit` if the amount is not positive. A client's new response "
+                    "replaces its previous one.",
+                ),
+            },
             hints=(
-                "For the server, expand the cell that defines DeduplicatingBank and read about its three "
-                "problems before the exercise. For the client, look at the table that shows which status codes leave "
-                "the outcome of a call unknown.",
+                "For the server, look at DeduplicatingBank and reread the section on request IDs. For the client, "
+                "look at the table that shows which status codes leave the outcome of a call unknown.",
                 "What is the least that the bank must store for each client in order to detect a duplicate and "
                 "respond to it? What could another thread do between your lookup and your update? In the client, "
                 "should the number be incremented inside or outside the retry loop?",
@@ -434,6 +568,48 @@ LESSON = Lesson(
                 "gives_up_at_once": "Your Shop gave up after Price failed once with UNAVAILABLE. This error is "
                 "usually transient, and Price is idempotent, so a retry is safe. Retry with backoff for as long as "
                 "the customer's deadline allows.",
+            },
+            stages={
+                "Buy an item": StagePlan(
+                    "basics",
+                    ["the example without faults: one purchase"],
+                    requirements=[1],
+                    hint="Pass `order` to `self.depot.Price` and then to `self.depot.Take`. Return the result of the "
+                    "first call.",
+                ),
+                "Propagate the deadline": StagePlan(
+                    "idea",
+                    ["customers with a long deadline or no deadline", "a short deadline and a slow depot"],
+                    requirements=[2],
+                    hint="Compute the timeout again for each call. It is the smaller of `context.time_remaining()` "
+                    "and `MAX_TIMEOUT_S`.",
+                ),
+                "Pass errors on": StagePlan(
+                    "idea",
+                    ["errors from Price that must not be retried", "a lost response from Take"],
+                    requirements=[4, 6],
+                    hint="Catch `grpc.RpcError` around each call, and pass its code and details to `context.abort`.",
+                ),
+                "Back off": StagePlan(
+                    "idea",
+                    [
+                        "several customers who call during a short depot outage",
+                        "concurrent customers with different deadlines",
+                    ],
+                    requirements=[3, 7],
+                    hint="Call `Price` in a loop. After `UNAVAILABLE`, sleep for `self.random()` times a limit, and "
+                    "then double that limit, which is a local variable.",
+                ),
+                "Give up in time": StagePlan(
+                    "hardening",
+                    [
+                        "a deadline that passes during a backoff delay",
+                        "a backoff delay that is longer than the remaining time",
+                    ],
+                    requirements=[5],
+                    hint="Abort before a call if no time is left, and before a sleep if the delay does not fit in "
+                    "the remaining time.",
+                ),
             },
             hints=(
                 "Reread the section on deadline propagation, and look at how the Frontend class passes its remaining "

@@ -10,6 +10,7 @@ Sources for the behavior that the checks rely on:
 """
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="RPC with Apache Thrift",
@@ -66,6 +67,32 @@ LESSON = Lesson(
                 "exception_without_its_fields": "Your handler raised CannotCalculate without setting both of its "
                 "fields. Only the fields are sent to the client, and a field that is not set arrives as None. Set "
                 "`operation` to the value that you received and `reason` to a short explanation.",
+            },
+            stages={
+                "Calculate": StagePlan(
+                    "basics",
+                    ["the example: 7 divided by 2", "the four arithmetic operations", "zero as an operand or a result"],
+                    requirements=[1],
+                    hint="Add a branch like that of `ADD` for each of the other three operations. Divide with `/`.",
+                ),
+                "Raise a declared exception": StagePlan(
+                    "idea",
+                    ["a division by zero"],
+                    requirements=[2, 4],
+                    hint="Before you divide, raise `self.api.CannotCalculate` if `right` is zero. Pass both fields "
+                    "by keyword.",
+                ),
+                "Serve any client": StagePlan(
+                    "hardening",
+                    [
+                        "concurrent calls",
+                        "a division by zero during concurrent calls",
+                        "operations that are not in the enum",
+                    ],
+                    requirements=[3, 5],
+                    hint="Raise the same exception if none of the four operations matches. Keep a call's data in "
+                    "local variables.",
+                ),
             },
             hints=(
                 "Look at the `throws` clause in calculator.thrift, and at how AdditionOnlyHandler raises the "
@@ -133,16 +160,43 @@ LESSON = Lesson(
                 "no_default": "Your `note` field has no default value. Old clients never send a note, so the server "
                 "reads None instead of an empty string. Give the field an empty string as its default in the IDL.",
             },
+            stages={
+                "Rename a field": StagePlan(
+                    "basics",
+                    ["the example: a new server reads an old client's quantity as pieces"],
+                    requirements=[1, 6],
+                    hint="Change the name of field 2, keep its ID and type, and return the schema.",
+                ),
+                "Remove a field": StagePlan(
+                    "idea",
+                    ["an old client that still sends a coupon", "a developer who adds another field later"],
+                    requirements=[2, 3],
+                    hint="Replace the coupon's line with a `//` comment that mentions its ID. Leave the other IDs "
+                    "unchanged.",
+                ),
+                "Add fields": StagePlan(
+                    "idea",
+                    [
+                        "a schema that compiles and has the fields of version 2",
+                        "an old client and a new server",
+                        "an old client that omits fields",
+                        "a new client and an old server",
+                        "a new client and a new server",
+                    ],
+                    requirements=[4, 5, 7],
+                    hint="Give each new field an ID that has never been used, and make neither `required`. The note "
+                    "needs a default value, like `unit` in `NewItem`.",
+                ),
+            },
             hints=(
                 "Reread the table of safe and unsafe changes, and look at the serialized bytes of Item earlier in "
                 "the lesson. Note which parts of a field are sent and which are not.",
                 "For each change, ask two questions. What does a new server read from an old client's order? What "
                 "does an old server read from a new client's order? Also consider how the next developer will know "
                 "which IDs are safe to use.",
-                "Start from a copy of version 1. Keep the IDs and types of the three remaining fields, and rename "
-                "one of them. Replace the removed field with a comment that mentions its ID. Give the two new fields "
-                "unused IDs, make neither of them required, and give the note an empty default. Leave the service "
-                "unchanged.",
+                "Keep the IDs and types of the three remaining fields, and rename one of them. Replace the removed "
+                "field with a comment that mentions its ID. Give the two new fields unused IDs, make neither of them "
+                "required, and give the note an empty default. Leave the service unchanged.",
             ),
         ),
         Exercise(
@@ -225,6 +279,49 @@ LESSON = Lesson(
                     "every exception that the IDL does not declare."
                 ),
             },
+            stages={
+                "Serve": StagePlan(
+                    "basics",
+                    ["a server for each combination of protocol and transport"],
+                    requirements=[1],
+                    hint="Build a server as in the lesson's first program, with `TRANSPORTS[transport]` and "
+                    "`PROTOCOLS[protocol]` as its factories. Then call its `serve` method.",
+                ),
+                "Connect": StagePlan(
+                    "basics",
+                    ["a Caller for each combination of protocol and transport", "two Callers for different servers"],
+                    requirements=[3, 4],
+                    hint="If there is no connection, build the layers as the lesson's first client does: a socket, a "
+                    "transport, a protocol and `self.service.Client`. Open the transport, and store it and the "
+                    "client.",
+                ),
+                "Time out": StagePlan(
+                    "idea",
+                    [
+                        "sequential calls with each protocol and transport, starting with a slow reply",
+                        "a server that does not reply",
+                    ],
+                    requirements=[5, 6],
+                    hint="Call `setTimeout` on the new socket. It takes milliseconds.",
+                ),
+                "Reconnect": StagePlan(
+                    "idea",
+                    [
+                        "a reply that arrives after the timeout",
+                        "a server that closes the connection after or instead of a reply",
+                    ],
+                    requirements=[5, 7],
+                    hint="If the call raises `TTransport.TTransportException`, call `self.close()` and raise the "
+                    "exception again.",
+                ),
+                "Stay available": StagePlan(
+                    "hardening",
+                    ["one stalled client and 40 idle clients", "a server that starts after the first call"],
+                    requirements=[2, 7],
+                    hint="Use the server class that starts a thread for each connection. In `call`, store the "
+                    "connection only after `open` has succeeded.",
+                ),
+            },
             hints=(
                 "The lesson's start_server and connect functions show how the layers fit together. Also reread the "
                 "table of server classes and the section on timeouts and late replies.",
@@ -232,9 +329,8 @@ LESSON = Lesson(
                 "arrive on the connection? What state should Caller be in if opening the connection fails?",
                 "In serve, create a server that uses one thread per connection from the processor, the listener and "
                 "the two factories, and run it. In call, if there is no connection, create a socket with the "
-                "timeout, wrap it in the transport, open it, and only then store it along with a new client. Look up "
-                "the method by name and call it. On an undeclared exception, close the connection and re-raise the "
-                "exception.",
+                "timeout, wrap it in the transport, open it, and only then store it along with a new client. On an "
+                "undeclared exception, close the connection and re-raise the exception.",
             ),
         ),
     ),

@@ -76,30 +76,30 @@ def test_a_deposit_whose_response_is_lost_is_applied_once():
 
     bank = solution.Bank(SimpleNamespace(add=add))
 
-    def lose_the_first_response(request, context):
+    def lose_the_second_response(request, context):
         numbers.append(request.number)
         response = bank.Deposit(request, context)
-        if len(numbers) == 1:
+        if len(numbers) == 2:
             context.abort(grpc.StatusCode.UNAVAILABLE, "lost")
         return response
 
-    with serving("Bank", Deposit=lose_the_first_response) as port, channel_to(port) as channel:
+    with serving("Bank", Deposit=lose_the_second_response) as port, channel_to(port) as channel:
         teller = solution.Teller(SimpleNamespace(Deposit=methods_of("Bank", channel)["Deposit"].call), "teller")
         outcomes = [teller.deposit("ann", amount, timeout_s=LIMIT_S) for amount in (10, 5, 0)]
     assert outcomes == [("done", 10), ("done", 15), ("refused", None)]
-    assert numbers == [1, 1, 2, 3]
+    assert numbers == [1, 2, 2, 3]
 
 
 def test_the_shop_subtracts_its_sleeps_from_the_deadline():
     sleeps = []
     depot = Mock()
-    depot.Price.side_effect = [Unavailable(), Unavailable(), "receipt"]
+    depot.Price.side_effect = [Unavailable(), "receipt"]
     shop = reference("02.4").Shop(depot, sleeps.append, lambda: 0.8)
     shop.Buy.__globals__["time"] = SimpleNamespace(monotonic=lambda: sum(sleeps))
-    assert shop.Buy("order", Mock(time_remaining=lambda: 2)) == "receipt"
-    assert sleeps == pytest.approx([0.04, 0.08])
+    assert shop.Buy("order", Mock(time_remaining=lambda: 8)) == "receipt"
+    assert sleeps == pytest.approx([0.04])
     calls = [(name, round(options["timeout"], 2)) for name, _, options in depot.mock_calls]
-    assert calls == [("Price", 2), ("Price", 1.96), ("Price", 1.88), ("Take", 1.88)]
+    assert calls == [("Price", 8), ("Price", 7.96), ("Take", 7.96)]
 
 
 @pytest.mark.long

@@ -108,6 +108,7 @@ class ShopStage(GrpcStage):
         self.random_numbers = itertools.chain([first], itertools.repeat(then))
         self.sleeps_s = [0.0]  # This holds the time slept before each depot call, and after the last one.
         self.pauses_s: list[float] = []  # This holds the real time that passed before each depot call.
+        self.has_faults = bool(faults)
         self.faults = {method: iter(faults.get(method, ())) for method in ("Price", "Take")}
         self.wire.show(f"check: a customer starts a purchase (timeout: {_seconds(timeout_s or NO_DEADLINE_S)})")
         for _ in range(SAMPLES):
@@ -153,6 +154,7 @@ class ShopStage(GrpcStage):
         got = f"{self.finish(call)}, {len(self.calls_of('Take'))} taken"
         takes = len(self.calls_of("Take"))
         has_given_up = not takes and bool(self.calls_of("Price")) and call.status is not StatusCode.OK
+        retry_requirement = 4 if takes > 1 else 3 if has_given_up else 1
         self.must(
             got == expected,
             misconception=misconception,
@@ -160,8 +162,15 @@ class ShopStage(GrpcStage):
             expected=expected,
             got=got,
             at=call.ending,
-            requirement=4 if takes > 1 else 3 if has_given_up else 1,
+            requirement=retry_requirement if self.has_faults else 1,
         )
+
+    @situation("the example without faults: one purchase", requirement=1)
+    def example(self) -> None:
+        call = self.finish(self.buy(8.0))
+        if call.status is not StatusCode.OK and time.monotonic() > call.deadline - MARGIN_S - 1:
+            call = self.finish(self.buy(60.0))  # A busy machine may have used up the customer's time.
+        self.must_be_sold(call)
 
     @situation("customers with a long deadline or no deadline", requirement=2)
     def long_or_missing_deadline(self) -> None:
@@ -186,14 +195,6 @@ class ShopStage(GrpcStage):
                 at=self.depot_call_with(longest_s) if longest_s > MAX_TIMEOUT_S else None,
             )
             self.must_be_sold(call)
-            self.must(
-                not any(self.sleeps_s),
-                misconception="",
-                sentence="your Shop slept although no call had failed",
-                expected="no sleep",
-                at=self.last_sent(about="sleep("),
-                requirement=3,
-            )
 
     @situation("a short deadline and a slow depot", requirement=2)
     def short_deadline_and_slow_depot(self) -> None:
@@ -260,6 +261,15 @@ class ShopStage(GrpcStage):
 
     @situation("several customers who call during a short depot outage", requirement=3)
     def short_depot_outage(self) -> None:
+        for timeout_s in (60.0, None):
+            self.finish(self.buy(timeout_s))
+            self.must(
+                not any(self.sleeps_s),
+                misconception="",
+                sentence="your Shop slept although no call had failed",
+                expected="no sleep",
+                at=self.last_sent(about="sleep("),
+            )
         delays: list[list[float]] = []  # For each customer, this holds the delay before each retry.
         # Small and large random numbers alternate, because one short delay must not shorten the later ones.
         for random_numbers in [(0.001, 0.999), (0.999, 0.001)] * (CUSTOMERS // 2):

@@ -15,6 +15,7 @@ from typing import Any
 from grpc import StatusCode
 
 from labsupport.checks.run import situation
+from labsupport.checks.stage import starts_lane
 from labsupport.checks.wiretap import Stop
 from labsupport.lessons.l02_grpc.checks.grpc_calls import Call, GrpcStage, format_message, run_server
 from labsupport.lessons.l02_grpc.checks.teller import TellerStage
@@ -220,6 +221,11 @@ class BankStage(GrpcStage):
             at=call.ending,
         )
 
+    @situation("the example without faults: deposits of 10 and 5", requirement=2)
+    def example(self) -> None:
+        self.deposit(self.request("teller", number=1, account="ann", amount=10))
+        self.deposit(self.request("teller", number=2, account="ann", amount=5))
+
     @situation("a duplicate request, and new deposits that resemble duplicates", requirement=2)
     def duplicates_and_similar_deposits(self) -> None:
         request = self.request()
@@ -295,6 +301,7 @@ class BankStage(GrpcStage):
         )
         return batch.replies[0].balance
 
+    @starts_lane()
     @situation("invalid amounts, and a gap in the request numbers", requirement=1)
     def invalid_amounts_and_number_gap(self) -> None:
         request = self.request(amount=1)

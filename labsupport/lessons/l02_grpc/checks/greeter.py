@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import itertools
+from collections.abc import Iterable
 from typing import Any
 
 from grpc import StatusCode
@@ -74,8 +75,25 @@ class Greetings(GrpcStage):
             requirement=1 if has_wrong_form else METHOD_REQUIREMENTS[call.name],
         )
 
+    @situation("the example: SayHello greets Ada in two languages", requirement=2)
+    def example(self) -> None:
+        request = idl().HelloRequest(name="Ada", languages=["en", "es"])
+        self.must_greet(self.call("SayHello", request), request)
+
+    @situation("other valid calls to SayHello", requirement=2)
+    def unary_calls(self) -> None:
+        self.valid_calls(["SayHello"])
+
+    @situation("valid calls to SayHelloInEach", requirement=3)
+    def response_streams(self) -> None:
+        self.valid_calls(["SayHelloInEach"])
+
+    @situation("valid calls to SayHelloToAll", requirement=4)
+    def request_streams(self) -> None:
+        self.valid_calls(["SayHelloToAll"])
+
     @situation("a valid call of each kind", requirement=1)
-    def valid_calls(self) -> None:
+    def valid_calls(self, methods: Iterable[str] = KINDS) -> None:
         ada = self.new_request(2)
         bob = self.new_request(2)
         # The repeated name exposes responses that are cached by name.
@@ -83,7 +101,7 @@ class Greetings(GrpcStage):
         ada.languages.extend([*self.new_request(3).languages, ada.languages[0]])
         requests += [bob, idl().HelloRequest(name=UNUSUAL_NAME, languages=ada.languages[:2])]
         self.run.random.shuffle(requests)
-        for method in KINDS:
+        for method in methods:
             self.story()
             if self.methods[method].streams_requests:
                 self.must_greet(self.call(method, *requests), *requests)

@@ -26,9 +26,11 @@ from concurrent import futures
 from typing import Any, TypeAlias
 
 import grpc
+from google.protobuf.message import Message
 
 from labsupport.checks.child.peer import Peer
-from labsupport.checks.rpc import RpcStage, one_line, report
+from labsupport.checks.rpc import RpcStage, describe_value, one_line, report
+from labsupport.checks.run import Named
 from labsupport.checks.wiretap import WireEvent
 from labsupport.lessons.l02_grpc.idl import Method, handler_of, idl, methods_of
 
@@ -58,6 +60,7 @@ class Call:
         deadline: The call's deadline on the same clock.
         aborts: The codes that the server's method has passed to ``context.abort``.
         ending: The event that shows how the call ended: its first abort, or else its status.
+        wrong_type: A description of the server's result, if its type was wrong.
     """
 
     def __init__(self, method: Method, record: Callable[..., WireEvent], **options: Any) -> None:
@@ -73,6 +76,7 @@ class Call:
         self.deadline = math.inf
         self.aborts: list[str] = []
         self.ending: WireEvent | None = None
+        self.wrong_type = ""
         self._requests: queue.SimpleQueue[Any] = queue.SimpleQueue()
         self._options = options
         self._rpc: Any = None
@@ -171,6 +175,13 @@ class GrpcStage(RpcStage):
         )
         return call
 
+    def must(self, holds: object, misconception: Named, sentence: str, *more: Any, **details: Any) -> None:
+        """Fail as `Stage.must` does. If the failure concerns a call whose result had the wrong type, say so."""
+        for call in self.calls:
+            if call.wrong_type and call.ending and (details.get("at") is call.ending or details.get("got") is call):
+                sentence = f"{sentence}: {call.wrong_type}"
+        super().must(holds, misconception, sentence, *more, **details)
+
     def cancel_call(self, call: Call) -> None:
         """Cancel a call and wait until the server has been notified."""
         call.cancel()
@@ -188,6 +199,7 @@ class GrpcStage(RpcStage):
         return super().signals() | {
             "entered": self._on_entered,
             "aborts": self._on_abort,
+            "wrong_type": self._on_wrong_type,
             "gone": self._on_server_notified,
             "left": self._on_handler_finished,
         }
@@ -202,6 +214,9 @@ class GrpcStage(RpcStage):
 
     def _on_handler_finished(self, number: int) -> None:
         self.calls[number].handler_finished = True
+
+    def _on_wrong_type(self, number: int, description: str) -> None:
+        self.calls[number].wrong_type = self.calls[number].wrong_type or description
 
     def _on_abort(self, number: int, code: str, details: str) -> None:
         call = self.calls[number]
@@ -275,11 +290,13 @@ def run_server(
     others: Sequence[grpc.GenericRpcHandler] = (),
 ) -> None:
     """Serve `servicer` and `others` behind `interceptors`, report the port, and run until the process is killed."""
+    import greeter_pb2
     import greeter_pb2_grpc
 
     # `ReportingInterceptor` already reports each exception, so gRPC's own log would only repeat it.
     logging.getLogger("grpc").setLevel(logging.CRITICAL + 1)
-    watch = ReportingInterceptor(tell, check)
+    response_type = greeter_pb2.DESCRIPTOR.services_by_name[service].methods[0].output_type
+    watch = ReportingInterceptor(tell, check, response_type)
     server = grpc.server(futures.ThreadPoolExecutor(16), interceptors=[watch, *interceptors], options=SERVER_OPTIONS)
     getattr(greeter_pb2_grpc, f"add_{service}Servicer_to_server")(servicer, server)
     server.add_generic_rpc_handlers(others)
@@ -315,24 +332,74 @@ class TimeoutInterceptor(grpc.UnaryUnaryClientInterceptor):
 
 
 class ScriptedError(Exception):
-    """An exception that a scripted method raises on purpose. It is not reported as the learner's error."""
+    """An exception that the check raises on purpose. It is not reported as the learner's error."""
 
 
 class ReportingInterceptor(grpc.ServerInterceptor):
     """The outermost interceptor of a learner's server. It reports each call's progress and any exception.
 
     The start of a method and each abort are reported synchronously, so the check learns of them before their effects.
+    `response_type` is the descriptor of the message with which all of the service's methods respond.
     """
 
-    def __init__(self, tell: Any, check: Peer) -> None:
+    def __init__(self, tell: Any, check: Peer, response_type: Any) -> None:
         self.tell = tell
         self.check = check
+        self.response_type = response_type
 
     def intercept_service(self, continuation: Callable[..., Any], handler_call_details: Any) -> Any:
         number = int(dict(handler_call_details.invocation_metadata).get(CALL_NUMBER_KEY, -1))
         with self.report_errors():
             handler = continuation(handler_call_details)
-        return handler and wrap_handler(handler, lambda context: self.track_call(number, context))
+        if handler and not hasattr(handler, "request_streaming"):
+            self.report_type(number, f"returned {describe_value(handler)}, but gRPC needs a method handler")
+        return handler and self.wrap_handler(handler, number)
+
+    def wrap_handler(self, handler: grpc.RpcMethodHandler, number: int) -> grpc.RpcMethodHandler:
+        """Return a handler of the same kind that tracks the whole call and examines its responses."""
+        requests = "stream" if handler.request_streaming else "unary"
+        kind = f"{requests}_{'stream' if handler.response_streaming else 'unary'}"
+        method = getattr(handler, kind)
+        needed = f"{self.response_type.name} message"
+
+        def examined(response: Any, verb: str, context: Any) -> Any:
+            # The response is irrelevant once the call has been canceled or has an error code.
+            is_awaited = context.is_active() and context.code() in (None, grpc.StatusCode.OK)
+            if is_awaited and not self.is_response(response):
+                self.report_type(number, f"{verb} {describe_value(response)}, but gRPC needs a {needed}")
+            return response
+
+        def unary_response(argument: Any, context: grpc.ServicerContext) -> Any:
+            with self.track_call(number, context):
+                return examined(method(argument, context), "returned", context)
+
+        def streaming_response(argument: Any, context: grpc.ServicerContext) -> Iterator[Any]:
+            with self.track_call(number, context):
+                replies = method(argument, context)
+                if not hasattr(replies, "__next__"):
+                    self.report_type(number, f"returned {describe_value(replies)}, but it must yield each {needed}")
+                    raise ScriptedError("the result is not an iterator")  # gRPC would fail on a list too.
+                try:
+                    while True:
+                        yield examined(next(replies), "yielded", context)
+                except StopIteration:
+                    return
+                finally:
+                    del replies  # This closes a canceled method's generator now instead of at garbage collection.
+
+        wrap = getattr(grpc, f"{kind}_rpc_method_handler")
+        return wrap(
+            streaming_response if handler.response_streaming else unary_response,
+            handler.request_deserializer,
+            handler.response_serializer,
+        )
+
+    def is_response(self, value: object) -> bool:
+        """Return whether a value is a message with the response's fields. The name of its type is never sent."""
+        return isinstance(value, Message) and {*value.DESCRIPTOR.fields_by_name} == {*self.response_type.fields_by_name}
+
+    def report_type(self, number: int, mistake: str) -> None:
+        self.check.function("wrong_type")(number, f"your code {mistake}")
 
     @contextlib.contextmanager
     def track_call(self, number: int, context: grpc.ServicerContext) -> Iterator[None]:
@@ -378,31 +445,3 @@ class ReportingInterceptor(grpc.ServerInterceptor):
             if not isinstance(error, ScriptedError) and (type(error) not in (Exception, grpc.RpcError) or error.args):
                 report(self.tell, error)
             raise
-
-
-def wrap_handler(handler: grpc.RpcMethodHandler, wrapper: Callable[[Any], Any]) -> grpc.RpcMethodHandler:
-    """Return a handler of the same kind that runs the whole method inside the context manager ``wrapper(context)``."""
-    kind = f"{'stream' if handler.request_streaming else 'unary'}_{'stream' if handler.response_streaming else 'unary'}"
-    method = getattr(handler, kind)
-
-    def unary_response(argument: Any, context: grpc.ServicerContext) -> Any:
-        with wrapper(context):
-            return method(argument, context)
-
-    def streaming_response(argument: Any, context: grpc.ServicerContext) -> Iterator[Any]:
-        with wrapper(context):
-            replies = method(argument, context)
-            try:
-                while True:  # Like gRPC, use next() so that returning a list is an error.
-                    yield next(replies)
-            except StopIteration:
-                return
-            finally:
-                del replies  # This closes a canceled method's generator now instead of at garbage collection.
-
-    wrap = getattr(grpc, f"{kind}_rpc_method_handler")
-    return wrap(
-        streaming_response if handler.response_streaming else unary_response,
-        handler.request_deserializer,
-        handler.response_serializer,
-    )

@@ -13,6 +13,7 @@ from grpc import StatusCode
 
 from labsupport.checks.rpc import one_line
 from labsupport.checks.run import production_case, situation
+from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l02_grpc.checks.grpc_calls import Call, GrpcStage, ScriptedError, run_server
 from labsupport.lessons.l02_grpc.idl import KINDS, PEOPLE, Method, idl
 
@@ -110,16 +111,12 @@ def serve_guarded(given: Any, tell: Any, check: Any, token: str) -> None:
     run_server(tell, check, "Greeter", greeter, guard, others=[second_service(greeter)])
 
 
-class Gate(GrpcStage):
-    """The test cases of exercise 02.2."""
+class GuardStage(GrpcStage):
+    """The base class of the test cases, which calls the server with and without its `token`."""
 
-    passed = "all four kinds of call were authenticated, recorded and logged correctly, and the token was never exposed"
     service = "Greeter"
     gives = ("log", "record", "greet")
-
-    def begin(self) -> None:
-        self.token = "secret-" + "".join(self.run.random.choices("abcdefghjkmnpqrstuvwxyz23456789", k=12))
-        self.serve(serve_guarded, token=self.token)
+    token: str
 
     def call_with_authorization(
         self, method: str, *names: str, authorization: str = "the token", key: str = AUTHORIZATION
@@ -133,6 +130,72 @@ class Gate(GrpcStage):
         self.wire.show(f"check: the next call has {kind if key == AUTHORIZATION else 'no'} authorization metadata")
         requests = [idl().HelloRequest(name=name) for name in names]
         return self.start_call(method, *requests, metadata=[(key, header)] if header else [])
+
+    def allowed_call(self) -> Call:
+        """Make and return a unary call with the token, which must succeed."""
+        call = self.finish(self.call_with_authorization("SayHello", "Ada"))
+        self.must(
+            call.status is StatusCode.OK,
+            misconception="",
+            sentence="a call to SayHello with a valid token failed",
+            expected="OK",
+            got=call,
+            at=call.ending,
+            requirement=3,
+        )
+        return call
+
+    def rejected_call(self, method: str, authorization: str, key: str = AUTHORIZATION) -> Call:
+        """Make and return a call that must be rejected as UNAUTHENTICATED before the method runs."""
+        self.story()
+        call = self.finish(self.call_with_authorization(method, "Mallory", authorization=authorization, key=key))
+        method_ran = bool(self.calls_of("greet") or call.replies)
+        reveals_token = self.token in call.details
+        misconceptions = {
+            "any_token_will_do": method_ran and authorization not in ("", self.token, "the token"),
+            "secret_in_the_refusal": reveals_token,
+            "raises_instead_of_aborting": call.status is StatusCode.UNKNOWN,
+            "refused_as_missing": call.status is StatusCode.UNIMPLEMENTED and not call.aborts,
+            "permission_denied_for_strangers": call.status is StatusCode.PERMISSION_DENIED,
+        }
+        is_rejected = call.status is StatusCode.UNAUTHENTICATED and not method_ran and not reveals_token
+        self.must(
+            is_rejected,
+            misconception=misconceptions,
+            sentence=f"a call to {method} without a valid token was not rejected correctly",
+            expected="UNAUTHENTICATED, without running the method or revealing the token",
+            got=f"{call}{', and the method ran' * method_ran}",
+            at=call.ending,
+            requirement=1 if method_ran else 2,
+        )
+        return call
+
+
+class ExampleGate(GuardStage):
+    """The first test case. It has its own server, because it uses the Example's token and waits for no records."""
+
+    who = "your Guard"
+
+    def begin(self) -> None:
+        self.token = "abc123"
+        self.serve(serve_guarded, token=self.token)
+
+    @situation("unary calls with and without the token", requirement=2)
+    def unary_authentication(self) -> None:
+        self.allowed_call()
+        for wrong in ("Bearer xyz", "", "Bearer ", "the tokens", self.token):
+            self.rejected_call("SayHello", wrong)
+
+
+class Gate(GuardStage):
+    """The other test cases of exercise 02.2."""
+
+    passed = "all four kinds of call were authenticated, recorded and logged correctly, and the token was never exposed"
+    further = (ExampleGate,)
+
+    def begin(self) -> None:
+        self.token = "secret-" + "".join(self.run.random.choices("abcdefghjkmnpqrstuvwxyz23456789", k=12))
+        self.serve(serve_guarded, token=self.token)
 
     def must_be_recorded(self, *calls: Call, misconceptions: Mapping[str, str] | None = None) -> None:
         """Require each call to be logged and to be recorded once, with the status that its client received.
@@ -155,7 +218,7 @@ class Gate(GrpcStage):
                 expected=expected[1],
                 got=got,
                 at=self.last_sent(about=f"/{call.name}', '{got}"),
-                requirement=4,
+                requirement="success" if call.status is StatusCode.OK else 4,
             )
             recorded.remove(expected)
             self.must(
@@ -183,7 +246,7 @@ class Gate(GrpcStage):
             expected=len(calls),
             got=recorded,
             at=self.last_sent(about="record("),
-            requirement=4,
+            requirement="success" if all(call.status is StatusCode.OK for call in calls) else 4,
         )
 
     def must_pass_through(self, call: Call, *names: str) -> None:
@@ -205,12 +268,25 @@ class Gate(GrpcStage):
         code = str(call.status).partition(".")[2]
         return any(call.name in line and code in line for (line,) in self.calls_of("log"))
 
+    @starts_lane()
+    @situation("a successful unary call, on a server with another token", requirement="success")
+    def unary_success(self) -> None:
+        self.must_be_recorded(self.allowed_call())
+
+    @situation("unary calls that succeed, fail or are rejected", requirement=4)
+    def unary_recording(self) -> None:
+        self.must_reject("SayHello", "")
+        self.failing_methods(["SayHello"])
+        self.story()
+        self.must_be_recorded(self.allowed_call())
+
     @situation("a valid token in each kind of call", requirement=4)
     def valid_token(self) -> None:
         calls = [self.finish(self.call_with_authorization(method, "Ada")) for method in KINDS]
         self.happens(lambda: len(self.calls_of("record")) >= len(calls))
         recorded = [method.rpartition("/")[2] for method, _ in self.calls_of("record")]
         failed = [call.name for call in calls if call.status is not StatusCode.OK or call.name not in recorded]
+        mistyped = next((call.ending for call in calls if call.wrong_type), None)
         misconceptions = {"only_unary_covered": failed == [method for method in KINDS if method != "SayHello"]}
         self.must(
             not failed,
@@ -218,6 +294,7 @@ class Gate(GrpcStage):
             sentence=f"calls with a valid token failed or were not recorded: {', '.join(failed)}",
             expected="all succeed and are recorded",
             got=failed,
+            at=mistyped,
             requirement=4 if all(call.status is StatusCode.OK for call in calls) else 3,
         )
         self.must_be_recorded(*calls)
@@ -269,31 +346,6 @@ class Gate(GrpcStage):
             self.rejected_call(method, authorization, key),
             misconceptions={"nothing": "metrics_skip_failed_calls", UNKNOWN: "abort_counted_as_accident"},
         )
-
-    def rejected_call(self, method: str, authorization: str, key: str = AUTHORIZATION) -> Call:
-        """Make and return a call that must be rejected as UNAUTHENTICATED before the method runs."""
-        self.story()
-        call = self.finish(self.call_with_authorization(method, "Mallory", authorization=authorization, key=key))
-        method_ran = bool(self.calls_of("greet") or call.replies)
-        reveals_token = self.token in call.details
-        misconceptions = {
-            "any_token_will_do": method_ran and authorization not in ("", self.token, "the token"),
-            "secret_in_the_refusal": reveals_token,
-            "raises_instead_of_aborting": call.status is StatusCode.UNKNOWN,
-            "refused_as_missing": call.status is StatusCode.UNIMPLEMENTED and not call.aborts,
-            "permission_denied_for_strangers": call.status is StatusCode.PERMISSION_DENIED,
-        }
-        is_rejected = call.status is StatusCode.UNAUTHENTICATED and not method_ran and not reveals_token
-        self.must(
-            is_rejected,
-            misconception=misconceptions,
-            sentence=f"a call to {method} without a valid token was not rejected correctly",
-            expected="UNAUTHENTICATED, without running the method or revealing the token",
-            got=f"{call}{', and the method ran' * method_ran}",
-            at=call.ending,
-            requirement=1 if method_ran else 2,
-        )
-        return call
 
     @situation("an unauthenticated client that opens a stream and sends no request", requirement=2)
     def unauthenticated_idle_stream(self) -> None:
@@ -485,29 +537,6 @@ class Gate(GrpcStage):
             misconceptions = dict.fromkeys(ALL_RECORDED_STATUSES, "misses_callers_who_leave")
             self.must_be_recorded(call, misconceptions=misconceptions)
         self.token_in_log_or_output()
-
-    # The first two stages use the next two cases, which repeat the unary part of those above.
-
-    @situation("unary calls that succeed, fail or are rejected", requirement=4)
-    def unary_recording(self) -> None:
-        self.must_be_recorded(self.call_with_authorization("SayHello", "Ada"))
-        self.must_reject("SayHello", "")
-        self.failing_methods(["SayHello"])
-
-    @situation("unary calls with and without the token", requirement=2)
-    def unary_authentication(self) -> None:
-        call = self.finish(self.call_with_authorization("SayHello", "Ada"))
-        self.must(
-            call.status is StatusCode.OK,
-            misconception="",
-            sentence="a call to SayHello with a valid token failed",
-            expected="OK",
-            got=call,
-            at=call.ending,
-            requirement=3,
-        )
-        for wrong in ("", "Bearer ", "the tokens", self.token):
-            self.rejected_call("SayHello", wrong)
 
     @production_case("a call exceeds its deadline")
     def deadline_exceeded(self) -> None:

@@ -164,7 +164,7 @@ class TellerStage(RpcStage):
             expected="the same number in each attempt",
             got=numbers,
             at=last_attempt,
-            requirement=6,
+            requirement="same number",
         )
         next_number = self.last_number + 1
         first = min(numbers, default=next_number)
@@ -214,10 +214,15 @@ class TellerStage(RpcStage):
             expected=expected,
             got=outcome,
             at=self.last_reply,
-            requirement=7 if attempts <= len(faults) else 8,
+            requirement=7 if faults and attempts <= len(faults) else "done",
         )
 
     @starts_lane()
+    @situation("a Teller makes two deposits without faults", requirement="done")
+    def deposits_without_faults(self) -> None:
+        self.must_be_done()
+        self.must_be_done()
+
     @situation("deposits that succeed immediately or after retries", requirement=7)
     def success_with_and_without_retries(self) -> None:
         self.must_be_done()

@@ -8,11 +8,11 @@ import itertools
 import math
 import sys
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from types import FrameType
 from typing import Any
 
-from labsupport.checks.rpc import RpcStage, beside, report
+from labsupport.checks.rpc import RpcStage, beside, describe_value, report
 from labsupport.checks.run import situation
 from labsupport.checks.stage import PATIENCE_S
 from labsupport.lessons.l03_thrift.checks.thrift_calls import ThriftServer, client_of, definition
@@ -59,6 +59,8 @@ def serve_calculator(given: Any, tell: Any, check: Any) -> None:
                 check.function("ends")(type(error).__name__, type(getattr(error, "operation", None)).__name__)
                 raise
             sys.settrace(None)
+            if not isinstance(value, int | float):
+                check.function("wrong_type")(describe_value(value))
             check.function("ends")("returns", type(value).__name__)
             return value
 
@@ -82,9 +84,20 @@ class CalculatorStage(RpcStage):
         port = self.worker.expect("ready", what="the server for your Calculator to start")["port"]
         self.client = self._open.enter_context(client_of(api.Calculator, port, PATIENCE_S))
 
+    def signals(self) -> dict[str, Callable[..., Any]]:
+        return {"wrong_type": self._on_wrong_type}
+
+    def _on_wrong_type(self, description: str) -> None:
+        self.wrong_type = description
+
+    def naming_wrong_type(self, sentence: str, remedy: str) -> str:
+        """Extend a verdict's sentence if the latest call returned something other than a number."""
+        return f"{sentence}: your code returned {self.wrong_type}, but {remedy}" if self.wrong_type else sentence
+
     def call(self, operation: int, left: int, right: int) -> Any:
         """Make a call and return the value or the exception that the client receives."""
         self.story()
+        self.wrong_type = ""
         if left in OTHER_CALLS:
             other = format_calculation(*OTHER_CALLS[left])
             self.wire.show(f"check: before each line of the next call, another thread runs {other}")
@@ -114,7 +127,10 @@ class CalculatorStage(RpcStage):
         self.must(
             isinstance(got, float),
             misconception=if_error,
-            sentence=f"{description} is a valid calculation, but the client received an error",
+            sentence=self.naming_wrong_type(
+                f"the client received an error for the valid calculation {description}",
+                remedy="the IDL's double needs a float or an int",
+            ),
             expected=expected,
             got=repr(got),
             at=self.last_reply,
@@ -130,6 +146,10 @@ class CalculatorStage(RpcStage):
             at=self.last_reply,
             requirement=1,
         )
+
+    @situation("the example: 7 divided by 2", requirement=1)
+    def example(self) -> None:
+        self.must_calculate(4, 7, 2)
 
     @situation("the four arithmetic operations", requirement=1)
     def arithmetic_operations(self) -> None:
@@ -161,6 +181,11 @@ class CalculatorStage(RpcStage):
         for operation, left in itertools.product(OPERATION_NAMES, SMALL_OPERANDS):
             self.must_calculate(operation, left, 1)
 
+    @situation("a division by zero", requirement=2)
+    def zero_divisor(self) -> None:
+        for left in (7, 0, -1):
+            self.must_reject(4, left, 0, description="a division by zero")
+
     @situation("concurrent calls", requirement=5)
     def concurrent_calls(self) -> None:
         shared = "state_shared_between_calls"
@@ -171,7 +196,7 @@ class CalculatorStage(RpcStage):
 
     @situation("a division by zero during concurrent calls", requirement=2)
     def division_by_zero(self) -> None:
-        for left in (INTERLEAVING_OPERAND, 0, -1, max(OTHER_CALLS)):
+        for left in (INTERLEAVING_OPERAND, max(OTHER_CALLS)):
             self.must_reject(4, left, 0, description="a division by zero")
 
     @situation("operations that are not in the enum", requirement=3)
@@ -205,7 +230,10 @@ class CalculatorStage(RpcStage):
         self.must(
             is_complete,
             misconception=misconceptions,
-            sentence=f"the client did not receive a complete CannotCalculate for {description}",
+            sentence=self.naming_wrong_type(
+                f"the client did not receive a complete CannotCalculate for {description}",
+                remedy="it must raise the exception",
+            ),
             expected=f"CannotCalculate(operation={operation}, reason='…')",
             got=repr(got),
             at=self.last_reply,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import logging
 import socket
 import struct
@@ -28,6 +29,8 @@ SHORT_TIMEOUT_S = 1.5  # This timeout is meant to expire.
 MAX_STALL_S = SHORT_TIMEOUT_S / 3  # Longer stalls can let it expire for a normal call too.
 EXPIRED_SHARE = 0.9  # A call may time out after this share of its timeout.
 LONG_TIMEOUT_S = 30.0
+UNTESTED_TIMEOUT_S = 3600.0  # This is long enough even for a Caller that mistakes it for milliseconds.
+UNANSWERED_TIMEOUT_S = 0.3  # No call has to succeed within this timeout.
 SLOW_REPLY_S = 0.1  # A slow reply takes this long, which is well within the timeout.
 CLOSING_SKU = "close-connection"  # A request for this SKU makes the server close the connection without replying.
 RESETTING_SKU = "reset-connection"  # This does the same with a TCP reset.
@@ -154,27 +157,35 @@ class CallerStage(RpcStage):
             self.value_of(call, "call")
 
     @starts_lane()
+    @situation("a Caller for each combination of protocol and transport", requirement=3)
+    def prompt_replies(self) -> None:
+        self.call_with_each_pair(UNTESTED_TIMEOUT_S, delay_s=0)
+        self.call_another_service(UNTESTED_TIMEOUT_S, (7, 2, "3.5"))
+
     @situation("sequential calls with each protocol and transport, starting with a slow reply", requirement=3)
     def sequential_calls(self) -> None:
+        self.call_with_each_pair(LONG_TIMEOUT_S, delay_s=SLOW_REPLY_S)
+        self.call_another_service(LONG_TIMEOUT_S, (0, 2, "0.0"), (7, 0, "CannotCalculate"), (7, 2, "3.5"))
+
+    def call_with_each_pair(self, timeout_s: float, delay_s: float) -> None:
+        """Make a series of calls with each protocol and transport, and delay the first reply of each series."""
         for pair in PAIRS:
             self.story()
             held = self.wire.stop_at(self.calling("find"))
             with self.new_server(pair) as server:
-                caller = self.new_caller(server, pair)
-                first = self.begin_call("call", caller, "find", "book")
+                caller = self.new_caller(server, pair, timeout_s)
+                first = self.begin_call("call", caller, "find", "first")
                 self.must_send_request(server, first)
                 must_use_pair(self, server.detected_pairs[-1], pair, who="your Caller")
-                self.within(SLOW_REPLY_S, first.done)
+                self.within(delay_s, first.done)
                 self.let_go(held)
                 self.until(first.done, what="the first call to return")
                 got = first.exception() or first.result()
-                sentence = (
-                    f"your Caller did not return a reply that took {SLOW_REPLY_S} s, although timeout_s was "
-                    f"{LONG_TIMEOUT_S:g}"
-                )
+                slow = f" that took {delay_s} s, although timeout_s was {timeout_s:g}" if delay_s else ""
+                sentence = f"your Caller did not return a reply{slow}"
                 misconceptions = {"seconds_for_milliseconds": "timeout" in str(first.exception())}
                 self.must(
-                    got == ["book", 1],
+                    got == ["first", 1],
                     misconception=misconceptions,
                     sentence=sentence,
                     expected="the reply",
@@ -201,10 +212,9 @@ class CallerStage(RpcStage):
                     ),
                     expected="1 connection",
                 )
-        self.call_another_service()
 
-    def call_another_service(self) -> None:
-        """Call a method that has several arguments, a result of zero and a declared exception."""
+    def call_another_service(self, timeout_s: float, *divisions: tuple[int, int, str]) -> None:
+        """Call a method that has several arguments. Each division has two operands and the expected outcome."""
 
         def calculate(*arguments: int) -> float:
             self.passes(format_call("calculate", arguments), "calculate", *arguments, peer="server")
@@ -215,8 +225,8 @@ class CallerStage(RpcStage):
 
         pair = self.run.random.choice(PAIRS)
         with ThriftServer(self.api.Calculator.Processor(SimpleNamespace(calculate=calculate)), pair) as server:
-            caller = self.ask("caller", server.port, *pair, LONG_TIMEOUT_S, "Calculator")
-            for left, right, expected in ((0, 2, "0.0"), (7, 0, "CannotCalculate"), (7, 2, "3.5")):
+            caller = self.ask("caller", server.port, *pair, timeout_s, "Calculator")
+            for left, right, expected in divisions:
                 self.story()
                 call = self.attempt("call", caller, "calculate", self.api.Operation.DIVIDE, left, right)
                 requests = len(self.calls_of("calculate"))
@@ -233,12 +243,13 @@ class CallerStage(RpcStage):
 
     @situation("two Callers for different servers", requirement=4)
     def callers_for_two_servers(self) -> None:
+        new_caller = functools.partial(self.new_caller, timeout_s=UNTESTED_TIMEOUT_S)
         with self.new_server() as one, self.new_server(number=2) as other:
-            for number, caller in enumerate([self.new_caller(one), self.new_caller(other)], 1):
+            for number, caller in enumerate([new_caller(one), new_caller(other)], 1):
                 sentence = f"the Caller for server {number} did not get its reply from that server"
                 self.must_find(caller, sentence=sentence, misconception="connection_of_the_class", number=number)
-            self.new_caller(one)  # This Caller makes no call.
-            self.must_find(self.new_caller(one), sentence="a second Caller for server 1 did not get its reply")
+            new_caller(one)  # This Caller makes no call.
+            self.must_find(new_caller(one), sentence="a second Caller for server 1 did not get its reply")
             self.must_have_connections(one, 2, when="two of its three Callers had made a call")
 
     def must_have_connections(self, server: ThriftServer, count: int, when: str) -> None:
@@ -248,6 +259,39 @@ class CallerStage(RpcStage):
             sentence=f"a server had accepted {len(server.connections)} connections when {when}",
             expected=f"{count} connections",
             requirement=4,
+        )
+
+    @situation("a server that does not reply", requirement=5)
+    def no_reply(self) -> None:
+        held = self.wire.stop_at(self.calling("find"))
+        with self.new_server() as server:
+            future = self.unanswered_call(self.new_caller(server, timeout_s=UNANSWERED_TIMEOUT_S), UNANSWERED_TIMEOUT_S)
+            if held.reached:  # On a busy machine, the call can time out before its request arrives.
+                self.must_not_have_retried("the call timed out")
+            self.must_have_raised(future)
+            held.release()
+
+    def unanswered_call(self, caller: int, timeout_s: float) -> ShownCall:
+        """Make a call whose reply is held back, and require it to end."""
+        future = self.begin_call("call", caller, "find", "late")
+        sentence = f"the server did not reply, and your Caller was still waiting after its {timeout_s:g} s timeout"
+        self.must(
+            self.happens(future.done),
+            misconception="waits_for_ever",
+            sentence=sentence,
+            expected="an exception",
+            got="still waiting",
+        )
+        return future
+
+    def must_have_raised(self, future: ShownCall) -> None:
+        self.must(
+            future.exception(),
+            misconception="returns_nothing_for_a_timeout",
+            sentence="the call timed out, but your Caller returned instead of raising an exception",
+            expected="an exception",
+            got="none",
+            at=future.reply,
         )
 
     @starts_lane()
@@ -264,26 +308,11 @@ class CallerStage(RpcStage):
         """Delay a reply until the call has timed out, and require the next calls to return their own results."""
         held = self.wire.stop_at(self.calling("find"))
         began = time.monotonic()
-        future = self.begin_call("call", caller, "find", "late")
-        sentence = f"the server did not reply, and your Caller was still waiting after its {timeout_s:g} s timeout"
-        self.must(
-            self.happens(future.done),
-            misconception="waits_for_ever",
-            sentence=sentence,
-            expected="an exception",
-            got="still waiting",
-        )
+        future = self.unanswered_call(caller, timeout_s)
         waited_s = time.monotonic() - began
         self.until(lambda: held.reached, what="the request to reach the server")
         self.must_not_have_retried("the call timed out")
-        self.must(
-            future.exception(),
-            misconception="returns_nothing_for_a_timeout",
-            sentence="the call timed out, but your Caller returned instead of raising an exception",
-            expected="an exception",
-            got="none",
-            at=future.reply,
-        )
+        self.must_have_raised(future)
         self.must(
             waited_s > EXPIRED_SHARE * timeout_s,
             misconception="",

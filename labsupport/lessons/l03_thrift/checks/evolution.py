@@ -14,6 +14,7 @@ from labsupport.lessons.l03_thrift.checks.versions import exchange_orders
 # Each field ID that must be kept maps to the field's old name, its new name and its type.
 KEPT_FIELDS = {1: ("item", "item", "string"), 2: ("quantity", "pieces", "i32"), 4: ("customer", "customer", "i32")}
 COUPON_ID = 3
+EXAMPLE = {"item": "rope", "quantity": 5, "coupon": "SALE", "customer": 42}
 # Each field of version 2 maps to the requirement that demands it.
 FIELDS = {"item": 6, "pieces": 1, "customer": 5, "note": 4, "customer_name": 5}
 # In Python, a default value satisfies `required`, so the check also inspects the IDL text.
@@ -54,12 +55,39 @@ class EvolutionStage(Stage):
         old = {old: new[name] for old, name, _ in KEPT_FIELDS.values()} | coupon
         new |= {"note": f"note-{randrange(1000)}", "customer_name": f"name-{randrange(1000)}"}
         orders = [("old", "new", old), ("old", "new", coupon), ("new", "old", new), ("new", "new", new)]
+        orders.append(("old", "new", EXAMPLE))
         with self.answer.bare().start(exchange_orders, text=text, orders=orders) as child:
             child.name = "the check's test program"
             return child.result(what="your schema to be compiled and tested")
 
+    @situation("the example: a new server reads an old client's quantity as pieces", requirement=6)
+    def example(self) -> None:
+        self.must_compile()
+        self.must_have_fields({"item": 6, "pieces": 1, "customer": 6})
+        self.must_arrive(self.order_result(4, "old", "new"), old_client=True)
+        self.must_lack_field("quantity", requirement=1)
+
+    @situation("an old client that still sends a coupon", requirement=2)
+    def old_coupon(self) -> None:
+        result = self.order_result(4, "old", "new")
+        for name, value in result["read"].items():
+            misconception = "reused_field_number" if name in FIELDS else ""
+            self.must(
+                value != result["sent"]["coupon"],
+                misconception=misconception,
+                sentence=f"the new server read an old client's coupon as {name}",
+                expected="the coupon is ignored",
+                got=value,
+                requirement=2,
+            )
+        self.must_lack_field("coupon", requirement=2)
+
     @situation("a schema that compiles and has the fields of version 2", requirement=6)
-    def schema_compiles(self) -> None:
+    def has_all_fields(self) -> None:
+        self.must_have_fields(FIELDS)
+
+    def must_compile(self) -> None:
+        """Require a valid schema, and store its fields and the results of all orders."""
         report = self.compile_and_exchange(self.text)
         if error := report.get("refused"):
             without_reserved = re.sub(r"^\s*reserved\b.*$", "", self.text, flags=re.M)
@@ -79,15 +107,28 @@ class EvolutionStage(Stage):
         self.results = report["met"]
         self.field_list = ", ".join(f"{number}: {kind} {name}" for name, (number, kind) in self.fields.items())
         self.wire.note(f"your Order: {self.field_list}")
-        missing = [name for name in FIELDS if name not in self.fields]
+
+    def must_lack_field(self, name: str, requirement: int) -> None:
+        self.must(
+            name not in self.fields,
+            misconception="",
+            sentence=f"your Order struct still has the field {name}",
+            expected=f"no field {name}",
+            got=self.field_list,
+            requirement=requirement,
+        )
+
+    def must_have_fields(self, requirements: dict[str, int]) -> None:
+        """Require the fields in `requirements`, which maps each name to the requirement that demands it."""
+        missing = [name for name in requirements if name not in self.fields]
         changed = [4, "string"] in list(self.fields.values())  # The numeric customer field was turned into a string.
         self.must(
             not missing,
             misconception={"changed_type": changed},
             sentence=f"your Order struct is missing these fields: {', '.join(missing)}",
-            expected=", ".join(FIELDS),
+            expected=", ".join(requirements),
             got=self.field_list,
-            requirement=FIELDS[missing[0]] if missing else "",
+            requirement=requirements[missing[0]] if missing else "",
         )
 
     def blamed_requirement(self) -> int:
@@ -113,7 +154,7 @@ class EvolutionStage(Stage):
             sentence="the server did not receive the order that the client placed",
             expected="an order",
             got="none",
-            requirement=self.blamed_requirement(),
+            requirement=6 if old_client else self.blamed_requirement(),
         )
         for field_id, (old, new, kind) in KEPT_FIELDS.items():
             sent = old if old_client else new
@@ -144,16 +185,6 @@ class EvolutionStage(Stage):
             expected="the order is accepted",
             got=rejection,
         )
-        for name, value in result["read"].items():
-            misconception = "reused_field_number" if name in FIELDS else ""
-            self.must(
-                value != result["sent"]["coupon"],
-                misconception=misconception,
-                sentence=f"the new server read an old client's coupon as {name}",
-                expected="the coupon is ignored",
-                got=value,
-                requirement=2,
-            )
         self.must_arrive(result, old_client=True)
         note = result["read"]["note"]
         self.must(
@@ -164,15 +195,6 @@ class EvolutionStage(Stage):
             got=repr(note),
             requirement=4,
         )
-        for name, requirement in (("quantity", 1), ("coupon", 2)):
-            self.must(
-                name not in self.fields,
-                misconception="",
-                sentence=f"your Order struct still has the field {name}",
-                expected=", ".join(FIELDS),
-                got=self.field_list,
-                requirement=requirement,
-            )
 
     @situation("an old client that omits fields", requirement=7)
     def old_client_omits_fields(self) -> None:

@@ -14,7 +14,7 @@ from typing import Any
 
 from labsupport.checks.rpc import RpcStage, beside
 from labsupport.checks.run import situation
-from labsupport.checks.stage import PATIENCE_S
+from labsupport.checks.stage import PATIENCE_S, starts_lane
 from labsupport.checks.wiretap import Caption
 from labsupport.lessons.l03_thrift.checks.caller import CallerStage
 from labsupport.lessons.l03_thrift.checks.thrift_calls import (
@@ -99,7 +99,7 @@ class ServerStage(RpcStage):
 
         def find(pair: Pair) -> bool:
             with client_of(self.api.Shop, port, PATIENCE_S, pair) as client:
-                return all(is_found(client, sku, pair) for sku in ("book", "pen")[:calls])
+                return all(is_found(client, sku, pair) for sku in ("first", "second")[:calls])
 
         futures = {pair: beside(find, pair) for pair in pairs}
         self.happens(lambda: all(future.done() for future in futures.values()))
@@ -133,6 +133,7 @@ class ServerStage(RpcStage):
                     expected="a reply to each call",
                 )
 
+    @starts_lane()
     @situation("one stalled client and 40 idle clients", requirement=2)
     def stalled_and_idle_clients(self) -> None:
         with self.server(DEFAULT_PAIR) as port:
