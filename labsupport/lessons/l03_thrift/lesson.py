@@ -165,7 +165,7 @@ LESSON = Lesson(
                     "basics",
                     ["the example: a new server reads an old client's quantity as pieces"],
                     requirements=[1, 6],
-                    hint="Change the name of field 2, keep its ID and type, and return the schema.",
+                    hint="Delete the `raise` line. Change the name of field 2, and keep its ID and type.",
                 ),
                 "Remove a field": StagePlan(
                     "idea",

@@ -40,7 +40,7 @@ class Guard(grpc.ServerInterceptor):
 
         # If the client streams its requests, `request` is an iterator.
         def return_response(request, context):
-            # Stage 3: Also call it if either of these lines raises an exception.
+            # Stage 3: Also call it if the authentication or the method raises an exception.
             self.authenticate(handler_call_details, context)
             response = method(request, context)
             self.report(handler_call_details, context, grpc.StatusCode.OK)

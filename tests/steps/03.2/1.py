@@ -1,6 +1,6 @@
 def new_version():
     """Return version 2 of orders.thrift as a string."""
-    schema = """
+    return """
     struct Order {
       1: string item,
       2: i32 pieces,
@@ -12,4 +12,3 @@ def new_version():
       Order place(1: Order order),
     }
     """
-    return schema

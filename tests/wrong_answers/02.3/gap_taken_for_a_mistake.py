@@ -39,6 +39,6 @@ class Teller:
             try:
                 return "done", self.stub.Deposit(request, timeout=timeout_s).balance
             except grpc.RpcError as error:
-                if error.code() not in (StatusCode.UNAVAILABLE, StatusCode.DEADLINE_EXCEEDED):
+                if error.code() == StatusCode.INVALID_ARGUMENT:
                     return "refused", None
         return "unknown", None

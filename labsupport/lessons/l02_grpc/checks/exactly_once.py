@@ -229,7 +229,7 @@ class BankStage(GrpcStage):
     @situation("a duplicate request, and new deposits that resemble duplicates", requirement=2)
     def duplicates_and_similar_deposits(self) -> None:
         request = self.request()
-        first = self.deposit(request)
+        first = self.deposit(request, misconception="forgets_who_asked", description="a second client's first deposit")
         self.send_duplicate(request, first)
         second = self.request(request.client, 2, request.account, request.amount)
         last = self.deposit(

@@ -70,6 +70,7 @@ class EvolutionStage(Stage):
     @situation("an old client that still sends a coupon", requirement=2)
     def old_coupon(self) -> None:
         result = self.order_result(4, "old", "new")
+        self.must_lack_field("coupon", requirement=2)
         for name, value in result["read"].items():
             misconception = "reused_field_number" if name in FIELDS else ""
             self.must(
@@ -80,7 +81,6 @@ class EvolutionStage(Stage):
                 got=value,
                 requirement=2,
             )
-        self.must_lack_field("coupon", requirement=2)
 
     @situation("a schema that compiles and has the fields of version 2", requirement=6)
     def has_all_fields(self) -> None:
