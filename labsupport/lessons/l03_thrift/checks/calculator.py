@@ -22,6 +22,8 @@ OPERATION_NAMES = {1: "ADD", 2: "SUBTRACT", 3: "MULTIPLY", 4: "DIVIDE"}
 INTERLEAVING_OPERAND = 20_000_000
 # Each such operand maps to the arguments of the other calls, of which the last two are refused.
 OTHER_CALLS = {INTERLEAVING_OPERAND: (1, 1, 2), 30_000_000: (4, 1, 0), 40_000_000: (77, 1, 2)}
+# A single `print` runs hundreds of lines in these packages, and a call before each of them would take seconds.
+UNTRACED_PACKAGES = {"labsupport", *sys.stdlib_module_names}
 MAX_I64 = 2**63 - 1
 SMALL_OPERANDS = (-2, -1, 1, 2)
 LOCK_TIMEOUT_S = 0.05  # A call takes microseconds, so one that takes this long is waiting for a lock.
@@ -42,6 +44,8 @@ def serve_calculator(given: Any, tell: Any, check: Any) -> None:
 
     def interleave_calls(arguments: tuple[int, ...], frame: FrameType, event: str, argument: object) -> Any:
         """Run a complete call in another thread before each traced line, to expose shared state."""
+        if frame.f_globals.get("__name__", "").partition(".")[0] in UNTRACED_PACKAGES:
+            return None
         if event == "line":
             other = threading.Thread(target=call_beside, args=(arguments,), daemon=True)
             other.start()
