@@ -181,7 +181,7 @@ class ShopStage(GrpcStage):
             earliest_deadline_s = min(deadlines_s, default=0)
             misconceptions = {
                 "no_deadline": longest_s >= NO_DEADLINE_S,
-                "as_patient_as_its_customer": MAX_TIMEOUT_S < longest_s < (timeout_s or 0) + 0.01,
+                "as_patient_as_its_customer": MAX_TIMEOUT_S < longest_s < (timeout_s or 0) + 1,  # gRPC rounds it up.
             }
             is_correct = earliest_deadline_s > MAX_TIMEOUT_S - MARGIN_S and longest_s < MAX_TIMEOUT_S + 0.01
             got = ", ".join(_seconds(call_timeout_s) for _, call_timeout_s, _ in self.depot_timeouts())
