@@ -1,6 +1,7 @@
 """The exercises of lesson 10, Consensus with Raft, with their feedback texts and hints."""
 
 from labsupport.checks.exercise import Activity, Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Consensus with Raft",
@@ -23,10 +24,11 @@ LESSON = Lesson(
                 Requirement(
                     2, "every election starts a new term", ["asks_once", "same_term_again"], known_as=["new term"]
                 ),
+                Requirement(3, "vote for one candidate per term", ["votes_twice"]),
                 Requirement(
                     3,
                     "vote only in the current term, for one candidate whose log is up to date",
-                    ["votes_twice", "votes_in_the_past", "any_log_will_do"],
+                    ["votes_in_the_past", "any_log_will_do"],
                     known_as=["vote"],
                 ),
                 Requirement(4, "answer each request with the server's current term", known_as=["response"]),
@@ -90,6 +92,62 @@ LESSON = Lesson(
                 "candidate that cannot win can then keep the eligible nodes from ever starting an election. Reset the "
                 "timer only when you grant a vote; the supplied code resets it for messages from the leader.",
             },
+            stages={
+                "Vote once per term": StagePlan(
+                    "basics",
+                    [
+                        "the example: n1 receives three vote requests",
+                        "two candidates request a vote in the same term",
+                        "a node that has voted receives a RequestVote for the next term",
+                        "a second candidate requests a vote after the winner's first heartbeat",
+                    ],
+                    requirements=[1, 3, 4],
+                    hint="In `observe_term`, a higher term sets the role and clears the vote. In `on_request_vote`, "
+                    "grant and record the vote if `voted_for` is None or the sender, and respond in either case.",
+                ),
+                "Deny outdated candidates": StagePlan(
+                    "idea",
+                    ["a RequestVote arrives with a stale term", "a candidate's log is not up to date"],
+                    requirements=[3],
+                    hint="Add two conditions to the vote: the request's term equals `current_term`, and "
+                    "`is_up_to_date` returns True.",
+                ),
+                "Start an election": StagePlan(
+                    "idea",
+                    [
+                        "a candidate receives a rival's RequestVote",
+                        "a node crashes after voting",
+                        "an election times out without a winner",
+                    ],
+                    requirements=[2, 5],
+                    hint="In `start_election`, set the role. Then move to the next term and vote for `ctx.me` with "
+                    "`set_term_and_vote`, which saves both.",
+                ),
+                "Count the votes": StagePlan(
+                    "idea",
+                    [
+                        "three healthy nodes elect a leader",
+                        "a candidate has two votes in a cluster of four or five",
+                        "all other nodes deny their vote",
+                        "a candidate has three votes in a cluster of five",
+                        "the network duplicates a vote",
+                        "a candidate has received a vote for an earlier term",
+                        "a candidate receives a response with a higher term",
+                        "a leader receives a message with a higher term",
+                        "one of five nodes is down and another is partitioned",
+                    ],
+                    requirements=[7],
+                    hint="Start each election with a set that holds only `ctx.me`. Add each server that grants its "
+                    "vote in the current term, and call `become_leader` when the set holds more than half of the "
+                    "cluster.",
+                ),
+                "Handle timers and restarts": StagePlan(
+                    "hardening",
+                    requirements=[6, 8],
+                    hint="Call `reset_election_timer` only where you grant a vote. Count a response only while the "
+                    "role is candidate.",
+                ),
+            },
             hints=(
                 "Reread the section on leader election, especially the rules for terms and votes. In the Raft paper, "
                 "see section 5.2 and the RequestVote box of figure 2.",
@@ -120,6 +178,7 @@ LESSON = Lesson(
                     ["does_not_look_back", "trusts_heartbeats"],
                     known_as=["consistency check"],
                 ),
+                Requirement(3, "append the missing entries"),
                 Requirement(
                     3,
                     "append the missing entries, and discard only those from the first conflict on",
@@ -184,6 +243,58 @@ LESSON = Lesson(
                 "That is not a majority, so the entry is not guaranteed to be in the next leader's log. Require more "
                 "than half of the cluster, and count the leader's own log as one replica.",
             },
+            stages={
+                "Store entries": StagePlan(
+                    "basics",
+                    [
+                        "the example: an empty follower receives two entries",
+                        "a follower receives two entries and then the commit index",
+                        "a request repeats one entry and adds another",
+                    ],
+                    requirements=[3, 4, 5],
+                    hint="Put the request's entries after `prev_log_index`. The logs then match up to `prev_log_index` "
+                    "plus the number of entries, and `commit_index` is the smaller of that index and "
+                    "`leader_commit`.",
+                ),
+                "Check consistency": StagePlan(
+                    "idea",
+                    [
+                        "AppendEntries fails the consistency check",
+                        "a heartbeat fails the consistency check",
+                        "the follower's log extends beyond the request",
+                    ],
+                    requirements=[2],
+                    hint="Before you change anything, compare the term of your entry at `prev_log_index` with "
+                    "`prev_log_term`.",
+                ),
+                "Survive delayed requests": StagePlan(
+                    "idea",
+                    [
+                        "a new leader's entry conflicts with the follower's log",
+                        "a delayed AppendEntries arrives after newer ones",
+                    ],
+                    requirements=[3, 7],
+                    hint="Find the first new entry whose term differs from yours at the same index, and replace the "
+                    "log only from there. Keep the old `commit_index` if it is higher.",
+                ),
+                "Restrict elections": StagePlan(
+                    "idea",
+                    [
+                        "a candidate's log is longer but ends in an earlier term",
+                        "a candidate's log ends in the same term but is shorter",
+                        "a candidate lacks an entry that the voter does not know to be committed",
+                        "a candidate's log is at least as up to date as the voter's",
+                    ],
+                    requirements=[1],
+                    hint="Compare the terms of the two last entries. Their indexes decide only if the terms are equal.",
+                ),
+                "Commit entries": StagePlan(
+                    "idea",
+                    requirements=[6],
+                    hint="A majority of five is three, so a majority stores the third highest of five indexes. Commit "
+                    "that index only if its entry is from the current term.",
+                ),
+            },
             hints=(
                 "Reread the sections on log replication, the election restriction and the commit rule. In the Raft "
                 "paper, see sections 5.3 and 5.4 and the AppendEntries box of figure 2.",
@@ -204,10 +315,12 @@ LESSON = Lesson(
             takes=("Persistence",),
             checked_by="labsupport.lessons.l10_raft.checks.persistence:PersistenceCheck",
             requirements=(
+                Requirement(1, "load the saved term and vote", ["forgets_its_term", "forgets_its_vote"]),
                 Requirement(
                     1,
                     "a restart restores the term, the vote and the log",
-                    ["forgets_its_term", "forgets_its_vote", "forgets_its_log"],
+                    ["forgets_its_log"],
+                    known_as=["whole state"],
                 ),
                 Requirement(
                     2,
@@ -234,6 +347,27 @@ LESSON = Lesson(
                 "saves_one_by_one": "Your node saved its term and its vote in separate writes. A crash between the "
                 "two leaves a term on disk together with the vote of a different term. Pass both values to a single "
                 "`ctx.save` call, which is atomic.",
+            },
+            stages={
+                "Keep the vote": StagePlan(
+                    "idea",
+                    [
+                        "a node starts with an empty disk",
+                        "a deposed leader contacts a restarted node",
+                        "a node restarts after voting",
+                        "a node crashes while saving its term and vote",
+                        "a node crashes immediately before or after saving its vote",
+                    ],
+                    requirements=[1, 2],
+                    hint="Save the term and the vote with a single call of `ctx.save`. In `load_state`, load each of "
+                    "them with its default.",
+                ),
+                "Keep the log": StagePlan(
+                    "idea",
+                    requirements=[1, 3, 4],
+                    hint="Change the log in memory, and then save all its entries as a list. In `load_state`, turn "
+                    "that list back into a `Log`.",
+                ),
             },
             hints=(
                 "Compare your class with `Forgetful`. In the Raft paper, the State box of figure 2 lists the "
@@ -317,6 +451,48 @@ LESSON = Lesson(
                 "Its entry at `last_included_index` has a different term, so the entries after it belong to a history "
                 "that was overwritten. In that case, discard the whole log.",
             },
+            stages={
+                "Compact the log": StagePlan(
+                    "basics",
+                    [
+                        "a node applies 30 entries",
+                        "the consistency check refers to the snapshot's last entry",
+                        "a node takes a snapshot while some entries are uncommitted",
+                    ],
+                    requirements=[1],
+                    hint="Build a new `Log` from the entries after `last_applied`, that index and its entry's term. "
+                    "Save the list of its entries under the key `log`.",
+                ),
+                "Restart": StagePlan(
+                    "idea",
+                    [
+                        "a node restarts from its snapshot",
+                        "a node restarts with uncommitted entries after its snapshot",
+                    ],
+                    requirements=[3],
+                    hint="In `take_snapshot`, also save the index, the term and the state. Load them in "
+                    "`load_snapshot`, with 0, 0 and an empty dictionary as the defaults.",
+                ),
+                "Install a snapshot": StagePlan(
+                    "idea",
+                    [
+                        "a lagging follower receives InstallSnapshot",
+                        "InstallSnapshot covers only a prefix of the follower's log",
+                        "a node crashes immediately before or after saving a snapshot that extends its log",
+                        "a snapshot ends at an index where the node has an entry of an earlier or a later term",
+                        "a node becomes leader right after it has installed or loaded a snapshot",
+                    ],
+                    requirements=[5, 6],
+                    hint="Keep the entries after `index` only if your entry there has the snapshot's term. Set the "
+                    "four attributes, and then save as `take_snapshot` does.",
+                ),
+                "Survive crashes and delays": StagePlan(
+                    "idea",
+                    requirements=[2, 4],
+                    hint="Return at once if `index` is at most `last_applied`. Always save the snapshot and the log "
+                    "with a single call of `ctx.save`.",
+                ),
+            },
             hints=(
                 "Look at the three arguments of `Log` and at the diagram in the section on snapshots. In the Raft "
                 "paper, see section 7 and figure 13.",
@@ -342,6 +518,7 @@ LESSON = Lesson(
                     ["answers_too_early"],
                     known_as=["given messages"],
                 ),
+                Requirement(1, "every command gets a log entry", known_as=["entry"]),
                 Requirement(2, "a read reflects every acknowledged write", ["reads_too_early"]),
                 Requirement(3, "a leader without a majority returns no results", ["believes_it_leads"]),
                 Requirement(
@@ -376,6 +553,34 @@ LESSON = Lesson(
                 "answers_for_another": "Your node answered a request when a different entry was applied at the same "
                 "index. A new leader had overwritten the client's entry, so the request never took effect. Remember "
                 "the term in which you proposed each entry, and reply only if the applied entry has that term.",
+            },
+            stages={
+                "Append the command": StagePlan(
+                    "basics",
+                    ["the example: the leader appends Ann's write"],
+                    requirements=[1],
+                    hint="Pass the command to `self.propose`, and do not reply yet.",
+                ),
+                "Reply after the commit": StagePlan(
+                    "idea",
+                    [
+                        "clients write, read and compare-and-set",
+                        "messages between nodes take about 40 ms",
+                        "32 clients send requests concurrently",
+                        "no follower acknowledges a write",
+                        "a partitioned leader receives a request",
+                        "a new leader receives a read before it has committed an entry",
+                    ],
+                    requirements=[1, 2, 3, 4, 6, 7],
+                    hint="Store the request in `self.waiting` under the index that `propose` returns. When that index "
+                    "is applied, remove the request and reply to it.",
+                ),
+                "Survive a leader change": StagePlan(
+                    "idea",
+                    requirements=[5],
+                    hint="Store the current term together with each request, and reply only if the applied entry has "
+                    "that term.",
+                ),
             },
             hints=(
                 "Reread the section on client requests, and recall how etcd's partitioned leader handled the two "

@@ -1,6 +1,7 @@
 """The exercises of lesson 11, Two-phase commit, Paxos and ZAB, with their feedback texts and hints."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Two-phase commit, Paxos and ZAB",
@@ -101,19 +102,66 @@ LESSON = Lesson(
                 "the round number before you send Prepare, and continue above it after a restart.",
             },
             stages={
-                "both phases": (
-                    "three clients propose one after another",
-                    "every message takes 20 ms",
-                    "one of three nodes is down",
+                "Choose a value": StagePlan(
+                    "basics",
+                    ["the example: a client proposes red"],
+                    requirements=[2, 4],
+                    hint="Respond to Prepare with a Promise, and to Accept with Accepted, using `ctx.send`. In "
+                    "`on_promise`, count as `on_accepted` does, and broadcast Accept when a majority has "
+                    "promised.",
                 ),
-                "retries": ("a partitioned node receives a proposal", "five proposers start at the same time"),
-                "crashes and stale responses": (
-                    "a minority of the acceptors responds repeatedly",
-                    "the acceptors of the chosen value crash and restart",
-                    "a delayed Accept reaches an acceptor that restarted after promising a higher ballot",
-                    "a Promise for an earlier ballot arrives after its sender has accepted a value",
-                    "a Promise arrives during phase 2 and reports another value",
-                    "a proposer restarts and receives duplicates of old promises",
+                "Keep the chosen value": StagePlan(
+                    "idea",
+                    ["three clients propose one after another", "one of three nodes is down"],
+                    requirements=[1],
+                    hint="Store the ballot and the value in `on_accept`, so that later promises report them. If any "
+                    "promise reports a proposal, send the value of the one with the highest ballot.",
+                ),
+                "Retry": StagePlan(
+                    "idea",
+                    [
+                        "every message takes 20 ms",
+                        "a partitioned node receives a proposal",
+                        "five proposers start at the same time",
+                    ],
+                    requirements=[5, 6],
+                    hint="With each ballot, set a timer for a random delay, such as 0.2 to 0.8 seconds. When it "
+                    "expires and a client is still waiting, start another ballot.",
+                ),
+                "Keep promises": StagePlan(
+                    "idea",
+                    [
+                        "two clients propose at the same node",
+                        "a value is chosen, and the next proposer is a node that has not seen it",
+                        "a proposer crashes before another node accepts its value",
+                        "a proposer can reach only two of five acceptors",
+                        "the promises report two different accepted values",
+                        "a delayed Accept reaches an acceptor that has promised a higher ballot",
+                        "two proposers compete for the same acceptor",
+                    ],
+                    requirements=[1],
+                    hint="Follow the lesson's `Acceptor` in both phases: refuse a ballot below `promised_ballot`, and "
+                    "otherwise raise `promised_ballot` to it.",
+                ),
+                "Ignore stale responses": StagePlan(
+                    "idea",
+                    [
+                        "a partitioned node receives a proposal, and every message is duplicated",
+                        "a minority of the acceptors responds repeatedly",
+                        "a Promise for an earlier ballot arrives after its sender has accepted a value",
+                        "a Promise arrives during phase 2 and reports another value",
+                        "a majority accepts a value, but under different ballots",
+                        "an Accepted message arrives after the proposer has moved to another ballot and value",
+                    ],
+                    requirements=[1],
+                    hint="Count a Promise or an Accepted only if it names `self.ballot`. Use a flag so that each "
+                    "ballot broadcasts Accept only once.",
+                ),
+                "Survive restarts": StagePlan(
+                    "idea",
+                    requirements=[3],
+                    hint="Save the round, the promised ballot and the accepted proposal before you send a message that "
+                    "depends on them. Load all three in `on_start`.",
                 ),
             },
             hints=(
@@ -208,6 +256,52 @@ LESSON = Lesson(
                 "counts_too_soon": "Your new leader served an entry before a quorum stored it. When that leader "
                 "crashed, the entry disappeared although a client had read it. Advance `commit_index` only after a "
                 "quorum has acknowledged the new leader's log.",
+            },
+            stages={
+                "Take office": StagePlan(
+                    "basics",
+                    ["the example: n1 takes office and acknowledges a write"],
+                    requirements=[3],
+                    hint="Make two more quorum calls, with NewEpoch and with NewLeader, which can carry the leader's "
+                    "own log for now. Each handler records the epoch and replies. Finally, set `leader_epoch`.",
+                ),
+                "Recover the log": StagePlan(
+                    "idea",
+                    [
+                        "the first leader takes over and accepts writes",
+                        "one of three nodes is down",
+                        "a follower rejoins after missing two writes",
+                        "the new leader has missed a committed write",
+                        "the new leader has missed several epochs",
+                        "the old leader rejoins with an uncommitted entry",
+                        "the leader crashes before its Commit reaches the followers",
+                        "a new leader crashes before any follower has its log",
+                    ],
+                    requirements=[1, 2, 4],
+                    hint="Select the AckEpoch with the highest current epoch, and then the longest log, and let every "
+                    "node adopt that log. After a quorum has acknowledged it, set `commit_index` and send Commit "
+                    "to the peers.",
+                ),
+                "Fence off old leaders": StagePlan(
+                    "idea",
+                    [
+                        "a partitioned leader receives Lead again, and then another node does",
+                        "the new leader has never heard from the old leader, which is still running",
+                        "the quorum includes an old leader with a long uncommitted log",
+                        "the old leader proposes a write during the new leader's recovery",
+                        "an old leader's messages arrive in a later epoch",
+                        "a node is partitioned during its recovery and resumes after another leader has taken over",
+                    ],
+                    requirements=[1, 5],
+                    hint="Accept a NewEpoch only if its epoch is higher than `accepted_epoch`, and a NewLeader only if "
+                    "its epoch equals `accepted_epoch`. To refuse a request, do not reply.",
+                ),
+                "Survive restarts": StagePlan(
+                    "idea",
+                    requirements=[1],
+                    hint="In `on_new_leader`, save `current_epoch` and `log` with a single call of `ctx.save`, before "
+                    "you reply.",
+                ),
             },
             hints=(
                 "Look at the state that `Broadcast` keeps, especially the difference between `accepted_epoch` and "

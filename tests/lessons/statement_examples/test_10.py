@@ -34,7 +34,8 @@ def test_a_server_has_one_vote_per_term(ctx):
 
 def test_the_followers_log_is_repaired(ctx):
     server = started(2, "Replication", ctx)
-    server.log = Log([Entry(1), Entry(2)])
+    first = AppendEntries(term=2, prev_log_index=0, prev_log_term=0, entries=[Entry(1), Entry(2)], leader_commit=0)
+    assert server.handle_append_entries(first, ctx) == 2
     rows = []
     for index, term, count in [(2, 3, 1), (1, 1, 0), (1, 1, 2)]:
         request = AppendEntries(
@@ -46,21 +47,21 @@ def test_the_followers_log_is_repaired(ctx):
 
 
 def test_a_vote_survives_a_restart(ctx):
-    started(3, "Persistence", ctx).set_term_and_vote(2, "n2", ctx)
+    started(3, "Persistence", ctx).set_term_and_vote(5, "n2", ctx)
     server = started(3, "Persistence", ctx)
-    assert (server.current_term, server.voted_for) == (2, "n2")
-    assert vote(server, "n3", 2, ctx) == RequestVoteResponse(2, False)
+    assert (server.current_term, server.voted_for) == (5, "n2")
+    assert vote(server, "n3", 5, ctx) == RequestVoteResponse(5, False)
 
 
-def test_the_snapshot_of_the_figure_survives_a_restart(ctx):
+def test_a_snapshot_survives_a_restart(ctx):
     server = started(4, "Snapshots", ctx)
-    server.log = Log(map(Entry, [1, 1, 1, 2, 2, 3, 3]))
+    server.log = Log([Entry(1)] * 30)
     server.state = {"x": 3, "y": 7}
-    server.last_applied = 5
+    server.last_applied = 25
     server.take_snapshot(ctx)
     server = started(4, "Snapshots", ctx)
     assert server.state == {"x": 3, "y": 7}
-    assert (server.last_applied, server.log.term_at(5), server.log.last_index) == (5, 2, 7)
+    assert (server.last_applied, len(list(server.log)), server.log.last_index) == (25, 5, 30)
 
 
 def test_only_ann_gets_a_reply(ctx):

@@ -1,6 +1,5 @@
 """The examples in the statements of lesson 11 agree with the reference solutions."""
 
-from labsupport import Crash
 from tests.lessons.statement_examples.conversation import converse
 from tests.lessons.statement_examples.solved_cell import reference
 
@@ -8,9 +7,10 @@ from tests.lessons.statement_examples.solved_cell import reference
 def test_the_second_proposer_adopts_red():
     lesson = reference("11.1", "setup", "messages", "member")
     steps = [(1, "n1", lesson.Propose("red")), (4, "n3", lesson.Propose("blue"))]
-    responses, world = converse(lesson.Paxos, steps, [Crash("n3", 0.1, 2), Crash("n1", 3, None)])
+    responses, world = converse(lesson.Paxos, steps)
     assert [response.value for response in responses] == ["red", "red"]
-    assert (world["n3"].ballot, world["n3"].promises["n2"]) == ([1, "n3"], [[1, "n1"], "red"])
+    *_, promise = (event for event in world.trace.of_kind("send") if (event.node, event.label) == ("n2", "promise"))
+    assert (promise.fields["ballot"], promise.fields["accepted"]) == ([2, "n3"], [[1, "n1"], "red"])
 
 
 def test_both_writes_survive_the_leader_change(capsys):

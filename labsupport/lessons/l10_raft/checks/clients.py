@@ -243,3 +243,14 @@ class ClientCheck(RaftTrial):
     @situation(CLUSTER_CASE, requirement=2)
     def random_cluster(self) -> None:
         self.run_swarm(sizes=[3])
+
+    @situation("the example: the leader appends Ann's write", requirement="entry")
+    def example(self) -> None:
+        script = [(0.1, "n2", AppendEntries(1, 0, 0, [], 0)), (2.0, "ann", WriteKey("x", 1))]
+        # The write stays uncommitted, because `handle_applied_entry` belongs to the next stage.
+        self.run_script(script, peers=supporters(*FOLLOWERS, storing=FOLLOWERS, until_s=2.0), for_s=3.0)
+        self.reject_if(
+            not self.log_on_disk(),
+            sentence="the leader n1 received Ann's write, but it appended no entry to its log",
+            about=Last("deliver", "n1", "write"),
+        )

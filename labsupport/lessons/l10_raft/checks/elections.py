@@ -114,7 +114,7 @@ class ElectionCheck(RaftTrial):
             about=Last("deliver", "n1", "request_vote", peer="n3"),
         )
 
-    @situation("a RequestVote arrives with a stale term", formerly="a candidate of the past asks", requirement=3)
+    @situation("a RequestVote arrives with a stale term", formerly="a candidate of the past asks", requirement="vote")
     def vote_request_with_stale_term(self) -> None:
         self.run_script([(0.1, "n2", AppendEntries(5, 0, 0, [], 0)), (0.2, "n3", RequestVote(4, 0, 0))])
         self.reject_if(
@@ -159,7 +159,7 @@ class ElectionCheck(RaftTrial):
             about=self.votes("n3"),
         )
 
-    @situation("a candidate's log is not up to date", formerly="a candidate's log is old", requirement=3)
+    @situation("a candidate's log is not up to date", formerly="a candidate's log is old", requirement="vote")
     def candidate_with_outdated_log(self) -> None:
         self.run_script([(0.1, "n2", AppendEntries(2, 0, 0, [D], 0)), (0.2, "n3", RequestVote(3, 1, 1))])
         self.reject_if(
@@ -385,6 +385,43 @@ class ElectionCheck(RaftTrial):
     @situation(CLUSTER_CASE, requirement=7)
     def random_cluster(self) -> None:
         self.run_swarm()
+
+    @situation("the example: n1 receives three vote requests", requirement=3)
+    def example(self) -> None:
+        script = [
+            (0.05, "n2", AppendEntries(1, 0, 0, [], 0)),
+            (0.1, "n2", RequestVote(2, 0, 0)),
+            (0.2, "n3", RequestVote(2, 0, 0)),
+            (0.3, "n3", RequestVote(3, 0, 0)),
+        ]
+        self.run_script(script)
+        self.reject_if(
+            not self.votes("n2"),
+            sentence="n1 did not vote for n2, the first candidate in term 2",
+            about=Last("deliver", "n1", "request_vote", peer="n2"),
+        )
+        self.reject_if(
+            self.votes("n3", 2),
+            misconception="votes_twice",
+            sentence="n1 voted for both n2 and n3 in term 2",
+            about=[self.votes("n2"), self.votes("n3", 2)],
+        )
+        self.reject_if(
+            not self.votes("n3"),
+            misconception="one_vote_for_ever",
+            sentence="after voting in term 2, n1 did not vote for n3, the only candidate in term 3",
+            about=Last("deliver", "n1", "request_vote", peer="n3"),
+        )
+        responses = {(event.peer, event.fields["term"]) for event in self.sent("request_vote_response")}
+        expected = [("n2", 2), ("n3", 2), ("n3", 3)]
+        self.reject_if(
+            not responses.issuperset(expected) and not self.is_old_answer,
+            sentence="n1 did not answer each of the three requests with its current term",
+            expected=", ".join(f"term {term} to {peer}" for peer, term in expected),
+            got=", ".join(sorted(f"term {term} to {peer}" for peer, term in responses)),
+            about=Last("deliver", "n1", "request_vote"),
+            requirement=4,
+        )
 
     def diagnose_two_leaders(self, term: int, one: str, other: str) -> str:
         """Return "votes_twice" if a node granted its vote in `term` to both leaders without a crash in between."""

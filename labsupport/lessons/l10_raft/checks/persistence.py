@@ -98,7 +98,7 @@ class PersistenceCheck(RaftTrial):
     @situation(
         "a node restarts after acknowledging entries",
         formerly="a node that has taken entries has crashed",
-        requirement=1,
+        requirement="whole state",
     )
     def restart_after_acknowledging(self) -> None:
         script = [
@@ -189,7 +189,7 @@ class PersistenceCheck(RaftTrial):
     @situation(
         "clients send requests while nodes crash often",
         formerly="clients write, and nodes crash all the time",
-        requirement=1,
+        requirement="whole state",
     )
     def random_faults(self) -> None:
         for _ in range(3):
@@ -217,10 +217,10 @@ class PersistenceCheck(RaftTrial):
             about=self.sent("request_vote")[:1] or ["n1", Deadline()],
         )
 
-    @situation(CONVERSATION_CASE, requirement=1)
+    @situation(CONVERSATION_CASE, requirement="whole state")
     def random_conversation(self) -> None:
         Conversation(self, self.random.randint(3, 5)).run(STEPS)
 
-    @situation(CLUSTER_CASE, requirement=1)
+    @situation(CLUSTER_CASE, requirement="whole state")
     def random_cluster(self) -> None:
         self.run_swarm()

@@ -176,7 +176,7 @@ class ReplicationCheck(RaftTrial):
     @situation(
         "a new leader's entry conflicts with the follower's log",
         formerly="a new leader has other entries",
-        requirement=3,
+        requirement="log",
     )
     def conflicting_entry(self) -> None:
         script = [(0.1, "n2", AppendEntries(1, 0, 0, [A, B, C], 0)), (0.2, "n3", AppendEntries(2, 1, 1, [D], 0))]
@@ -206,7 +206,9 @@ class ReplicationCheck(RaftTrial):
             ),
         )
 
-    @situation("a delayed AppendEntries arrives after newer ones", formerly="an old message comes late", requirement=3)
+    @situation(
+        "a delayed AppendEntries arrives after newer ones", formerly="an old message comes late", requirement="log"
+    )
     def delayed_append_entries(self) -> None:
         first = AppendEntries(2, 0, 0, [A], 0)
         second = AppendEntries(2, 1, 1, [D, D], 0)
@@ -323,6 +325,19 @@ class ReplicationCheck(RaftTrial):
     @situation(CLUSTER_CASE, requirement=6)
     def random_cluster(self) -> None:
         self.run_swarm()
+
+    @situation("the example: an empty follower receives two entries", requirement=3)
+    def example(self) -> None:
+        self.run_script([(0.1, "n2", AppendEntries(2, 0, 0, [A, D], 0))])
+        self.expect_log([A, D], sentence="n1 received the leader's entries 1 and 2, but its log differs from them")
+        self.reject_if(
+            self.match_index("n2") != 2,
+            sentence="n1 stored the leader's entries 1 and 2, but `handle_append_entries` did not return 2",
+            expected="match index 2",
+            got=f"match index {self.match_index('n2')}",
+            about=[Last("deliver", "n1", "append_entries"), LogIndex(2)],
+            requirement=4,
+        )
 
     def expect_vote_decision(
         self,

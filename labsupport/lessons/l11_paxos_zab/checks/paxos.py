@@ -575,6 +575,12 @@ class PaxosCheck(DirectedTrial):
         self.propose("n2")
         self.must_agree()
 
+    @situation("the example: a client proposes red", requirement=4)
+    def example(self) -> None:
+        self.start_cluster()
+        self.propose("n1")
+        self.must_agree()
+
     @production_case("a proposer has missed dozens of ballots")
     def proposer_missed_many_ballots(self) -> None:
         self.start_cluster()

@@ -479,6 +479,10 @@ class RecoveryCheck(DirectedTrial):
         self.must_acknowledge(leader, "last write")
         self.must_have_all_writes(leader, follower)
 
+    @situation("the example: n1 takes office and acknowledges a write", requirement=3)
+    def example(self) -> None:
+        self.start_with_committed_write()
+
     @production_case("the only follower pauses or loses a response during the recovery")
     def follower_responds_late(self) -> None:
         for at_s, pauses in itertools.product((0.0, 0.05, 0.15, 0.25), (True, False)):

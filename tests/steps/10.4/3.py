@@ -1,0 +1,38 @@
+from labsupport.lessons.l10_raft.raft import Log, WithoutSnapshots
+
+
+class Snapshots(WithoutSnapshots):
+    def take_snapshot(self, ctx):
+        """Replace the applied entries with a snapshot. Called when there are 20 or more."""
+        index = self.last_applied
+        term = self.log.term_at(index)
+        self.log = Log(self.log.entries_after(index), index, term)
+        ctx.save(snapshot=[index, term, self.state], log=list(self.log))
+
+    def load_snapshot(self, ctx):
+        """Restore the saved snapshot, if there is one. Called at every start.
+
+        At this point, `self.log` holds the saved entries but numbers them from index 1.
+        """
+        index, term, state = ctx.load("snapshot", [0, 0, {}])
+        self.log = Log(self.log, index, term)
+        self.state = state
+        self.last_applied = index
+        self.commit_index = index
+
+    def handle_install_snapshot(self, request, ctx):
+        """Process an InstallSnapshot from the current leader.
+
+        `request` has the fields `last_included_index`, `last_included_term` and `state`.
+        """
+        index = request.last_included_index
+        term = request.last_included_term
+        # Stage 4: Ignore a snapshot that is not ahead of this server.
+        remaining_entries = []
+        if self.log.term_at(index) == term:
+            remaining_entries = self.log.entries_after(index)
+        self.log = Log(remaining_entries, index, term)
+        self.state = request.state
+        self.last_applied = index
+        self.commit_index = index
+        self.take_snapshot(ctx)  # This saves the new state together with the log.

@@ -1,0 +1,20 @@
+from labsupport.lessons.l10_raft.raft import WithoutClients
+
+
+class Clients(WithoutClients):
+    def on_start(self, ctx):
+        self.waiting = {}  # This holds the pending requests by log index.
+        super().on_start(ctx)
+
+    def handle_client_request(self, request, command, ctx):
+        """Start to process a client's request. Called only on the leader."""
+        # Stage 2: Remember the request.
+        index = self.propose(command, ctx)
+
+    def handle_applied_entry(self, index, term, result, ctx):
+        """Handle the `result` of the entry at `index`, which was created in `term`.
+
+        Called on every server, for every entry that the server applies.
+        """
+        # Stage 3: Do not reply if another leader has replaced the client's entry.
+        raise NotImplementedError("Stage 2: reply if a client is waiting for this entry")
