@@ -119,12 +119,8 @@ LESSON = Lesson(
                 ),
                 "Retry": StagePlan(
                     "idea",
-                    [
-                        "every message takes 20 ms",
-                        "a partitioned node receives a proposal",
-                        "five proposers start at the same time",
-                    ],
-                    requirements=[5, 6],
+                    ["every message takes 20 ms", "a partitioned node receives a proposal"],
+                    requirements=[6],
                     hint="With each ballot, set a timer for a random delay, such as 0.2 to 0.8 seconds. When it "
                     "expires and a client is still waiting, start another ballot.",
                 ),
@@ -137,9 +133,10 @@ LESSON = Lesson(
                         "a proposer can reach only two of five acceptors",
                         "the promises report two different accepted values",
                         "a delayed Accept reaches an acceptor that has promised a higher ballot",
+                        "five proposers start at the same time",
                         "two proposers compete for the same acceptor",
                     ],
-                    requirements=[1],
+                    requirements=[1, 5],
                     hint="Follow the lesson's `Acceptor` in both phases: refuse a ballot below `promised_ballot`, and "
                     "otherwise raise `promised_ballot` to it.",
                 ),
