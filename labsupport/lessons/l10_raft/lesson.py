@@ -256,25 +256,18 @@ LESSON = Lesson(
                     "plus the number of entries, and `commit_index` is the smaller of that index and "
                     "`leader_commit`.",
                 ),
-                "Check consistency": StagePlan(
+                "Repair the log": StagePlan(
                     "idea",
                     [
                         "AppendEntries fails the consistency check",
                         "a heartbeat fails the consistency check",
                         "the follower's log extends beyond the request",
-                    ],
-                    requirements=[2],
-                    hint="Before you change anything, compare the term of your entry at `prev_log_index` with "
-                    "`prev_log_term`.",
-                ),
-                "Survive delayed requests": StagePlan(
-                    "idea",
-                    [
                         "a new leader's entry conflicts with the follower's log",
                         "a delayed AppendEntries arrives after newer ones",
                     ],
-                    requirements=[3, 7],
-                    hint="Find the first new entry whose term differs from yours at the same index, and replace the "
+                    requirements=[2, 3, 7],
+                    hint="Reject the request unless your entry at `prev_log_index` has the term `prev_log_term`. "
+                    "Find the first new entry whose term differs from yours at the same index, and replace the "
                     "log only from there. Keep the old `commit_index` if it is higher.",
                 ),
                 "Restrict elections": StagePlan(

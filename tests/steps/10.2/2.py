@@ -8,12 +8,17 @@ class Replication(WithoutReplication):
         `request` has the fields `prev_log_index`, `prev_log_term`, `entries` and
         `leader_commit`. Return the highest matching index, or None to reject the request.
         """
-        # Stage 3: Discard entries only from the first conflict on, and never lower commit_index.
         if self.log.term_at(request.prev_log_index) != request.prev_log_term:
             return None
-        self.replace_entries_after(request.prev_log_index, request.entries, ctx)
+        # A delayed request must not truncate the log, so matching entries are left alone.
+        for offset, entry in enumerate(request.entries):
+            index = request.prev_log_index + 1 + offset
+            if self.log.term_at(index) != entry.term:
+                self.replace_entries_after(index - 1, request.entries[offset:], ctx)
+                break
         match_index = request.prev_log_index + len(request.entries)
-        self.commit_index = min(request.leader_commit, match_index)
+        known_committed = min(request.leader_commit, match_index)
+        self.commit_index = max(self.commit_index, known_committed)
         return match_index
 
     def is_up_to_date(self, request):
@@ -22,11 +27,11 @@ class Replication(WithoutReplication):
         `request` is a RequestVote with the fields `last_log_term` and `last_log_index`.
         """
         last_log_term = self.log.term_at(self.log.last_index)
-        raise NotImplementedError("Stage 4: compare the last entries of the two logs")
+        raise NotImplementedError("Stage 3: compare the last entries of the two logs")
 
     def advance_commit_index(self, ctx):
         """Raise the leader's commit index. Called after each successful response."""
         # The list has one item per server. With [7, 5, 2], two servers store entry 5.
         indexes = [self.log.last_index, *self.match_index.values()]
         indexes.sort(reverse=True)
-        raise NotImplementedError("Stage 5: raise commit_index as far as is safe")
+        raise NotImplementedError("Stage 4: raise commit_index as far as is safe")

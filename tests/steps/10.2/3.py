@@ -27,11 +27,13 @@ class Replication(WithoutReplication):
         `request` is a RequestVote with the fields `last_log_term` and `last_log_index`.
         """
         last_log_term = self.log.term_at(self.log.last_index)
-        raise NotImplementedError("Stage 4: compare the last entries of the two logs")
+        if request.last_log_term != last_log_term:
+            return request.last_log_term > last_log_term
+        return request.last_log_index >= self.log.last_index
 
     def advance_commit_index(self, ctx):
         """Raise the leader's commit index. Called after each successful response."""
         # The list has one item per server. With [7, 5, 2], two servers store entry 5.
         indexes = [self.log.last_index, *self.match_index.values()]
         indexes.sort(reverse=True)
-        raise NotImplementedError("Stage 5: raise commit_index as far as is safe")
+        raise NotImplementedError("Stage 4: raise commit_index as far as is safe")
