@@ -1,6 +1,7 @@
 """The exercises of lesson 08: a Redis lock, an etcd mirror, a Cassandra booking and a DynamoDB transfer."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Key-value stores in production: Redis, etcd, Cassandra and DynamoDB",
@@ -12,6 +13,45 @@ LESSON = Lesson(
             points=4,
             takes=("update",),
             checked_by="labsupport.lessons.l08_stores.checks.lock:LockCheck",
+            stages={
+                "Update the document": StagePlan(
+                    "basics",
+                    ["two processes update the document in turn"],
+                    requirements=[1],
+                    hint="Follow `sell_ticket`: set the lock with `nx=True`, read, write and delete the lock. `get` "
+                    "returns None for a missing key.",
+                ),
+                "Survive a crash": StagePlan(
+                    "idea",
+                    ["the lock holder is killed"],
+                    requirements=[3],
+                    hint="Pass `ttl_ms` as the `px` option of the command that sets the lock.",
+                ),
+                "Check ownership": StagePlan(
+                    "idea",
+                    ["a former lock holder resumes while another process holds the lock"],
+                    requirements=[4],
+                    hint="Store a UUID in the lock. Move the write and the release into one script, which first "
+                    "compares the lock with that UUID.",
+                ),
+                "Start over": StagePlan(
+                    "idea",
+                    [
+                        "the lock expires and another process acquires it",
+                        "the lock expires and another process on the same host acquires it",
+                        "the lock expires and another process completes an update",
+                    ],
+                    requirements=[5],
+                    hint="Let the script return whether it wrote. If it did not, wait for the lock and read the "
+                    "document again.",
+                ),
+                "Keep trying": StagePlan(
+                    "hardening",
+                    ["the lock expires many times in a row", "another process holds the lock for several seconds"],
+                    requirements=[2],
+                    hint="Set no limit on the attempts, and keep the pause between them below a second.",
+                ),
+            },
             requirements=(
                 Requirement(1, "acquire the lock, and then read, change and write the document"),
                 Requirement(1, "release the lock before you return", ["keeps_the_lock"]),
@@ -96,13 +136,54 @@ LESSON = Lesson(
             points=3,
             takes=("mirror",),
             checked_by="labsupport.lessons.l08_stores.checks.mirror:MirrorCheck",
+            stages={
+                "Read and watch": StagePlan(
+                    "basics",
+                    ["there are 5 apples, and then a client writes 4"],
+                    requirements=[1, 2, 3],
+                    hint="Copy the values from `read` into `table` with `update`. Then loop over `changes`, and "
+                    "store each value.",
+                ),
+                "Miss no change": StagePlan(
+                    "idea",
+                    ["a key is written while the mirror starts", "keys are written and deleted"],
+                    requirements=[2, 3],
+                    hint="Start the watch at the revision of the read plus one. Remove a key when its new value is "
+                    "None.",
+                ),
+                "Reconnect": StagePlan(
+                    "idea",
+                    ["keys change while the connection is broken"],
+                    requirements=[4],
+                    hint="After an `OSError`, pause briefly and start again with the read. Remove the keys that the "
+                    "new read lacks.",
+                ),
+                "Survive compaction": StagePlan(
+                    "idea",
+                    ["the history is compacted during an outage"],
+                    requirements=[5],
+                    hint="Catch `Compacted` too, and read again. That read can also raise an `OSError`.",
+                ),
+                "Handle edge cases": StagePlan(
+                    "hardening",
+                    ["all keys are deleted during a long outage", "the first request of a new mirror fails"],
+                    requirements=[3, 4],
+                    hint="Test for a deletion with `is None`. Retry the first read like any other, and keep every "
+                    "pause short.",
+                ),
+            },
             requirements=(
                 Requirement(1, "modify `table` in place, and never return"),
+                Requirement(2, "include the keys that exist at the start"),
                 Requirement(
-                    2, "include the keys that exist at the start, and those that change meanwhile", ["watches_from_now"]
+                    2, "include the keys that change during the start", ["watches_from_now"], known_as=["startup"]
                 ),
+                Requirement(3, "reflect every write within three seconds", ["reads_once"]),
                 Requirement(
-                    3, "reflect every write and deletion within three seconds", ["reads_once", "ignores_deletes"]
+                    3,
+                    "reflect every write and deletion within three seconds",
+                    ["ignores_deletes"],
+                    known_as=["deletions"],
                 ),
                 Requirement(
                     4,
@@ -161,15 +242,45 @@ LESSON = Lesson(
             points=3,
             takes=("book",),
             checked_by="labsupport.lessons.l08_stores.checks.seat:BookingCheck",
+            stages={
+                "Book a seat": StagePlan(
+                    "basics",
+                    ["ann books the free seat 12A"],
+                    requirements=[1],
+                    hint="Pass an `INSERT` with two `%s` placeholders to `session.execute`, together with the seat "
+                    "and the person.",
+                ),
+                "Respect other bookings": StagePlan(
+                    "idea",
+                    ["one seat is taken and another is free", "another person books the seat concurrently"],
+                    requirements=[2, 3],
+                    hint="Add `IF NOT EXISTS`, and get the result with `one()`. If `applied` is false, the row names "
+                    "the seat's owner.",
+                ),
+                "Retry": StagePlan(
+                    "idea",
+                    ["a response is lost", "several statements in a row time out"],
+                    requirements=[4],
+                    hint="After any of the four errors, pause briefly and send the same statement again. The failed "
+                    "attempt may have booked the seat.",
+                ),
+                "Handle edge cases": StagePlan(
+                    "hardening",
+                    ["people with similar names request similar seats", "100 statements in a row fail"],
+                    requirements=[4],
+                    hint="Retry until you get a response. Pass the seat and the person as parameters, and compare "
+                    "names exactly.",
+                ),
+            },
             requirements=(
-                Requirement(1, "if the seat is free, book it"),
+                Requirement(1, "if the seat is free, book it and return `True`"),
                 Requirement(2, "never change another person's booking", ["last_writer_wins", "asks_then_writes"]),
                 Requirement(
                     3,
                     "return `True` if the seat belongs to `person`, and `False` only if it is someone else's",
                     ["takes_itself_for_another"],
                 ),
-                Requirement(4, "neither give up nor raise after one of the four errors, even after 100 in a row"),
+                Requirement(4, "neither give up nor raise after one of the four errors"),
             ),
             misconceptions={
                 "last_writer_wins": (
@@ -205,10 +316,53 @@ LESSON = Lesson(
             points=4,
             takes=("move",),
             checked_by="labsupport.lessons.l08_stores.checks.payment:TransferCheck",
+            stages={
+                "Move the money": StagePlan(
+                    "basics",
+                    ["a transfer runs without any faults"],
+                    requirements=[1],
+                    hint="Build a credit like the supplied debit, and pass both actions to `transact_write_items`, "
+                    "as `register` does.",
+                ),
+                "Refuse an overdraft": StagePlan(
+                    "idea",
+                    ["the source's balance is too low"],
+                    requirements=[3],
+                    hint="Give the debit a `ConditionExpression` that compares `balance` with `:amount`. A failed "
+                    "condition raises `client.exceptions.TransactionCanceledException`.",
+                ),
+                "Recognize a retry": StagePlan(
+                    "idea",
+                    ["a completed transfer is retried"],
+                    requirements=[1, 2],
+                    hint="Record the ID in `transfers`, as `put_if_absent` does for a user. If the ID is already "
+                    "there, return True, whatever the balance is.",
+                ),
+                "Survive faults": StagePlan(
+                    "idea",
+                    [
+                        "another transfer runs concurrently",
+                        "the process is killed and the transfer is retried",
+                        "a response is lost",
+                        "two processes run the same transfer concurrently",
+                    ],
+                    requirements=[1, 4, 5],
+                    hint="Make all three writes in one transaction, and use conditions instead of earlier reads. The "
+                    "cancellation reasons show which condition failed.",
+                ),
+                "Handle conflicts": StagePlan(
+                    "hardening",
+                    ["the transaction conflicts with another one"],
+                    requirements=[5],
+                    hint="Return False only if the transfer is new and the debit's condition failed. After a "
+                    "conflict, raise the exception again.",
+                ),
+            },
             requirements=(
                 Requirement(
                     1, "a transfer changes both balances, at most once", ["forgets_what_it_moved", "moves_in_two_steps"]
                 ),
+                Requirement(1, "move `amount` from the source to the target, and return `True`", known_as=["moves"]),
                 Requirement(2, "return `True` if the money has moved", ["takes_its_own_move_for_another"]),
                 Requirement(
                     3, "refuse a transfer only if, and as long as, the balance does not cover it", ["overdraws"]
@@ -218,7 +372,10 @@ LESSON = Lesson(
                     "concurrent transfers neither overwrite each other nor overdraw an account",
                     ["reads_then_writes"],
                 ),
-                Requirement(5, "after a connection error or a conflict, retry or raise an exception"),
+                Requirement(5, "after a connection error, retry or raise an exception"),
+                Requirement(
+                    5, "after a connection error or a conflict, retry or raise an exception", known_as=["conflicts"]
+                ),
             ),
             misconceptions={
                 "overdraws": (

@@ -1,6 +1,7 @@
 """Lesson 09, Leader election: the bully algorithm, etcd leases and ZooKeeper's election recipe."""
 
 from labsupport.checks.exercise import Activity, Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Leader election",
@@ -13,6 +14,56 @@ LESSON = Lesson(
             points=4,
             takes=("Bully",),
             checked_by="labsupport.lessons.l09_leader_election.checks.bully:ElectionCheck",
+            stages={
+                "Elect a leader": StagePlan(
+                    "basics",
+                    ["five nodes start at the same time"],
+                    requirements=[1, 2, 6],
+                    hint="Follow steps 1 to 3 of the algorithm. A node that receives Alive cancels its timer "
+                    "`announce`, so only the highest node announces itself.",
+                ),
+                "Detect a crash": StagePlan(
+                    "idea",
+                    [
+                        "the leader stays the same while there are no faults",
+                        "n5 is unreachable from the start",
+                        "the leader crashes",
+                        "all nodes crash, and all except n5 restart",
+                    ],
+                    requirements=[2, 4],
+                    hint="Let the leader set `announce` again after each announcement. Each Coordinator message "
+                    "restarts the receiver's `leader_timeout`, which must last for several heartbeats.",
+                ),
+                "Finish every election": StagePlan(
+                    "idea",
+                    ["the leader crashes, and its successor crashes during the election"],
+                    requirements=[3],
+                    hint="The sender of Alive may crash before it announces itself, so set `leader_timeout` after "
+                    "Alive too.",
+                ),
+                "Step down": StagePlan(
+                    "idea",
+                    [
+                        "the leader crashes and restarts",
+                        "the leader is paused and later resumes",
+                        "the network is partitioned and then heals",
+                        "random crashes, pauses and partitions",
+                    ],
+                    requirements=[2, 5],
+                    hint="Cancel `announce` when a higher node announces itself. When a lower node does, start an "
+                    "election unless one is already running.",
+                ),
+                "Limit traffic": StagePlan(
+                    "hardening",
+                    [
+                        "the nodes send few messages once the cluster is stable again",
+                        "the leader crashes and restarts eight times",
+                    ],
+                    requirements=[6],
+                    hint="Ten heartbeats per second from the leader alone make 40 messages. Do not let your timeouts "
+                    "grow.",
+                ),
+            },
             requirements=(
                 Requirement(1, "reply to every `WhoLeads` immediately"),
                 Requirement(
@@ -24,6 +75,7 @@ LESSON = Lesson(
                 Requirement(4, "keep reporting the leader until the next fault or recovery"),
                 Requirement(5, "during a partition, each group reports its own highest node"),
                 Requirement(6, "without faults, send at most 50 messages per second", ["all_talk"]),
+                Requirement(6, "do not flood the network", known_as=["flood"]),
             ),
             misconceptions={
                 "highest_that_there_is": "Your nodes chose the highest ID in the cluster although they had never "
@@ -66,6 +118,43 @@ LESSON = Lesson(
             points=4,
             takes=("lead",),
             checked_by="labsupport.lessons.l09_leader_election.checks.lease_leader:LeaseLeaderCheck",
+            stages={
+                "Campaign and write": StagePlan(
+                    "basics",
+                    ["ann is elected and writes the schedule a1"],
+                    requirements=[1, 2, 7],
+                    hint="Call `grant`, `create` and `put` as LEADER_PROGRAM does. The result of `create` is your "
+                    "token.",
+                ),
+                "Keep the lease": StagePlan(
+                    "idea",
+                    ["a healthy leader runs for longer than the TTL"],
+                    requirements=[3],
+                    hint="Call `keep_alive` before each call to `work`, and stop working if it returns False.",
+                ),
+                "Fence the writes": StagePlan(
+                    "idea",
+                    ["the leader is paused until its lease expires"],
+                    requirements=[5],
+                    hint="Write with `put_if_leader` and your token, so that etcd rejects a former leader's schedule.",
+                ),
+                "Campaign again": StagePlan(
+                    "idea",
+                    ["another candidate takes over and later crashes"],
+                    requirements=[4, 6],
+                    hint="Leave the inner loop when a renewal or a write returns False. Use a new lease for each "
+                    "campaign.",
+                ),
+                "Resign": StagePlan(
+                    "hardening",
+                    [
+                        "a candidate is elected and later resigns",
+                        "a candidate is paused, succeeds another leader and resigns",
+                    ],
+                    requirements=[7],
+                    hint="Revoke your lease before you return. Resign only for None, and not for an empty string.",
+                ),
+            },
             requirements=(
                 Requirement(1, "campaign with the key `leader`, your name and a lease of 2 seconds"),
                 Requirement(2, "as the leader, and only then, call `work()` and write each schedule"),
@@ -82,6 +171,7 @@ LESSON = Lesson(
                 Requirement(
                     7, "when `work()` returns `None`, give up leadership immediately and return", ["keeps_the_place"]
                 ),
+                Requirement(7, "when `work()` returns `None`, return", known_as=["returns"]),
             ),
             misconceptions={
                 "no_sign_of_life": "Your leader never renewed its lease, so the lease expired while the leader was "
@@ -114,7 +204,7 @@ LESSON = Lesson(
                 "Bob's schedule, and which helper would let etcd reject that write?",
                 "Which value identifies your current period of leadership to etcd? What must you do regularly to "
                 "remain the leader, and what should you do when etcd rejects a write?",
-                "Write two nested loops. The outer loop requests a new lease and tries to create the leader key, and "
+                "The outer loop requests a new lease and tries to create the leader key, and "
                 "it sleeps briefly if that fails. The inner loop renews the lease, computes a schedule and writes it "
                 "with the fencing token. Leave the inner loop when the renewal or the write fails. To resign, revoke "
                 "the lease and return.",
@@ -126,6 +216,43 @@ LESSON = Lesson(
             points=4,
             takes=("stand_in_line",),
             checked_by="labsupport.lessons.l09_leader_election.checks.line:ElectionQueueCheck",
+            stages={
+                "Join the queue": StagePlan(
+                    "basics",
+                    ["four candidates join, one after another"],
+                    requirements=[1, 2],
+                    hint="Create an ephemeral sequential znode. `create` returns a full path, but the listing has "
+                    "only names, so remove the prefix `/line/`.",
+                ),
+                "Watch and take over": StagePlan(
+                    "idea",
+                    ["a waiting candidate crashes", "the leader resigns"],
+                    requirements=[3, 7],
+                    hint="Watch the znode directly before yours, and wait for the notification only if that znode "
+                    "exists. To resign, delete your znode.",
+                ),
+                "Survive a partition": StagePlan(
+                    "idea",
+                    ["a waiting candidate loses its connection", "the leader is partitioned from ZooKeeper"],
+                    requirements=[5, 6],
+                    hint="Catch both errors around the loop's body, and pause briefly. The next listing shows "
+                    "whether you still have a znode.",
+                ),
+                "Recognize your znode": StagePlan(
+                    "idea",
+                    ["the response to create is lost", "a predecessor disappears before the watch is set"],
+                    requirements=[4],
+                    hint="Begin your znode's name with a unique ID, and look for that ID in each listing. If "
+                    "`exists` returns None, list the znodes again.",
+                ),
+                "Resign reliably": StagePlan(
+                    "hardening",
+                    ["the response to a read is lost", "connections break during create and delete"],
+                    requirements=[7],
+                    hint="Remember in a variable that you are resigning. From then on, delete your znode if it is "
+                    "listed, and return once it is gone.",
+                ),
+            },
             requirements=(
                 Requirement(
                     1, "join with a sequential znode that disappears when your session ends", ["outlives_its_owner"]
@@ -170,7 +297,7 @@ LESSON = Lesson(
                 "After an exception, you do not know whether your last request was applied. How could a fresh listing "
                 "of the znodes tell you whether you have a znode, whether you are the leader, and which znode to "
                 "watch?",
-                "Generate a unique ID once. Then write one loop that starts by listing the znodes in sequence order. "
+                "Generate a unique ID once. Each pass of the loop starts by listing the znodes in sequence order. "
                 "If none has your ID, create one. If yours is first, do one unit of work. Otherwise, watch your "
                 "predecessor and wait, provided that it still exists. Once you have been told to resign, delete your "
                 "znode if it is still listed, and return. After a connection error, sleep briefly and continue the "

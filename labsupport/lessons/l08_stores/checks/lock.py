@@ -39,6 +39,7 @@ WAITING_TTL_MS = 3_000  # A process with this TTL must keep trying for longer th
 LONG_WAIT_SLEEPS = 100  # For a process that waits for long, this many sleeps appear to take `MUCH_LATER_S`.
 EXPIRIES = 20  # One process loses its lock this often in a row.
 EXPIRIES_LIMIT_S = 3.0  # The expiries end after this time, in case the answer pauses in a way that cannot be skipped.
+EVIDENCE = ("lock", "document", "EVAL")  # A script can access keys that its command does not name.
 LOOK_AGAIN_S = 0.05  # Inspecting a waiting process after each of its attempts would slow it down.
 
 
@@ -116,9 +117,15 @@ class LockCheck(Stage):
 
     @situation("two processes update the document in turn", requirement=1)
     def consecutive_updates(self) -> None:
-        for _ in range(2):
-            self.must_return(self.start_first_update(), "`update`")
+        for process_name in ("ann", "bob"):
+            self.story(*EVIDENCE)
+            self.must_return(self.start_update(process_name), "`update`")
             self.must_contain_all_lines(after="consecutive updates without any faults", requirement=1)
+            self.must(
+                any(event.concerns(["lock", "EVAL", "FCALL"]) for event in self.events),
+                misconception="",
+                sentence="`update` wrote the document without acquiring the lock",
+            )
             self.must(
                 not self.store.exists("lock"),
                 misconception="keeps_the_lock",
@@ -147,39 +154,27 @@ class LockCheck(Stage):
         for ann, held in self.each_held("command", functools.partial(self.start_first_update, SHORT_TTL_MS)):
             self.kill(ann, held, why="the process can no longer release the lock")
             self.must_expire(held, SHORT_TTL_MS)
-            self.wire.show("check: deletes the lock and the document")
-            self.store.delete("lock", "document")
-            self.lines.clear()
+            self.reset_store()
+
+    @situation("a former lock holder resumes while another process holds the lock", requirement=4)
+    def former_holder_resumes(self) -> None:
+        """Delay each of ann's commands after her read in turn. She need not start over yet."""
+        misconception = "writes_without_its_lock"
+        for ann, held in self.each_command_after_read():
+            last_command = self.let_bob_take_over(ann, held, misconception)
+            self.kill(ann, last_command, why="the test case is over")
+            self.reset_store()
+            # Delaying the first command after the read did no harm. If delaying a later one does, the answer checks
+            # the lock and writes in separate commands.
+            misconception = "checks_then_writes"
 
     @situation("the lock expires and another process acquires it", requirement=4)
     def lock_expires_and_is_taken(self) -> None:
         """Delay each of ann's commands after her read in turn, and let bob acquire the lock in the meantime."""
         misconception = "writes_without_its_lock"
         for ann, held in self.each_command_after_read():
-            self.wire.note("check: delays ann's command, expires the lock and starts bob")
-            held_lock = self.store.delete("lock")
-            bob_write = self.wire.stop_at(self.is_locked_write_by_bob)
-            bob = self.start_update("bob")
-            self.happens(functools.partial(self.is_held, bob_write, bob), by=bob)
-            self.must(
-                bob_write.reached,
-                misconception="",
-                sentence="the second process (bob) did not write while holding the lock",
-                requirement=1,
-            )
-            document = self.store.get("document")
-            lock = self.store.get("lock")
-            self.wire.note("check: lets ann continue while bob holds the lock")
-            next_command = self.wire.stop_at(lambda event: event.who == "ann" and event.kind == "command")
-            held.release()
-            with contextlib.suppress(ChildEnded):
-                for command in itertools.islice(self.steps(ann, next_command), MAX_COMMANDS):
-                    held = command
-                    self.must_be_unchanged(document, lock, misconception=misconception)
-            self.must_be_unchanged(document, lock, misconception=misconception)
-            bob_write.release()
-            self.must_return(bob, "`update`")
-            held.release()
+            held_lock = self.store.exists("lock")
+            self.let_bob_take_over(ann, held, misconception).release()
             self.must_return(ann, "`update`")
             scenario = "ann's lock expired" if held_lock else "ann read the document without holding the lock"
             self.must_contain_all_lines(
@@ -187,8 +182,6 @@ class LockCheck(Stage):
                 misconception_if_lost={"ann": "forgets_a_refused_change"},
                 requirement=5 if held_lock else 1,
             )
-            # Delaying the first command after the read did no harm. If delaying a later one does, the answer checks
-            # the lock and writes in separate commands.
             misconception = "checks_then_writes"
 
     @situation("the lock expires and another process on the same host acquires it", requirement=4)
@@ -216,6 +209,9 @@ class LockCheck(Stage):
             self.must_acquire_before_writing(ann, TTL_MS, resume=held.release, requirement=4)
             self.must_return(ann, "`update`", requirement=5)
             self.must_contain_all_lines(after="ann's lock expired")
+
+    @situation("the lock expires many times in a row", requirement=5)
+    def lock_expires_repeatedly(self) -> None:
         self.wire.show(f"check: the next update loses its lock during each of up to {EXPIRIES} calls of change")
         self.must_return(self.start_first_update(expiry_url=self.url), "`update`", requirement=5)
         self.must_contain_all_lines(after="ann's lock expired many times in a row")
@@ -252,6 +248,38 @@ class LockCheck(Stage):
         self.must_contain_all_lines(after="the other process released the lock", requirement=1)
 
     # Helpers
+
+    def reset_store(self) -> None:
+        self.wire.show("check: deletes the lock and the document")
+        self.store.delete("lock", "document")
+        self.lines.clear()
+
+    def let_bob_take_over(self, ann: Child, held: Stop, misconception: str) -> Stop:
+        """Expire the lock, and require that ann does not disturb bob's update. Return ann's last breakpoint."""
+        self.wire.note("check: delays ann's command, expires the lock and starts bob")
+        self.store.delete("lock")
+        bob_write = self.wire.stop_at(self.is_locked_write_by_bob)
+        bob = self.start_update("bob")
+        self.happens(functools.partial(self.is_held, bob_write, bob), by=bob)
+        self.must(
+            bob_write.reached,
+            misconception="",
+            sentence="the second process (bob) did not write while holding the lock",
+            requirement=1,
+        )
+        document = self.store.get("document")
+        lock = self.store.get("lock")
+        self.wire.note("check: lets ann continue while bob holds the lock")
+        next_command = self.wire.stop_at(lambda event: event.who == "ann" and event.kind == "command")
+        held.release()
+        with contextlib.suppress(ChildEnded):
+            for command in itertools.islice(self.steps(ann, next_command), MAX_COMMANDS):
+                held = command
+                self.must_be_unchanged(document, lock, misconception=misconception)
+        self.must_be_unchanged(document, lock, misconception=misconception)
+        bob_write.release()
+        self.must_return(bob, "`update`")
+        return held
 
     def each_command_after_read(self) -> Iterator[tuple[Child, Stop]]:
         """Repeat ann's update, and hold back each of the commands that follow her read in turn."""
@@ -325,7 +353,7 @@ class LockCheck(Stage):
 
     def start_first_update(self, ttl_ms: int = TTL_MS, **options: Any) -> Child:
         """Start ann's update, and restart the evidence that a verdict shows."""
-        self.story("lock", "document", "EVAL")  # A script can access keys that its command does not name.
+        self.story(*EVIDENCE)
         return self.start_update("ann", ttl_ms, **options)
 
     def has_skipped_the_wait(self, ann: Child) -> bool:

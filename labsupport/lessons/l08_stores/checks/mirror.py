@@ -25,6 +25,7 @@ LONG_OUTAGE_S = 6.0  # After such an outage, an unbounded exponential backoff sl
 MAX_CANCELED_WATCHES = 5
 SILENT_WATCH_S = 10.0  # A mirror must replace a silent connection within this time.
 MAX_STALE_RESPONSES = 20  # A mirror that is late and has received this many responses will not catch up anymore.
+POLLING_RESPONSES = 3  # A mirror that gets more responses without starting a watch polls instead.
 FAILED_ATTEMPTS = 100  # This many attempts in a row fail for a mirror that starts without etcd.
 
 
@@ -37,20 +38,36 @@ class MirrorCheck(Stage):
     def begin(self) -> None:
         self.url = self._open.enter_context(self.run.lend(Etcd)).nodes[0].url
         self.proxy = self._open.enter_context(Proxy(self.wire.relay(self.url, "the mirror")))
-        self.write("apples", "5")
-        self.write("pears", "3")
 
     def facts(self) -> list[str]:
         return [f"etcd has {etcd.read(self.url, PREFIX)[0]}", f"your table has {self.mirrored_table()}"]
 
     # Test cases
 
-    @situation("a key is written while the mirror starts", requirement=2)
+    @situation("there are 5 apples, and then a client writes 4", requirement=3)
+    def example(self) -> None:
+        self.write("apples", "5")
+        self.mirror, self.peer = self.launch_peer("the mirror", run_mirror, url=self.proxy.url)
+        self.happens(self.responses, by=self.mirror)
+        has_read = self.has_response("kv/range")
+        self.must_catch_up(after="the mirror started with 5 apples in etcd", requirement=1 if has_read else 2)
+        # A write before the watch has begun belongs to the next case.
+        self.wait_for_request(lambda: self.has_response("watch") or self.responses() > POLLING_RESPONSES)
+        self.write("apples", "4")
+        misconception = "" if self.has_response("watch") else "reads_once"
+        self.must_catch_up(misconception=misconception, after="stock/apples was set to 4")
+        self.kill(self.mirror, None, why="the test case is over")
+
+    @situation("a key is written while the mirror starts", requirement="startup")
     def write_during_startup(self) -> None:
         """Write a key between the mirror's first read and its watch, if it uses one."""
+        self.story()
+        self.write("apples", "5")
+        self.write("pears", "3")
+        earlier = self.responses()
         watch = self.wire.stop_at(lambda event: event.name == "watch")
         self.mirror, self.peer = self.launch_peer("the mirror", run_mirror, url=self.proxy.url)
-        self.happens(lambda: self.mirrored_table() or watch.reached or self.responses() > 1, by=self.mirror)
+        self.happens(lambda: self.mirrored_table() or watch.reached or self.responses() > earlier + 1, by=self.mirror)
         self.wait_for_request(lambda: watch.reached)
         self.write("plums", "1")
         watch.release()
@@ -58,14 +75,12 @@ class MirrorCheck(Stage):
         misconception = "reads_once" if self.mirrored_table() else ""
         if watch.reached:
             misconception = "watches_from_now" if watch.event.concerns(['"start_revision": 0']) else ""
-        has_read = any(event.kind == "reply" and event.name == "kv/range" for event in self.events)
         self.must_catch_up(
             misconception=misconception,
             after="the mirror started with two existing keys and a third was written before its watch",
-            requirement=1 if has_read and not self.mirrored_table() else 2,
         )
 
-    @situation("keys are written and deleted", requirement=3)
+    @situation("keys are written and deleted", requirement="deletions")
     def writes_and_deletes(self) -> None:
         self.write("apples", "4")
         self.must_catch_up(after="stock/apples was overwritten")
@@ -89,36 +104,11 @@ class MirrorCheck(Stage):
             misconception="misses_what_came_meanwhile", after="one key was written and another deleted during an outage"
         )
 
-    @situation("all keys are deleted during a long outage", requirement=4)
-    def all_keys_deleted_during_long_outage(self) -> None:
-        self.wire.show("check: from now on, every connection to etcd breaks as soon as it carries data")
-        self.proxy.cut_after(1)
-        self.delete("")
-        began = time.monotonic()
-        self.wire.show(f"check: skips the next {LONG_OUTAGE_S:g} s of the mirror's sleep")
-        self.mirror.skip_sleeps(LONG_OUTAGE_S)
-
-        def is_outage_over() -> bool:
-            return self.mirror.has_ended or time.monotonic() + self.mirror.skipped_s() > began + LONG_OUTAGE_S
-
-        self.within(LONG_OUTAGE_S, is_outage_over)
-        self.mirror.skip_sleeps(0)
-        attempts = self.proxy.bytes["server"]  # Each connection attempt adds one byte.
-        self.within(2 * LONG_OUTAGE_S, lambda: self.proxy.bytes["server"] > attempts or self.mirror.has_ended)
-        self.end_outage()
-        self.must_catch_up(after="all keys were deleted during an outage of several seconds")
-        self.write("pears", "")
-        self.must_catch_up(after="stock/pears was set to the empty string", requirement=3)
-
     @situation("the history is compacted during an outage", requirement=5)
     def compaction_during_outage(self) -> None:
         """Compact revisions that the mirror has missed, during an outage in which its requests also time out."""
-        # A second mirror starts with an address at which nothing listens. It must keep retrying.
-        self.wire.show("check: starts an early mirror with an address at which etcd is not running")
-        (closed_port,) = ports.draw(1)
-        self._open.callback(ports.give_back, [closed_port])
-        url = f"http://{ports.HOST}:{closed_port}"
-        early_mirror = self.launch("an early mirror", run_without_etcd, url=url, attempts=FAILED_ATTEMPTS)
+        self.write("pears", "3")
+        self.must_catch_up(after="stock/pears was created", requirement=3)
         self.begin_outage()
         retry = self.peer.ask("wait_for_retry")
         self.write("apples", "8")
@@ -140,6 +130,40 @@ class MirrorCheck(Stage):
             misconception="goes_on_behind_the_gap",
             after="the missed changes were compacted and the connection broke again",
         )
+        self.begin_outage()
+        self.delete("")
+        self.compact(etcd.put(self.url, "elsewhere", "1"))
+        self.end_outage()
+        self.must_catch_up(after="all keys were deleted and compacted during an outage")
+
+    @situation("all keys are deleted during a long outage", requirement=4)
+    def all_keys_deleted_during_long_outage(self) -> None:
+        # A second mirror starts with an address at which nothing listens. It must keep retrying.
+        self.wire.show("check: starts an early mirror with an address at which etcd is not running")
+        (closed_port,) = ports.draw(1)
+        self._open.callback(ports.give_back, [closed_port])
+        url = f"http://{ports.HOST}:{closed_port}"
+        early_mirror = self.launch("an early mirror", run_without_etcd, url=url, attempts=FAILED_ATTEMPTS)
+        self.write("apples", "7")
+        self.must_catch_up(after="stock/apples was created", requirement=3)
+        self.wire.show("check: from now on, every connection to etcd breaks as soon as it carries data")
+        self.proxy.cut_after(1)
+        self.delete("")
+        began = time.monotonic()
+        self.wire.show(f"check: skips the next {LONG_OUTAGE_S:g} s of the mirror's sleep")
+        self.mirror.skip_sleeps(LONG_OUTAGE_S)
+
+        def is_outage_over() -> bool:
+            return self.mirror.has_ended or time.monotonic() + self.mirror.skipped_s() > began + LONG_OUTAGE_S
+
+        self.within(LONG_OUTAGE_S, is_outage_over)
+        self.mirror.skip_sleeps(0)
+        attempts = self.proxy.bytes["server"]  # Each connection attempt adds one byte.
+        self.within(2 * LONG_OUTAGE_S, lambda: self.proxy.bytes["server"] > attempts or self.mirror.has_ended)
+        self.end_outage()
+        self.must_catch_up(after="all keys were deleted during an outage of several seconds")
+        self.write("pears", "")
+        self.must_catch_up(after="stock/pears was set to the empty string", requirement=3)
 
         def has_early_result() -> object:
             really_pauses = early_mirror.has_started and early_mirror.usable_s > LONG_OUTAGE_S
@@ -161,13 +185,8 @@ class MirrorCheck(Stage):
                 expected=f"at most {MAX_PAUSE_S:g} s, so that it catches up in time",
                 requirement=4,
             )
-        self.begin_outage()
-        self.delete("")
-        self.compact(etcd.put(self.url, "elsewhere", "1"))
-        self.end_outage()
-        self.must_catch_up(after="all keys were deleted and compacted during an outage")
-        self.lose_first_request()
 
+    @situation("the first request of a new mirror fails", requirement=4)
     def lose_first_request(self) -> None:
         """Replace the mirror with a new process, and break the connection of its first request."""
         self.mirror.kill("a new mirror starts")
@@ -205,6 +224,9 @@ class MirrorCheck(Stage):
     def responses(self) -> int:
         """Return how many responses etcd has sent to the mirror in the whole check."""
         return sum(event.kind == "reply" for event in self.wire.events)
+
+    def has_response(self, operation: str) -> bool:
+        return any(event.kind == "reply" and event.name == operation for event in self.events)
 
     def wait_for_request(self, is_held: Callable[[], object]) -> None:
         """Wait for a request that the check wants to delay. Some designs never send it, and others poll instead."""

@@ -19,7 +19,7 @@ from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, 
 
 from labsupport.checks.child import Child, Tell
 from labsupport.checks.child.clock import CLOCK, MUCH_LATER_S
-from labsupport.checks.run import situation
+from labsupport.checks.run import Cited, situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.checks.wiretap import WireEvent
 from labsupport.services import DynamoDB
@@ -125,10 +125,11 @@ class TransferCheck(Stage):
 
     # Test cases
 
-    @situation("a transfer runs without any faults", requirement=1)
+    @situation("a transfer runs without any faults", requirement="moves")
     def no_faults(self) -> None:
         # With a single attempt, any exception fails the case.
-        self.must_settle(self.start_transfer(attempts=1), moved=30, after="ann sent 30 of her 100 to bob")
+        child = self.start_transfer("t1", 70, attempts=1)
+        self.must_settle(child, moved=70, after="ann sent 70 of her 100 to bob", if_declined="moves")
         self.went_well()
 
     @situation("the source's balance is too low", requirement=3)
@@ -145,6 +146,7 @@ class TransferCheck(Stage):
             self.start_transfer("t-2", 130),
             moved=130,
             after="ann's balance rose to 200 and she retried the declined transfer of 130",
+            if_declined=3,
         )
 
     @situation("a completed transfer is retried", requirement=1)
@@ -239,7 +241,7 @@ class TransferCheck(Stage):
         for balance in COVERING_BALANCES:
             self.race_second_transfer(id_suffix="", amount=30, moved=30, balance=balance)
 
-    @situation("the transaction conflicts with another one", requirement=5)
+    @situation("the transaction conflicts with another one", requirement="conflicts")
     def transaction_conflict(self) -> None:
         """The moto emulator never reports a conflict, so the check injects the response that AWS would send."""
 
@@ -259,7 +261,7 @@ class TransferCheck(Stage):
         """Require a transfer of 30 to succeed in the end, although its first requests fail."""
         self.worker = self.start_moves([(transfer, "ann", "bob", 30)], attempts=MAX_CONFLICTS + 2, outage=outage)
         self.within(SERVERS_S, lambda: self.worker.has_ended)  # The answer may pause between retries.
-        self.must_settle(self.worker, moved=30, after=after, if_declined=5)
+        self.must_settle(self.worker, moved=30, after=after, if_declined="conflicts")
 
     def start_transfer(self, transfer: str = "", amount: int = 30, attempts: int = 5, **balances: int) -> Child:
         """Start a process that runs a transfer. Without an ID, reset the accounts to `balances` and use a new one."""
@@ -338,7 +340,7 @@ class TransferCheck(Stage):
         after: str,
         misconception: str = "",
         should_succeed: bool = True,
-        if_declined: int = 0,
+        if_declined: Cited = "",
     ) -> None:
         """Wait for `move` to return, and check its result and both balances.
 

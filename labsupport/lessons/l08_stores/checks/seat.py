@@ -194,6 +194,18 @@ class BookingCheck(Stage):
 
     # Test cases
 
+    @situation("ann books the free seat 12A", requirement=1)
+    def example(self) -> None:
+        returned = self.must_return(self.start_booking(seat="12A"), "`book`")["ours"]
+        owner = self.owner()
+        self.must(
+            returned and owner == "ann",
+            misconception="",
+            sentence=f"after ann requested the free seat 12A, {_describe_violation('ann', owner, returned, '')}",
+            expected="owner: ann; result: True",
+            got=f"owner: {owner}; result: {returned}",
+        )
+
     @situation("one seat is taken and another is free", requirement=1)
     def taken_and_free_seat(self) -> None:
         self.must_have_one_owner(
@@ -204,17 +216,6 @@ class BookingCheck(Stage):
         )
         self.must_have_one_owner(self.start_booking(), after="ann requested a free seat")
         self.went_well()
-
-    @situation("a response is lost", requirement=4)
-    def response_lost(self) -> None:
-        for ann, reply in self.each_held("reply", self.start_booking):
-            self.wire.note("check: drops that response, lets the request time out, and then breaks the connection")
-            has_reacted = functools.partial(self.has_reacted, ann, statements=len(self.said(ann, "command")))
-            self.peer.ask("time_out")
-            self.happens(has_reacted, silence_s=RETRY_WAIT_S, by=ann)
-            reply.cut()
-            self.must_have_one_owner(ann, misconception="takes_itself_for_another", after="a response was lost")
-        self.must_have_one_owner(self.start_booking("ann", times=2), after="ann requested a seat that she already had")
 
     @situation("another person books the seat concurrently", requirement=1)
     def concurrent_booking(self) -> None:
@@ -228,6 +229,17 @@ class BookingCheck(Stage):
                 after="ann and bob requested the seat concurrently",
                 bob_booked=applied,
             )
+
+    @situation("a response is lost", requirement=4)
+    def response_lost(self) -> None:
+        for ann, reply in self.each_held("reply", self.start_booking):
+            self.wire.note("check: drops that response, lets the request time out, and then breaks the connection")
+            has_reacted = functools.partial(self.has_reacted, ann, statements=len(self.said(ann, "command")))
+            self.peer.ask("time_out")
+            self.happens(has_reacted, silence_s=RETRY_WAIT_S, by=ann)
+            reply.cut()
+            self.must_have_one_owner(ann, misconception="takes_itself_for_another", after="a response was lost")
+        self.must_have_one_owner(self.start_booking("ann", times=2), after="ann requested a seat that she already had")
 
     @situation("several statements in a row time out", requirement=4)
     def repeated_timeouts(self) -> None:
@@ -243,16 +255,10 @@ class BookingCheck(Stage):
         self.generated_bookings()
 
     def generated_bookings(self) -> None:
-        """In one process, book for several people and seats, and then fail each statement with each error."""
+        """In one process, fail each statement with each error."""
         self.story()
         self.worker, self.peer = self.launch_peer("ann", take_bookings, url=self.wire.relay(self.url, "ann"))
         self.peer.offer({"next_statement": self.next_statement})
-        row = next(self.seat_numbers)
-        seats = [f"{row}a", f"{row}A"]
-        requests = [[(seat, person) for person in self.run.random.sample(PEOPLE, len(PEOPLE)) * 2] for seat in seats]
-        for seat, person in self.inputs.interleaved("bookings", *requests):
-            self.must_book(person, Faults(), seat=seat)
-        self.inputs.forget("bookings")
         for owner in ("", "ann", "bob"):
             self.must_book("ann", healthy := Faults(), owner=owner)
             # Each of these says whether a failed statement is executed, and when a rival books the seat.
@@ -262,6 +268,18 @@ class BookingCheck(Stage):
                 has_rival = owner or outcome[1]
                 for errors in (*([error] for error in series[: 1 if has_rival else None]), series):
                     self.must_book("ann", Faults(errors, position, *outcome), owner=owner)
+
+    @situation("people with similar names request similar seats", requirement=3)
+    def similar_names(self) -> None:
+        row = next(self.seat_numbers)
+        seats = [f"{row}a", f"{row}A"]
+        requests = [[(seat, person) for person in self.run.random.sample(PEOPLE, len(PEOPLE)) * 2] for seat in seats]
+        for seat, person in self.inputs.interleaved("bookings", *requests):
+            self.must_book(person, Faults(), seat=seat)
+        self.inputs.forget("bookings")
+
+    @situation("100 statements in a row fail", requirement=4)
+    def many_errors(self) -> None:
         self.must_book("ann", Faults(self.run.random.choices(ERRORS, k=MANY_ERRORS)))
 
     # Helpers
@@ -332,9 +350,9 @@ class BookingCheck(Stage):
         self.wire.show(f"check: books {self.seat} for {person} with IF NOT EXISTS, and gets [applied]={applied}")
         return applied
 
-    def start_booking(self, owner: str = "", times: int = 1, skips_sleeps: bool = False) -> Child:
+    def start_booking(self, owner: str = "", times: int = 1, skips_sleeps: bool = False, seat: str = "") -> Child:
         """Start ann's booking of a new seat, which is free unless `owner` is given."""
-        self.seat = f"seat-{next(self.seat_numbers)}"
+        self.seat = seat or f"seat-{next(self.seat_numbers)}"
         self.story(self.seat)
         if owner:
             self.claim(owner)

@@ -22,6 +22,8 @@ REPLY_TIMEOUT_S = 0.02  # A node must reply to WhoLeads immediately.
 NO_REPLY = "no reply"
 MAX_MESSAGES_PER_S = 50  # The nodes may send this many messages per second.
 STABLE_PERIOD_S = 4.0  # The check observes a cluster without faults for this long.
+STABLE_FROM_S = 7 + ELECTION_LIMIT_S  # The election that follows the leader's pause has finished by then.
+STABLE_UNTIL_S = STABLE_FROM_S + STABLE_PERIOD_S
 # This misconception applies when a node still reports the lower leader after all faults have ended.
 KEEPS_LOWER_LEADER = "stays_with_the_lower"
 ANY_LEADER = "a node ID or None"  # Any reply is acceptable during an election.
@@ -36,7 +38,7 @@ class ElectionCheck(Trial):
     passed = "all nodes agreed on the highest running node after every crash, pause, restart and partition"
     link = Link(delay_ms=9.9)  # The longest delay is then 20 ms.
     storm = "storms"
-    storm_requirement = 6
+    storm_requirement = "flood"
 
     @situation("five nodes start at the same time", formerly="five nodes start", requirement=2)
     def simultaneous_start(self) -> None:
@@ -112,32 +114,13 @@ class ElectionCheck(Trial):
 
     @situation("the leader is paused and later resumes", formerly="the leader sleeps for a while", requirement=2)
     def leader_paused(self) -> None:
-        """Pause the leader for four seconds, and count the messages once the cluster is stable again."""
-        stable_from_s = 7 + ELECTION_LIMIT_S  # The election that follows the pause has finished by then.
-        stable_until_s = stable_from_s + STABLE_PERIOD_S
+        """Pause the leader for four seconds, and query again once the cluster is stable."""
         queries = [
             (3 + ELECTION_LIMIT_S, NODES[:4], "n4"),
-            (stable_from_s, NODES, HIGHEST),
-            (stable_until_s, NODES, HIGHEST),
+            (STABLE_FROM_S, NODES, HIGHEST),
+            (STABLE_UNTIL_S, NODES, HIGHEST),
         ]
         self.must_report_leader(queries, Pause(HIGHEST, 3.0, 4.0), misconceptions={"n4": KEEPS_LOWER_LEADER})
-        trace = self.world.trace  # Building the trace is expensive, so it is done once.
-        sent = [event for event in trace.of_kind("send") if stable_from_s < event.at_s < stable_until_s]
-        sent = [event for event in sent if event.node in NODES and event.peer in NODES]
-        # These links carried a message that was not a response to another one, such as a heartbeat.
-        unsolicited_links = {(event.node, event.peer) for event in sent if trace[event.cause].kind != "deliver"}
-        self.must(
-            len(sent) <= MAX_MESSAGES_PER_S * STABLE_PERIOD_S,
-            misconception={"all_talk": len(unsolicited_links) == len(NODES) * (len(NODES) - 1)},
-            sentence=(
-                f"the nodes sent {len(sent) / STABLE_PERIOD_S:.0f} messages per second without "
-                f"any fault; the limit is {MAX_MESSAGES_PER_S}"
-            ),
-            expected=f"at most {MAX_MESSAGES_PER_S} messages per second",
-            show=self.events_of(HIGHEST, stable_from_s, stable_until_s),
-            about=sent[int(MAX_MESSAGES_PER_S * STABLE_PERIOD_S) :][:1],
-            requirement=6,
-        )
 
     @situation(
         "the network is partitioned and then heals", formerly="the network is cut in two, and heals", requirement=2
@@ -171,6 +154,26 @@ class ElectionCheck(Trial):
         crash_times = [3.0 + 2 * down_s * index for index in range(8)]
         queries = [(at_s + ELECTION_LIMIT_S, NODES[:4], "n4") for at_s in crash_times]
         self.must_report_leader(queries, *(Crash(HIGHEST, at_s, down_s) for at_s in crash_times))
+
+    @situation("the nodes send few messages once the cluster is stable again", requirement=6)
+    def message_budget(self) -> None:
+        self.leader_paused()
+        trace = self.world.trace  # Building the trace is expensive, so it is done once.
+        sent = [event for event in trace.of_kind("send") if STABLE_FROM_S < event.at_s < STABLE_UNTIL_S]
+        sent = [event for event in sent if event.node in NODES and event.peer in NODES]
+        # These links carried a message that was not a response to another one, such as a heartbeat.
+        unsolicited_links = {(event.node, event.peer) for event in sent if trace[event.cause].kind != "deliver"}
+        self.must(
+            len(sent) <= MAX_MESSAGES_PER_S * STABLE_PERIOD_S,
+            misconception={"all_talk": len(unsolicited_links) == len(NODES) * (len(NODES) - 1)},
+            sentence=(
+                f"the nodes sent {len(sent) / STABLE_PERIOD_S:.0f} messages per second without "
+                f"any fault; the limit is {MAX_MESSAGES_PER_S}"
+            ),
+            expected=f"at most {MAX_MESSAGES_PER_S} messages per second",
+            show=self.events_of(HIGHEST, STABLE_FROM_S, STABLE_UNTIL_S),
+            about=sent[int(MAX_MESSAGES_PER_S * STABLE_PERIOD_S) :][:1],
+        )
 
     # Helpers
 
@@ -234,7 +237,8 @@ class ElectionCheck(Trial):
         when = f"{at_s - last_fault_s:.1f} s after {'the last fault or recovery' if fault_times else 'startup'}"
         queries = [event for event in self.world.trace.of_kind("deliver") if event.label == "who_leads"]
         reply = replies[node]
-        changes = [event for event in self.world.trace.of_kind("partition", "heal") if event.at_s < at_s]
+        # To the others, a node that is unreachable from the start is merely down.
+        changes = [event for event in self.world.trace.of_kind("partition", "heal") if 0 < event.at_s < at_s]
         requirement: Cited = 5 if changes and changes[-1].kind == "partition" else ""
         if reply == NO_REPLY:
             requirement = 1

@@ -19,7 +19,7 @@ from labsupport.checks.child.peer import Peer
 from labsupport.checks.record.calls import shown_as
 from labsupport.checks.run import production_case, situation
 from labsupport.checks.stage import Stage, starts_lane
-from labsupport.checks.wiretap import Stop
+from labsupport.checks.wiretap import Stop, WireEvent
 from labsupport.lessons.l09_leader_election import leases
 from labsupport.services import Etcd
 from labsupport.services import etcd_client as etcd
@@ -37,6 +37,7 @@ BOB_TTL_S = 3600  # Bob sends no keep-alives, so his lease lasts until the check
 # A leader resigns when work() returns None, which it does after this many schedules.
 FEW_SCHEDULES = 2
 MANY_SCHEDULES = 10_000
+EXAMPLE_SCHEDULE = "a1"
 BOB_SCHEDULE = "bob's schedule"
 CONNECTION_ERRORS = ("Connection", "BrokenPipe")  # The names of the exceptions start with these words.
 MAX_REQUESTS = 4  # After this many requests, Ann must have noticed that Bob is the leader.
@@ -47,12 +48,14 @@ LATE_TAKEOVER_S = 6.0
 MAX_FRUITLESS_RESPONSES = 30
 
 
-def schedule_text(number: int) -> str:
-    """Return the result of the call to `work` with this number.
+def schedule_text(number: int, schedules: int) -> str:
+    """Return the result of the call to `work` with this number, out of `schedules` in all.
 
-    The second schedule is the empty string, which the answer must not mistake for None.
+    The last of a few schedules is the empty string, which the answer must not mistake for None.
     """
-    return "" if number == FEW_SCHEDULES else f"ann's schedule {number}"
+    if schedules == 1:
+        return EXAMPLE_SCHEDULE
+    return "" if number == schedules == FEW_SCHEDULES else f"ann's schedule {number}"
 
 
 def run_lead(given: Any, tell: Tell, check: Peer, url: str, schedules: int) -> None:
@@ -65,7 +68,7 @@ def run_lead(given: Any, tell: Tell, check: Peer, url: str, schedules: int) -> N
         tell("work", **shown_as("work()"))
         check.function("works")(time.monotonic())  # The check learns of the call before any write.
         time.sleep(WORK_S)
-        return None if number > schedules else schedule_text(number)
+        return None if number > schedules else schedule_text(number, schedules)
 
     given.lead(url, "ann", work)
     tell("returned", at=time.monotonic())
@@ -79,6 +82,7 @@ class LeaseLeaderCheck(Stage):
     def begin(self) -> None:
         self.url = self._open.enter_context(self.run.lend(Etcd)).nodes[0].url
         self.tapped_url = self.wire.relay(self.url, "ann")
+        self.work_times: list[float] = []  # These are the times at which Ann called work().
         for key in ("leader", "schedule"):
             leases.delete(self.url, key)
         self.keep_open(self.excusing_stalls(MAX_STALL_S, ping=self.revision))
@@ -93,7 +97,7 @@ class LeaseLeaderCheck(Stage):
         """Start Ann, and wait until she has written several schedules as the leader."""
         self.ann = self.start_ann(MANY_SCHEDULES)
         # Polling may miss the third schedule itself, so wait for any value that is not an earlier one.
-        earlier_schedules = (None, BOB_SCHEDULE, "", "ann's schedule 1")
+        earlier_schedules = (None, EXAMPLE_SCHEDULE, "ann's schedule 1", "ann's schedule 2")
         self.until(
             lambda: self.schedule() not in earlier_schedules,
             what="ann to write a third schedule",
@@ -101,40 +105,52 @@ class LeaseLeaderCheck(Stage):
             requirement=2,
         )
 
-    # Test cases
-
-    @situation("a candidate is elected and later resigns", requirement=7)
-    def elected_and_resigns(self) -> None:
-        ann = self.start_ann()
-        self.until(lambda: self.work_times or ann.returned, what="ann to call work()", by=ann, requirement=1)
-        self.must_return(ann, "lead")
-        leader = self.leader_name()
-        schedule = self.schedule()
-        self.must(
-            not leader,
-            misconception="keeps_the_place",
-            sentence="lead() returned, but the key 'leader' still exists",
-            expected="no leader",
-            got=leader,
-        )
-        self.must(
-            schedule == "",
-            misconception="",
-            sentence=(
-                "the last schedule that work() returned was the empty string, but "
-                f"the key 'schedule' holds {schedule!r}"
-            ),
-            expected=repr(""),
-            got=repr(schedule),
-            requirement=2,
-        )
-        self.must_have_resigned(ann)
+    def count_requests(self) -> None:
+        """Let Ann lead without faults until `work` returns None, so that `each_held` knows her requests."""
+        self.must_return(self.start_ann(), "lead", requirement="returns")
         self.went_well()
 
+    # Test cases
+
+    @situation("ann is elected and writes the schedule a1", requirement=2)
+    def example(self) -> None:
+        def is_write(event: WireEvent) -> bool:
+            return bool(self.work_times) and event.kind == "command" and "key=schedule" in event.words
+
+        write = self.wire.stop_at(is_write)
+        ann = self.start_ann(schedules=1)
+        self.until(lambda: self.work_times or ann.returned, what="ann to call work()", by=ann, requirement=1)
+        self.until(lambda: self.is_held(write, ann), what="ann to write the schedule", by=ann)
+        if write.reached:
+            self.must_hold_leader_key()
+        write.release()
+        self.must_return(ann, "lead", requirement="returns")
+        schedule = self.schedule()
+        self.must(
+            schedule == EXAMPLE_SCHEDULE,
+            misconception="",
+            sentence="lead() returned, but the key 'schedule' does not hold the result of work()",
+            expected=repr(EXAMPLE_SCHEDULE),
+            got=repr(schedule),
+        )
+
+    @situation("a healthy leader runs for longer than the TTL", requirement=3)
+    def healthy_leader_outlasts_ttl(self) -> None:
+        self.elect_ann()
+        if not self.leader_is_stable(EXPIRY_POLLS):
+            sent_keep_alive = any(event.name == "lease/keepalive" for event in self.events)
+            self.must(
+                False,
+                misconception="" if sent_keep_alive else "no_sign_of_life",
+                sentence="ann lost her leadership although she was healthy and working",
+                expected="ann keeps her lease",
+                got=self.leader_name() or "no leader",
+            )
+
+    @starts_lane(setup=count_requests)
     @situation("the leader is paused until its lease expires", requirement=5)
     def paused_until_lease_expires(self) -> None:
-        """Pause Ann before each of her requests in turn. Once for each kind of request, let her succeed Bob too."""
-        delayed_requests: set[str] = set()
+        """Pause Ann before each of her requests in turn."""
         for ann, held in self.each_held("command", self.start_ann):
             *earlier_request_times, _ = [event.at for event in self.said(ann, "command")]
             # A request between work() and the delayed request means that Ann checks her leadership before she writes.
@@ -180,44 +196,7 @@ class LeaseLeaderCheck(Stage):
                 got=repr(schedule),
                 at=self.last_sent("command", about="key=schedule"),
             )
-            if held.event.name not in delayed_requests:
-                delayed_requests.add(held.event.name)
-                self.must_campaign_again(ann)
             self.kill(ann, None, why="ann is restarted for the next scenario")
-
-    @starts_lane()
-    @situation("a healthy leader runs for longer than the TTL", requirement=3)
-    def healthy_leader_outlasts_ttl(self) -> None:
-        self.elect_ann()
-        leader, lease = self.leader_and_lease()
-        if leader:  # If Ann has already lost her leadership, that is reported below.
-            self.must(
-                leader == "ann",
-                misconception="",
-                sentence="the key 'leader' does not hold the leader's name",
-                expected="'ann'",
-                got=repr(leader),
-                requirement=1,
-            )
-            lease_info = etcd.ask(self.url, "lease/timetolive", ID=lease) if lease else {"grantedTTL": 0}
-            ttl_s = int(lease_info.get("grantedTTL", TTL_S))  # The lease may have expired by now.
-            self.must(
-                ttl_s == TTL_S,
-                misconception="",
-                sentence=f"the key 'leader' must be attached to a lease with a TTL of {TTL_S} s",
-                expected=f"{TTL_S} s",
-                got=f"{ttl_s} s" if lease else "no lease",
-                requirement=1,
-            )
-        if not self.leader_is_stable(EXPIRY_POLLS):
-            sent_keep_alive = any(event.name == "lease/keepalive" for event in self.events)
-            self.must(
-                False,
-                misconception="" if sent_keep_alive else "no_sign_of_life",
-                sentence="ann lost her leadership although she was healthy and working",
-                expected="ann keeps her lease",
-                got=self.leader_name() or "no leader",
-            )
 
     @starts_lane(setup=elect_ann)
     @situation("another candidate takes over and later crashes", requirement=6)
@@ -263,11 +242,44 @@ class LeaseLeaderCheck(Stage):
         self.until(lambda: held.reached, what="ann to write the schedule", by=self.ann, requirement=2)
         self.must_write_new_schedule(self.ann, held, cause="the expiry of her lease")
 
+    @starts_lane()
+    @situation("a candidate is elected and later resigns", requirement=7)
+    def elected_and_resigns(self) -> None:
+        ann = self.start_ann()
+        self.until(lambda: self.work_times or ann.returned, what="ann to call work()", by=ann, requirement=1)
+        self.must_return(ann, "lead")
+        leader = self.leader_name()
+        schedule = self.schedule()
+        self.must(
+            not leader,
+            misconception="keeps_the_place",
+            sentence="lead() returned, but the key 'leader' still exists",
+            expected="no leader",
+            got=leader,
+        )
+        self.must(
+            schedule == "",
+            misconception="",
+            sentence=(
+                "the last schedule that work() returned was the empty string, but "
+                f"the key 'schedule' holds {schedule!r}"
+            ),
+            expected=repr(""),
+            got=repr(schedule),
+            requirement=2,
+        )
+        self.must_have_resigned(ann)
+        self.request_names = list(dict.fromkeys(event.name for event in self.said(ann, "command")))
+
+    @situation("a candidate is paused, succeeds another leader and resigns", requirement=7)
+    def resigns_after_pause(self) -> None:
+        for name in self.request_names:
+            self.must_resign_after_pause(name)
+
     @production_case("a request fails, as during a failover of etcd")
     def request_fails(self) -> None:
         """Break the connection during each of Ann's requests in turn."""
-        self.must_return(self.start_ann(), "lead")
-        self.went_well()
+        self.count_requests()
         for ann, held in self.each_held("command", self.start_ann):
             self.wire.note("check: breaks that connection, and all leases expire")
             self.revoke_all_leases()
@@ -292,6 +304,41 @@ class LeaseLeaderCheck(Stage):
             )
 
     # Helpers
+
+    def must_hold_leader_key(self) -> None:
+        """Require that the key "leader" has Ann's name, and a lease with the right TTL."""
+        leader, lease = self.leader_and_lease()
+        self.must(
+            leader == "ann",
+            misconception="",
+            sentence="the key 'leader' does not hold the leader's name",
+            expected="'ann'",
+            got=repr(leader),
+            requirement=1,
+        )
+        lease_info = etcd.ask(self.url, "lease/timetolive", ID=lease) if lease else {"grantedTTL": 0}
+        ttl_s = int(lease_info.get("grantedTTL", TTL_S))  # The lease may have expired by now.
+        self.must(
+            ttl_s == TTL_S,
+            misconception="",
+            sentence=f"the key 'leader' must be attached to a lease with a TTL of {TTL_S} s",
+            expected=f"{TTL_S} s",
+            got=f"{ttl_s} s" if lease else "no lease",
+            requirement=1,
+        )
+
+    def must_resign_after_pause(self, request_name: str) -> None:
+        """Let Bob take over before Ann's first request of this kind, and require her to succeed him and resign."""
+        held = self.wire.stop_at(lambda event: event.kind == "command" and event.name == request_name)
+        ann = self.start_ann()
+        self.until(lambda: self.is_held(held, ann), what="the call to finish", by=ann)
+        earlier_requests = len(self.said(ann, "command")) - 1
+        if held.reached:
+            self.let_bob_take_over(ann)
+        held.release()
+        self.happens(lambda: self.has_sent(ann, earlier_requests + MAX_REQUESTS), by=ann)
+        self.must_campaign_again(ann)
+        self.kill(ann, None, why="ann is restarted for the next scenario")
 
     def must_have_resigned(self, ann: Child) -> None:
         """Require that Ann, who has returned, stopped at the first None, and did not wait for her lease to expire."""
@@ -334,7 +381,7 @@ class LeaseLeaderCheck(Stage):
 
         She may resign instead of writing if `work` returns None.
         """
-        stale = [schedule_text(number + 1) for number in range(len(self.work_times))]
+        stale = [schedule_text(number + 1, self.schedules) for number in range(len(self.work_times))]
         revision = self.revision()
         self.revoke_all_leases()
         if held:
@@ -401,7 +448,7 @@ class LeaseLeaderCheck(Stage):
         self.before_each()
         ann, peer = self.launch_peer("ann", run_lead, url=self.tapped_url, schedules=schedules)
         self.schedules = schedules
-        self.work_times: list[float] = []  # These are the times at which Ann called work().
+        self.work_times = []
         peer.offer({"works": self.work_times.append})
         return ann
 

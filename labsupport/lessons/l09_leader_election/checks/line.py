@@ -90,7 +90,7 @@ class ElectionQueueCheck(Stage):
     def diagnose_timeout(self, actor: Child) -> str:
         """Detect a candidate that has been silent since `exists` reported that another candidate's znode is gone.
 
-        The last test case provokes this race, but it can also occur by chance whenever a leader resigns.
+        One test case provokes this race, but it can also occur by chance whenever a leader resigns.
         """
         name = self._names[actor]
         messages = [event for event in self.wire.events if event.who == name and event.kind in ("command", "reply")]
@@ -102,39 +102,22 @@ class ElectionQueueCheck(Stage):
         )
         return "waits_for_who_is_gone" if created_by_another else ""
 
-    def elect_cid(self) -> None:
-        """Prepare the second lane: Cid reconnects while waiting and then succeeds Ann, with Dot next in the queue."""
-        for candidate in ("ann", "cid", "dot"):
+    def join_four(self) -> None:
+        for candidate in ("ann", "bob", "cid", "dot"):
             self.join(candidate)
-        self.wire.show("check: cid's connection breaks")
-        self.proxy.reset()
-        self.until(lambda: self.proxy.links, what="cid to reconnect", by=self.candidates["cid"])
-        self.resign("ann")
-        self.until(lambda: self.work_calls("cid"), what="cid to call work()", by=self.candidates["cid"], requirement=2)
+        time.sleep(2 * WORK_S)  # A call to work() that is already in progress may still finish.
 
-    def leave_only_cid(self) -> None:
-        """Prepare the third lane: Cid has succeeded Dot, and no other candidate is left."""
-        self.join("dot")
-        self.join("cid")
-        self.resign("dot")
-        self.until(lambda: self.work_calls("cid"), what="cid to call work()", by=self.candidates["cid"], requirement=2)
+    def elect_eve(self) -> None:
+        self.join("eve")
+        self.wait_for_work("eve")
 
     # Test cases
 
     @situation("four candidates join, one after another", requirement=2)
     def candidates_join(self) -> None:
-        for candidate in ("ann", "bob", "cid", "dot"):
-            self.join(candidate)
-        time.sleep(2 * WORK_S)  # A call to work() that is already in progress may still finish.
+        self.join_four()
         self.before_each()
         self.must_be_sole_leader("ann")
-
-    @situation("a waiting candidate loses its connection", requirement=2)
-    def waiting_candidate_disconnected(self) -> None:
-        self.wire.note("check: cid's connection breaks")
-        self.proxy.reset()
-        self.until(lambda: self.proxy.links, what="cid to reconnect", by=self.candidates["cid"])
-        self.must_be_sole_leader("ann", misconception="takes_waking_for_its_turn")
 
     @situation("a waiting candidate crashes", requirement=2)
     def waiting_candidate_crashes(self) -> None:
@@ -179,9 +162,20 @@ class ElectionQueueCheck(Stage):
             at=notifications[0] if notifications else None,
         )
 
-    @starts_lane(setup=elect_cid)
+    @starts_lane(setup=join_four)
+    @situation("a waiting candidate loses its connection", requirement=2)
+    def waiting_candidate_disconnected(self) -> None:
+        self.wire.note("check: cid's connection breaks")
+        self.proxy.reset()
+        self.until(lambda: self.proxy.links, what="cid to reconnect", by=self.candidates["cid"])
+        self.must_be_sole_leader("ann", misconception="takes_waking_for_its_turn")
+
     @situation("the leader is partitioned from ZooKeeper", requirement=5)
     def leader_partitioned(self) -> None:
+        for leader, successor in itertools.pairwise(["ann", "bob", "cid"]):
+            self.resign(leader)
+            self.wait_for_work(successor)
+        self.before_each()
         cid = self.candidates["cid"]
         dot = self.candidates["dot"]
         znode = self.znodes()[0]
@@ -212,46 +206,16 @@ class ElectionQueueCheck(Stage):
             requirement=6,
         )
         self.must_be_sole_leader("dot", misconception="works_without_a_word" if self.work_calls("cid") else "")
-        self.resign("dot", lose_response=True)
+        self.resign("dot")
         self.must_be_sole_leader("cid")
 
-    @starts_lane(setup=leave_only_cid)
-    @situation("connections break during create and delete", requirement=4)
-    def disconnected_during_create_and_delete(self) -> None:
-        (cid_znode,) = self.znodes()
-        response = self.wire.stop_at(lambda event: (event.who, event.name, event.kind) == ("eve", "create", "reply"))
-        delete_request = self.wire.stop_at(lambda event: (event.who, event.name) == ("cid", "delete"))
-        self.join("eve")
-        self.until(lambda: response.reached, what="eve to create a znode", by=self.candidates["eve"])
-        self.wire.note("check: eve's znode is created, but her connection breaks before the response arrives")
-        response.cut()
-        self.candidates["cid"].terminate(RESIGNS)
-        self.until(
-            lambda: self.is_held(delete_request, self.candidates["cid"]),
-            what="cid to delete his znode",
-            requirement=7,
-            by=self.candidates["cid"],
-        )
-        self.wire.note("check: cid's connection breaks before his delete request reaches ZooKeeper")
-        delete_request.cut()
-        self.must_have_left("cid", cid_znode)
-        self.must(
-            not self.candidates["cid"].heard("unasked"),
-            misconception="",
-            sentence="cid called work() again after it had returned False",
-            requirement=7,
-        )
-        self.happens(lambda: self.work_calls("eve"), by=self.candidates["eve"])
-        znodes = self.znodes()
-        self.must(
-            len(znodes) == 1,
-            misconception="takes_a_second_place",
-            sentence=f"eve is the only candidate left, but the queue contains {len(znodes)} znodes",
-            expected="1 znode",
-            got=f"{len(znodes)} znodes",
-        )
-        self.must_be_sole_leader("eve")
+    @situation("the response to create is lost", requirement=4)
+    def create_response_lost(self) -> None:
+        self.lose_create_response()
+        self.resign("cid")
+        self.must_lead_with_one_znode()
 
+    @starts_lane(setup=elect_eve)
     @situation("a predecessor disappears before the watch is set", requirement=2)
     def predecessor_gone_before_watch(self) -> None:
         self.join("gus")
@@ -283,8 +247,51 @@ class ElectionQueueCheck(Stage):
             ),
         )
         self.empty_queue()
-        self.lose_each_kind_of_read()
         self.expire_waiting_session()
+
+    @situation("the response to a read is lost", requirement=2)
+    def lose_each_kind_of_read(self) -> None:
+        """Break Hal's connection at the first response to each kind of read. Other cases cover the writes."""
+
+        def is_fault_point(event: WireEvent) -> bool:
+            if (event.who, event.kind) != ("hal", "reply") or event.name in ("create", "delete"):
+                return False
+            return sum((other.name, other.kind) == (event.name, "reply") for other in self.events) == 1
+
+        start = functools.partial(self.start_hal, self.server.hosts)
+        for hal, held in self.each_message(start, self.has_led_and_left, is_fault_point, what=HAL_FINISHES):
+            held.cut()
+            has_finished = functools.partial(self.has_led_and_left, hal)
+            self.until(has_finished, what=HAL_FINISHES, by=hal, requirement=7 if self.has_resigned(hal) else 2)
+
+    @situation("connections break during create and delete", requirement=4)
+    def disconnected_during_create_and_delete(self) -> None:
+        self.kill(self.candidates.pop("hal"), None, why="other candidates take his place")
+        self.join("dot")
+        self.join("cid")
+        self.resign("dot", lose_response=True)
+        self.wait_for_work("cid")
+        self.before_each()
+        (cid_znode,) = self.znodes()
+        delete_request = self.wire.stop_at(lambda event: (event.who, event.name) == ("cid", "delete"))
+        self.lose_create_response()
+        self.candidates["cid"].terminate(RESIGNS)
+        self.until(
+            lambda: self.is_held(delete_request, self.candidates["cid"]),
+            what="cid to delete his znode",
+            requirement=7,
+            by=self.candidates["cid"],
+        )
+        self.wire.note("check: cid's connection breaks before his delete request reaches ZooKeeper")
+        delete_request.cut()
+        self.must_have_left("cid", cid_znode)
+        self.must(
+            not self.candidates["cid"].heard("unasked"),
+            misconception="",
+            sentence="cid called work() again after it had returned False",
+            requirement=7,
+        )
+        self.must_lead_with_one_znode()
 
     # Hal joins after a znode of the check, takes over when the check deletes it, and resigns.
 
@@ -301,20 +308,6 @@ class ElectionQueueCheck(Stage):
                 self.admin.delete(f"{QUEUE_PATH}/{znode}")
         self.candidates = {}
         self.wire.stop_at(self.count_hal_znodes)
-
-    def lose_each_kind_of_read(self) -> None:
-        """Break Hal's connection at the first response to each kind of read. Earlier cases cover the writes."""
-
-        def is_fault_point(event: WireEvent) -> bool:
-            if (event.who, event.kind) != ("hal", "reply") or event.name in ("create", "delete"):
-                return False
-            return sum((other.name, other.kind) == (event.name, "reply") for other in self.events) == 1
-
-        start = functools.partial(self.start_hal, self.server.hosts)
-        for hal, held in self.each_message(start, self.has_led_and_left, is_fault_point, what=HAL_FINISHES):
-            held.cut()
-            has_finished = functools.partial(self.has_led_and_left, hal)
-            self.until(has_finished, what=HAL_FINISHES, by=hal, requirement=7 if self.has_resigned(hal) else 2)
 
     def expire_waiting_session(self) -> None:
         """Partition Hal while he waits, until his session has expired and another candidate leads."""
@@ -428,6 +421,31 @@ class ElectionQueueCheck(Stage):
             requirement=1,
             by=self.candidates[candidate],
         )
+
+    def wait_for_work(self, candidate: str) -> None:
+        child = self.candidates[candidate]
+        self.until(lambda: self.work_calls(candidate), what=f"{candidate} to call work()", by=child, requirement=2)
+
+    def lose_create_response(self) -> None:
+        """Let Eve join, and drop the response to her create request."""
+        response = self.wire.stop_at(lambda event: (event.who, event.name, event.kind) == ("eve", "create", "reply"))
+        self.join("eve")
+        self.until(lambda: response.reached, what="eve to create a znode", by=self.candidates["eve"])
+        self.wire.note("check: eve's znode is created, but her connection breaks before the response arrives")
+        response.cut()
+
+    def must_lead_with_one_znode(self) -> None:
+        """Require that Eve, who is the last candidate, leads and has no second znode."""
+        self.happens(lambda: self.work_calls("eve"), by=self.candidates["eve"])
+        znodes = self.znodes()
+        self.must(
+            len(znodes) == 1,
+            misconception="takes_a_second_place",
+            sentence=f"eve is the only candidate left, but the queue contains {len(znodes)} znodes",
+            expected="1 znode",
+            got=f"{len(znodes)} znodes",
+        )
+        self.must_be_sole_leader("eve")
 
     def resign(self, candidate: str, *, lose_response: bool = False) -> None:
         """Make the leader resign, optionally dropping the response to its delete request."""

@@ -1,0 +1,19 @@
+import time
+
+from labsupport.services.etcd_client import Compacted, changes, read
+
+def mirror(url, prefix, table):
+    """Keep `table` equal to the keys and values that etcd stores under `prefix`. Never return."""
+    while True:
+        try:
+            snapshot, revision = read(url, prefix)
+            for deleted_key in table.keys() - snapshot.keys():
+                del table[deleted_key]
+            table.update(snapshot)
+            for _, key, value in changes(url, prefix, revision + 1):
+                if not value:
+                    table.pop(key, None)
+                else:
+                    table[key] = value
+        except OSError:
+            time.sleep(0.1)

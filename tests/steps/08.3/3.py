@@ -1,0 +1,18 @@
+import time
+
+from cassandra import OperationTimedOut, ReadTimeout, WriteTimeout
+from cassandra.cluster import NoHostAvailable
+
+# After any of these errors, the statement may or may not have been applied.
+RETRYABLE_ERRORS = (OperationTimedOut, ReadTimeout, WriteTimeout, NoHostAvailable)
+
+def book(session, seat, person):
+    """Book `seat` for `person` if it is free, and return whether `person` owns it."""
+    statement = "INSERT INTO seats (seat, person) VALUES (%s, %s) IF NOT EXISTS"
+    for _ in range(60):
+        try:
+            row = session.execute(statement, (seat, person)).one()
+        except RETRYABLE_ERRORS:
+            time.sleep(0.1)  # The outcome is unknown, but the statement is safe to retry.
+            continue
+        return row.applied or row.person == person

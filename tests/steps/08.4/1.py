@@ -1,0 +1,17 @@
+def account_update(account, expression, amount):
+    """Return the parameters of an Update action, whose expressions can use :amount."""
+    return {
+        "TableName": "accounts",
+        "Key": {"id": {"S": account}},
+        "UpdateExpression": expression,
+        "ExpressionAttributeValues": {":amount": {"N": str(amount)}},
+    }
+
+def move(client, transfer, source, target, amount):
+    """Move `amount` once for this transfer ID. Return False if the source's balance is too low."""
+    debit = account_update(source, "SET balance = balance - :amount", amount)
+    actions = [{"Update": debit}]
+    credit = account_update(target, "SET balance = balance + :amount", amount)
+    actions.append({"Update": credit})
+    client.transact_write_items(TransactItems=actions)
+    return True

@@ -1,0 +1,18 @@
+import time
+
+from labsupport.lessons.l09_leader_election.leases import (
+    create, delete, get, grant, keep_alive, put, put_if_leader, revoke)
+
+def lead(url, me, work):
+    """Campaign for leadership, and write the results of work() while this process is the leader."""
+    while True:
+        lease = grant(url, ttl_s=2)
+        token = create(url, "leader", me, lease)
+        while token is not None:
+            if not keep_alive(url, lease):
+                return
+            schedule = work()
+            if schedule is None:
+                return
+            put(url, "schedule", schedule)
+        time.sleep(0.1)
