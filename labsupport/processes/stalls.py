@@ -36,8 +36,8 @@ class StallMonitor:
         self.usable_s = 0.0
         self.starved_s = 0.0
 
-    def update(self) -> None:
-        """Account for the time since the last update."""
+    def update(self, *, has_ended: bool = False) -> None:
+        """Account for the time since the last update. Once the processes have ended, a gap is no longer a stall."""
         with self._lock:
             now = time.monotonic()
             gap_s = now - self._updated_at
@@ -46,7 +46,7 @@ class StallMonitor:
             self.elapsed_s += gap_s
             self.usable_s += max(0.0, min(gap_s, MAX_UPDATE_GAP_S) - starved_s)
             self.starved_s += starved_s
-            if gap_s > MAX_UPDATE_GAP_S or starved_s > STALLED_SHARE * gap_s:
+            if not has_ended and (gap_s > MAX_UPDATE_GAP_S or starved_s > STALLED_SHARE * gap_s):
                 # Linux reports a wait only once it has ended, so it may have begun before the last update.
                 self._add(min(self._updated_at, now - starved_s), now)
             self._waited_s = waited_s

@@ -320,7 +320,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
     @property
     def usable_s(self) -> float:
         """Read a stopwatch that stands still while the process or the check is waiting for a CPU."""
-        self._stalls.update()
+        self._stalls.update(has_ended=self._ended.is_set())
         return self._stalls.usable_s
 
     def longest_stall_s(self, since: float = -math.inf) -> float:
