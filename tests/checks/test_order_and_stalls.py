@@ -115,3 +115,10 @@ def test_the_longest_stall_follows_from_the_gaps_and_the_waits_for_a_processor(m
         monitor.update()
     assert monitor.longest_s() == pytest.approx(longest_s)
     assert monitor.longest_s(since=100) == 0
+
+
+def test_the_time_after_a_process_has_ended_is_no_stall(monkeypatch):
+    monkeypatch.setattr(stalls, "time", type("Time", (), {"monotonic": iter([0, 8]).__next__}))
+    monitor = stalls.StallMonitor()
+    monitor.update(has_ended=True)
+    assert monitor.longest_s() == 0
