@@ -1,6 +1,7 @@
 """The exercises of lesson 15: two-phase commit with recovery, in-doubt PostgreSQL transactions, and an order saga."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Distributed transactions and sagas",
@@ -94,25 +95,47 @@ LESSON = Lesson(
                 ),
             },
             stages={
-                "votes and decisions": (
-                    "all items are free",
-                    "one participant's item is already booked",
-                    "two transactions compete for an item",
+                "Votes and decisions": StagePlan(
+                    "basics",
+                    [
+                        "all items are free",
+                        "one participant's item is already booked",
+                        "two transactions compete for an item",
+                    ],
+                    requirements=[1, 2, 3, 4, 5],
+                    hint="Let the coordinator send `Prepare`, collect the votes and announce its decision. Let the "
+                    "participant lock the item, vote, apply the decision and answer `GetState`.",
                 ),
-                "duplicates, timeouts and inquiries": (
-                    "every message is duplicated",
-                    "the client repeats a request that is still waiting",
-                    "a participant is unreachable",
-                    "a vote is slow",
-                    "an abort overtakes its Prepare",
-                    "a participant misses the decision",
+                "Timeouts and inquiries": StagePlan(
+                    "idea",
+                    [
+                        "every message is duplicated",
+                        "the client repeats a request that is still waiting",
+                        "a participant is unreachable",
+                        "a vote is slow",
+                        "an abort overtakes its Prepare",
+                        "a participant misses the decision",
+                    ],
+                    requirements=[6, 7],
+                    hint="Answer a duplicate as you answered the original. Let the coordinator abort after a timeout, "
+                    "and let a prepared participant send inquiries until it has the decision.",
                 ),
-                "crash recovery": (
-                    "a participant crashes after it has voted",
-                    "a node crashes, and the client does not retry",
-                    "a node crashes while it saves its state",
-                    "the client retries while a presumed abort is in transit",
-                    "the coordinator crashes while one participant lacks the decision",
+                "Crash recovery": StagePlan(
+                    "idea",
+                    [
+                        "a participant crashes after it has voted",
+                        "a node crashes, and the client does not retry",
+                        "a node crashes while it saves its state",
+                        "the client retries while a presumed abort is in transit",
+                        "the coordinator crashes while one participant lacks the decision",
+                    ],
+                    hint="Save each vote and each decision before you send it, and load them at startup. An inquiry "
+                    "about a transaction that the coordinator has forgotten decides abort.",
+                ),
+                "Long outages and random faults": StagePlan(
+                    "hardening",
+                    hint="Save aborts and released locks too. Never discard a decision, and never stop sending "
+                    "inquiries while you are prepared.",
                 ),
             },
             hints=(
@@ -351,22 +374,51 @@ LESSON = Lesson(
                 ),
             },
             stages={
-                "the payment service": (
-                    "a charge and a refund are each sent twice",
-                    "a charge is declined",
-                    "a charge arrives after its refund",
-                    "the payment service crashes",
+                "The payment service": StagePlan(
+                    "idea",
+                    [
+                        "a charge and a refund are each sent twice",
+                        "a charge is declined",
+                        "a charge arrives after its refund",
+                        "the payment service crashes",
+                    ],
+                    requirements=[1, 2, 3, 4, 5],
+                    hint="Write only `Payments`. Keep one record per order that says charged, declined or refunded, "
+                    "and save it together with the balances.",
                 ),
-                "steps and compensations": ("every step succeeds", "a service declines its step"),
-                "duplicates, retries and the time limit": (
-                    "every message is duplicated",
-                    "the client repeats a request that is still waiting",
-                    "a request is lost",
-                    "a step succeeds, but its responses are lost for a long time",
-                    "the order is shipped, but the responses are lost for a long time",
-                    "a service is unreachable during compensation",
+                "Steps and compensations": StagePlan(
+                    "idea",
+                    ["every step succeeds", "a service declines its step"],
+                    requirements=[6, 7, 10],
+                    hint="Run the three steps in order. If a service declines, compensate for the earlier steps before "
+                    "you reply.",
                 ),
-                "crash recovery": ("the orchestrator crashes", "the orchestrator crashes during an outage"),
+                "Retries and the time limit": StagePlan(
+                    "idea",
+                    [
+                        "every message is duplicated",
+                        "the client repeats a request that is still waiting",
+                        "a request is lost",
+                        "a step succeeds, but its responses are lost for a long time",
+                        "the order is shipped, but the responses are lost for a long time",
+                        "a service is unreachable during compensation",
+                    ],
+                    requirements=[8],
+                    hint="Start one saga per order, and resend each request until it is answered. Give up only on a "
+                    "reservation or a charge, and then compensate for that step too.",
+                ),
+                "Crash recovery": StagePlan(
+                    "idea",
+                    ["the orchestrator crashes", "the orchestrator crashes during an outage"],
+                    requirements=[9],
+                    hint="Save each order's next step before you send its request, and resume the unfinished orders at "
+                    "startup.",
+                ),
+                "Long outages and random faults": StagePlan(
+                    "hardening",
+                    hint="Never give up on shipping or on a compensation. Save the decision to cancel before you act "
+                    "on it, also after a timeout.",
+                ),
             },
             hints=(
                 "Review the rules in “Designing the steps of a saga”, and the late request in the experiment "

@@ -1,6 +1,7 @@
 """Lesson 16, Overload and observability: load shedding, retry budgets, circuit breakers and distributed tracing."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Overload and observability",
@@ -172,23 +173,46 @@ LESSON = Lesson(
                 "just as a price does. Treat it as a successful probe, and close the breaker.",
             },
             stages={
-                "timeouts and retries": (
-                    "the database is healthy",
-                    "an occasional query is refused",
-                    "an occasional query is lost",
-                    "every query for one item is refused",
-                    "every query for one item is lost",
-                    "users ask for many items that do not exist",
+                "Timeouts and retries": StagePlan(
+                    "basics",
+                    [
+                        "the database is healthy",
+                        "an occasional query is refused",
+                        "an occasional query is lost",
+                        "every query for one item is refused",
+                        "every query for one item is lost",
+                        "users ask for many items that do not exist",
+                    ],
+                    requirements=[1, 2, 3],
+                    hint="Make up to three attempts, each with a short timeout. Reply at once after a price or "
+                    "`NOT_FOUND`.",
                 ),
-                "the retry budget": (
-                    "40% of the first attempts are refused, and later only an occasional one",
-                    "40% of the first attempts are lost",
-                    "40% of the first attempts are refused after a long healthy period",
+                "The retry budget": StagePlan(
+                    "idea",
+                    [
+                        "40% of the first attempts are refused, and later only an occasional one",
+                        "40% of the first attempts are lost",
+                        "40% of the first attempts are refused after a long healthy period",
+                    ],
+                    requirements=[4],
+                    hint="Share one small token bucket among all requests. Each request adds a fraction of a token, "
+                    "and each retry takes a whole one.",
                 ),
-                "the circuit breaker": (
-                    "the database refuses all queries, and then recovers",
-                    "the database stops responding twice",
-                    "after an outage, users first ask for items that do not exist",
+                "The circuit breaker": StagePlan(
+                    "idea",
+                    [
+                        "the database refuses all queries, and then recovers",
+                        "the database stops responding twice",
+                        "after an outage, users first ask for items that do not exist",
+                    ],
+                    requirements=[5, 6, 7],
+                    hint="Open the breaker after several consecutive failures, and reject requests while it is open. "
+                    "After a cooldown, let one probe through.",
+                ),
+                "High loads and long outages": StagePlan(
+                    "hardening",
+                    hint="Compare your bucket's size and refill rate with requirement 4. Keep the cooldown short, "
+                    "however long an outage lasts.",
                 ),
             },
             hints=(

@@ -1,6 +1,7 @@
 """The milestones of lesson 17, Project: Raft from an empty file, with their feedback texts and hints."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement, as_milestones
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Project: Raft from an empty file",
@@ -97,18 +98,36 @@ LESSON = Lesson(
             takes=("RaftNode",),
             checked_by="labsupport.lessons.l17_raft_project.checks.replication:ReplicationCheck",
             stages={
-                "one leader": (
-                    "a client uses the default key-value store",
-                    "concurrent requests go to a custom state machine",
-                    "a client sends a request to a follower",
-                    "a group has a single server",
-                    "two groups share a network",
+                "One leader": StagePlan(
+                    "basics",
+                    [
+                        "a client uses the default key-value store",
+                        "concurrent requests go to a custom state machine",
+                        "a client sends a request to a follower",
+                        "a group has a single server",
+                        "two groups share a network",
+                    ],
+                    requirements=[1, 2, 3, 6, 9],
+                    hint="Append each command to the leader's log, and replicate it. Once a majority has it, commit "
+                    "it, apply it and respond.",
                 ),
-                "leader changes": (
-                    "an isolated leader receives requests",
-                    "a follower that lacks committed entries campaigns first",
-                    "a server with a longer but older log campaigns first",
-                    "an idle leader repairs 40 conflicting entries",
+                "Leader changes": StagePlan(
+                    "idea",
+                    [
+                        "an isolated leader receives requests",
+                        "a follower that lacks committed entries campaigns first",
+                        "a server with a longer but older log campaigns first",
+                        "an idle leader repairs 40 conflicting entries",
+                    ],
+                    requirements=[4, 5, 7, 8],
+                    hint="Compare logs before you grant a vote. When a follower rejects a request, retry from an "
+                    "earlier index, and replace the follower's conflicting entries.",
+                ),
+                "Old messages and earlier terms": StagePlan(
+                    "idea",
+                    requirements=[5, 6],
+                    hint="Ignore responses from earlier terms, and truncate a log only at a conflict. Count replicas "
+                    "only for entries of the current term.",
                 ),
             },
             requirements=(

@@ -1,6 +1,7 @@
 """The milestones of lesson 18, the sharded key-value store, with their feedback texts and hints."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement, as_milestones
+from labsupport.checks.staircase import StagePlan
 
 ALL_ROLES = ("Controller", "Server", "Agent", "Router")
 
@@ -80,12 +81,30 @@ LESSON = Lesson(
             takes=ALL_ROLES,
             checked_by="labsupport.lessons.l18_sharded_store.checks.routing:RoutingCheck",
             stages={
-                "routing": ("clients append and read through both routers",),
-                "retries": (
-                    "a group's responses to the router are lost",
-                    "a client loses the response and retries at the other router",
-                    "a duplicate arrives after the client's next request",
-                    "a group restarts from a snapshot, and a client retries",
+                "Routing": StagePlan(
+                    "basics",
+                    ["clients append and read through both routers"],
+                    requirements=[1, 2],
+                    hint="Let the router fetch the configuration, and send each request to the group that owns its "
+                    "shard. That group executes the request in its state machine.",
+                ),
+                "Retries": StagePlan(
+                    "idea",
+                    [
+                        "a group's responses to the router are lost",
+                        "a client loses the response and retries at the other router",
+                        "a duplicate arrives after the client's next request",
+                        "a group restarts from a snapshot, and a client retries",
+                    ],
+                    requirements=[1, 7],
+                    hint="Detect duplicates in the state machine, by the client's name and sequence number. Include "
+                    "these sessions in the snapshot.",
+                ),
+                "Stale configurations and outages": StagePlan(
+                    "idea",
+                    requirements=[2, 3, 4, 5, 6, 7],
+                    hint="Let each group adopt new configurations, and reject requests for the shards that it has "
+                    "lost. Cache the router's configuration, and refresh it after a rejection or a timeout.",
                 ),
             },
             requirements=(
@@ -169,16 +188,34 @@ LESSON = Lesson(
             takes=ALL_ROLES,
             checked_by="labsupport.lessons.l18_sharded_store.checks.migration:MigrationCheck",
             stages={
-                "handoff": (
-                    "a group joins, and the first group leaves and is shut down",
-                    "the new owner receives a read before the shard has arrived",
-                    "the old owner learns of the move late",
-                    "the new owner learns of the move late",
+                "Handoff": StagePlan(
+                    "idea",
+                    [
+                        "a group joins, and the first group leaves and is shut down",
+                        "the new owner receives a read before the shard has arrived",
+                        "the old owner learns of the move late",
+                        "the new owner learns of the move late",
+                    ],
+                    requirements=[1, 3, 4],
+                    hint="Freeze the shard through the old owner's log, and transfer its data. The new owner serves "
+                    "the shard only after it has installed that data.",
                 ),
-                "sessions": (
-                    "clients keep appending while their shard moves over a slow link",
-                    "a client retries an append after its shard has moved",
-                    "a shard brings an older session to a group that has a newer one",
+                "Sessions": StagePlan(
+                    "idea",
+                    [
+                        "clients keep appending while their shard moves over a slow link",
+                        "a client retries an append after its shard has moved",
+                        "a shard brings an older session to a group that has a newer one",
+                    ],
+                    requirements=[2],
+                    hint="Move the shard's deduplication table together with its data, without replacing a newer "
+                    "session.",
+                ),
+                "Faults and cleanup": StagePlan(
+                    "idea",
+                    requirements=[4, 5, 6, 7],
+                    hint="Keep pending transfers in the state machine, and put the configuration number into every "
+                    "migration command. Delete the frozen data once the new owner has committed it.",
                 ),
             },
             requirements=(
@@ -266,12 +303,30 @@ LESSON = Lesson(
             takes=ALL_ROLES,
             checked_by="labsupport.lessons.l18_sharded_store.checks.transactions:TransactionCheck",
             stages={
-                "several shards": ("transactions read and append on one, two and three groups",),
-                "isolation": (
-                    "two transactions append to the same keys in opposite orders",
-                    "single-key reads run at each step of a commit",
-                    "a read-only transaction runs at each step of a commit",
-                    "two transactions each read the key that the other appends to",
+                "Several shards": StagePlan(
+                    "basics",
+                    ["transactions read and append on one, two and three groups"],
+                    requirements=[1],
+                    hint="Split a request by shard, send each part to its owner, and combine the results in the order "
+                    "of the operations.",
+                ),
+                "Isolation": StagePlan(
+                    "idea",
+                    [
+                        "two transactions append to the same keys in opposite orders",
+                        "single-key reads run at each step of a commit",
+                        "a read-only transaction runs at each step of a commit",
+                        "two transactions each read the key that the other appends to",
+                    ],
+                    requirements=[2, 5],
+                    hint="Lock every key that a transaction reads or appends to, and make single-key requests wait "
+                    "too. Acquire the locks in one global order to avoid deadlocks.",
+                ),
+                "Recovery": StagePlan(
+                    "idea",
+                    requirements=[3, 4, 6, 7, 8],
+                    hint="Store enough with each lock that an agent can finish an abandoned transaction. Keep that "
+                    "record in the shard's state, so that it survives snapshots and migrations.",
                 ),
             },
             requirements=(

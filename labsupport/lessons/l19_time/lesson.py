@@ -1,6 +1,7 @@
 """The exercises of lesson 19, Time, causality and snapshots, with their feedback texts and hints."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Time, causality and snapshots",
@@ -222,11 +223,29 @@ LESSON = Lesson(
             takes=("Shard",),
             checked_by="labsupport.lessons.l19_time.checks.commit_wait:CommitWaitCheck",
             stages={
-                "writes": ("shards with fast and slow clocks commit in turn",),
-                "safe reads": (
-                    "a client reads old versions while a write waits",
-                    "a read arrives during a commit wait",
-                    "a write arrives after a read from a client with a fast clock",
+                "Writes": StagePlan(
+                    "idea",
+                    ["shards with fast and slow clocks commit in turn"],
+                    requirements=[1, 2, 4, 6],
+                    hint="Store each version under `latest`, and reply once `earliest` has passed that timestamp. You "
+                    "can answer reads immediately for now.",
+                ),
+                "Safe reads": StagePlan(
+                    "idea",
+                    [
+                        "a client reads old versions while a write waits",
+                        "a read arrives during a commit wait",
+                        "a write arrives after a read from a client with a fast clock",
+                    ],
+                    requirements=[4, 5],
+                    hint="Delay a read until its result cannot change, which is when `earliest` has passed the read's "
+                    "timestamp.",
+                ),
+                "Equal timestamps, retries and restarts": StagePlan(
+                    "hardening",
+                    requirements=[3, 7],
+                    hint="Choose a timestamp above those of the key's other versions, and remember it under the "
+                    "`write_id`. Save both before you wait.",
                 ),
             },
             requirements=(

@@ -1,6 +1,7 @@
 """The exercises of lesson 20: a view service, a primary-backup store, chain replication, and a cache with leases."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Primary-backup, chain replication and caches",
@@ -81,19 +82,42 @@ LESSON = Lesson(
             takes=("StoreServer",),
             checked_by="labsupport.lessons.l20_replication.checks.primary_backup:PrimaryBackupCheck",
             stages={
-                "a primary": (
-                    "a primary serves alone, and then with a backup",
-                    "a client retries, and old commands arrive again",
+                "A primary": StagePlan(
+                    "basics",
+                    [
+                        "a primary serves alone, and then with a backup",
+                        "a client retries, and old commands arrive again",
+                    ],
+                    requirements=[1, 2, 4, 8],
+                    hint="Adopt and acknowledge each new view. As the primary, answer commands with `apply_command`, "
+                    "without involving the backup yet.",
                 ),
-                "a backup": (
-                    "the primary crashes, and a client retries at its successor",
-                    "the primary cannot reach the backup, and then crashes",
-                    "the state transfer to a new backup is lost",
-                    "a client retries at a server that joined after its first attempt",
+                "A backup": StagePlan(
+                    "idea",
+                    [
+                        "the primary crashes, and a client retries at its successor",
+                        "the primary cannot reach the backup, and then crashes",
+                        "the state transfer to a new backup is lost",
+                        "a client retries at a server that joined after its first attempt",
+                    ],
+                    requirements=[2, 4, 5],
+                    hint="Transfer the data and the sessions before you acknowledge a view. Then forward each command "
+                    "until the backup has acknowledged it, and only then reply.",
                 ),
-                "deposed primaries": (
-                    "an isolated primary is deposed and receives a get",
-                    "a deposed primary can still reach its former backup",
+                "Deposed primaries": StagePlan(
+                    "idea",
+                    [
+                        "an isolated primary is deposed and receives a get",
+                        "a deposed primary can still reach its former backup",
+                    ],
+                    requirements=[3],
+                    hint="Forward gets too, and ignore the messages of other views.",
+                ),
+                "Restarts and late duplicates": StagePlan(
+                    "hardening",
+                    requirements=[6, 7],
+                    hint="Ignore a view that is old, or that lists your name with another incarnation. Install only "
+                    "one state transfer per view.",
                 ),
             },
             requirements=(
@@ -182,22 +206,45 @@ LESSON = Lesson(
             takes=("ChainServer",),
             checked_by="labsupport.lessons.l20_replication.checks.chain:ChainCheck",
             stages={
-                "a fixed chain": (
-                    "chains of one to four servers, without faults",
-                    "the tail answers a get on its own",
-                    "a client retries, and old commands arrive again",
+                "A fixed chain": StagePlan(
+                    "basics",
+                    [
+                        "chains of one to four servers, without faults",
+                        "the tail answers a get on its own",
+                        "a client retries, and old commands arrive again",
+                    ],
+                    requirements=[1, 2, 3, 5, 8],
+                    hint="Number the updates at the head, pass them along the chain, and respond at the tail.",
                 ),
-                "repair": (
-                    "an update is delayed on its way to the tail",
-                    "the head or the tail crashes",
-                    "updates overtake each other, and then the tail crashes",
-                    "the middle server crashes with an update that it has not passed on",
+                "Repair": StagePlan(
+                    "idea",
+                    [
+                        "an update is delayed on its way to the tail",
+                        "the head or the tail crashes",
+                        "updates overtake each other, and then the tail crashes",
+                        "the middle server crashes with an update that it has not passed on",
+                    ],
+                    requirements=[4, 8],
+                    hint="Apply only the update with the next number. Keep each update until the tail has acknowledged "
+                    "it, and resend those updates to your current successor.",
                 ),
-                "a new tail": (
-                    "a new tail receives a get before the state",
-                    "a client retries at a server that joined after its first attempt",
-                    "the former tail receives a get during a join",
-                    "a new tail joins an empty store",
+                "A new tail": StagePlan(
+                    "idea",
+                    [
+                        "a new tail receives a get before the state",
+                        "a client retries at a server that joined after its first attempt",
+                        "the former tail receives a get during a join",
+                        "a new tail joins an empty store",
+                    ],
+                    requirements=[5, 6],
+                    hint="Send the data and the sessions to a successor that is joining. It answers nothing until it "
+                    "has installed them.",
+                ),
+                "Late duplicates and combined faults": StagePlan(
+                    "hardening",
+                    requirements=[7],
+                    hint="Ignore old configurations, and install a state only once. A server can crash during a join, "
+                    "so keep resending the state while your successor is joining.",
                 ),
             },
             requirements=(
@@ -277,19 +324,40 @@ LESSON = Lesson(
             takes=("Origin", "Cache"),
             checked_by="labsupport.lessons.l20_replication.checks.cache:CacheCheck",
             stages={
-                "invalidations": (
-                    "gets and appends without faults",
-                    "one key is read often while another is written",
+                "Invalidations": StagePlan(
+                    "basics",
+                    ["gets and appends without faults", "one key is read often while another is written"],
+                    requirements=[1, 6, 7, 8],
+                    hint="Cache each fill. Let the origin remember which caches hold a key, and invalidate their "
+                    "entries before it applies an append.",
                 ),
-                "leases": (
-                    "a cache stays partitioned for a long time",
-                    "a partitioned cache is read directly after an append",
-                    "the clocks show different times",
+                "Leases": StagePlan(
+                    "idea",
+                    [
+                        "a cache stays partitioned for a long time",
+                        "a partitioned cache is read directly after an append",
+                        "the clocks show different times",
+                    ],
+                    requirements=[3],
+                    hint="Let each lease expire at both nodes, each by its own clock. The origin waits until a holder "
+                    "has responded or its lease has expired.",
                 ),
-                "races": (
-                    "an invalidation overtakes a fill",
-                    "a lease reaches its cache late",
-                    "a cache that receives nothing keeps requesting a key",
+                "Races": StagePlan(
+                    "idea",
+                    [
+                        "an invalidation overtakes a fill",
+                        "a lease reaches its cache late",
+                        "a cache that receives nothing keeps requesting a key",
+                    ],
+                    requirements=[2, 8],
+                    hint="Count a lease from its request, and do not store a fill that an invalidation has overtaken. "
+                    "Grant no lease on a key while an append to it is waiting.",
+                ),
+                "Drift and restarts": StagePlan(
+                    "hardening",
+                    requirements=[3, 4, 5],
+                    hint="Let the origin honor each lease a little longer than the cache uses it. Save the data and "
+                    "the sessions, and wait for that longer term after every start.",
                 ),
             },
             requirements=(

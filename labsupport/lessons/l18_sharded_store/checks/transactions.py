@@ -143,7 +143,7 @@ class TransactionCheck(StoreTrial):
 
     passed = "every history was strictly serializable, including those with crashes and migrations during a commit"
 
-    @situation("transactions read and append on one, two and three groups", requirement=2)
+    @situation("transactions read and append on one, two and three groups", requirement=1)
     def no_faults(self) -> None:
         store = self.deploy("g1", "g2", "g3")
         x, y, z, neighbor = (self.key_on(group) for group in ("g1", "g2", "g3", "g1"))
