@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import ClassVar
 
-from labsupport.checks.run import Decided, all_cases
+from labsupport.checks.run import Decided, Run, all_cases
 from labsupport.checks.trial import SEEDS, ReplayEnded, Trial
 
 EXTENDED_LIMIT_FACTOR = 4
@@ -25,6 +25,16 @@ def weight(multiple: int) -> Callable[[Callable[..., None]], Callable[..., None]
     return mark
 
 
+def opening(method: Callable[..., None]) -> Callable[..., None]:
+    """Mark a check's first test case as one that passes while the later parts of the answer are still stubs."""
+    method.is_opening = True  # type: ignore[attr-defined]
+    return method
+
+
+def _is_opening(check: type[Trial], title: str) -> bool:
+    return hasattr(getattr(check, all_cases(check)[title]), "is_opening")
+
+
 class WeightedTrial(Trial):
     """A trial that repeats only the methods named ``random_…`` and those with a `weight`.
 
@@ -40,7 +50,18 @@ class WeightedTrial(Trial):
 
     @classmethod
     def runs_of(cls, title: str, times: int) -> int:
-        return cls._weight_of(title) * times or 1
+        return 0 if _is_opening(cls, title) else cls._weight_of(title) * times or 1
+
+    @classmethod
+    def _seeds(cls, run: Run, times: int, generator: random.Random) -> dict[str, list[int]]:
+        # The opening case runs once with a fixed seed, so that it does not shift the seeds of the other cases.
+        seeds = super()._seeds(run, times, generator)
+        return {title: [0] if _is_opening(cls, title) else seeds[title] for title in seeds}
+
+    @staticmethod
+    def sample(trials: Iterable[Trial], seed: int) -> Trial:
+        """Skip the opening case, which runs too little of the answer to reveal state that its nodes share."""
+        return Trial.sample((trial for trial in trials if not _is_opening(type(trial), trial.title)), seed)
 
     @classmethod
     def _weight_of(cls, title: str) -> int:

@@ -98,6 +98,7 @@ LESSON = Lesson(
                 "Votes and decisions": StagePlan(
                     "basics",
                     [
+                        "the coordinator starts to book room 7",
                         "all items are free",
                         "one participant's item is already booked",
                         "two transactions compete for an item",
@@ -175,6 +176,7 @@ LESSON = Lesson(
                     "resolve the participants that you can reach, and return the names of the others",
                     ["stops_at_unreachable"],
                 ),
+                Requirement(7, "return an empty list if you reached all participants", known_as=["all reached"]),
                 Requirement(8, "after a kill before any statement, a later call finishes the work"),
             ),
             misconceptions={
@@ -228,15 +230,61 @@ LESSON = Lesson(
                     "`psycopg.OperationalError` for each participant separately, note its name and continue."
                 ),
             },
+            stages={
+                "Follow the log": StagePlan(
+                    "basics",
+                    [
+                        "the bank has prepared shop:t1, and the log says commit",
+                        "nothing is in doubt",
+                        "the coordinator crashed after it had logged its decisions",
+                    ],
+                    requirements=[1, 4, 7],
+                    hint="Look up the decision under the GID without its prefix `shop:`. Then run `COMMIT PREPARED` "
+                    "or `ROLLBACK PREPARED` with `sql.SQL`, as `buy_bicycle` does.",
+                ),
+                "Presume abort": StagePlan(
+                    "idea",
+                    ["the coordinator crashed before it had decided", "the procedure is killed and run again"],
+                    requirements=[2, 8],
+                    hint="If the log has no row for a transaction, insert an abort. Roll the transaction back only "
+                    "after that.",
+                ),
+                "Race the coordinator": StagePlan(
+                    "idea",
+                    [
+                        "a slow coordinator tries to commit during recovery",
+                        "the coordinator's insert is still in progress during recovery",
+                    ],
+                    requirements=[3],
+                    hint="Insert the abort with `ON CONFLICT DO NOTHING`. Then read the row in a separate statement, "
+                    "and follow that decision.",
+                ),
+                "Share the servers": StagePlan(
+                    "hardening",
+                    [
+                        "another application also has prepared transactions",
+                        "another process finishes a transaction during recovery",
+                    ],
+                    requirements=[5, 6],
+                    hint="Skip every GID that does not start with `shop:`. Catch `psycopg.errors.UndefinedObject` "
+                    "around the statement that finishes a transaction.",
+                ),
+                "Survive an outage": StagePlan(
+                    "hardening",
+                    ["a participant is down"],
+                    requirements=[7],
+                    hint="Catch `psycopg.OperationalError` for each participant separately, and add its name to the "
+                    "result.",
+                ),
+            },
             hints=(
                 "Review “Resolving in-doubt transactions”, and the way in which the lesson's coordinator logs its "
                 "decision.",
                 "If the coordinator and your function both try to log a decision, which one counts, and how do you "
                 "find out? What does a second run see if the first one is killed after any statement?",
-                "For each participant, connect in autocommit mode and list the prepared transactions with the shop's "
-                "prefix. For each one, insert an abort unless a row exists, read the row, and commit or roll back "
-                "accordingly. Tolerate a transaction that has disappeared, and collect the participants whose "
-                "connection fails.",
+                "List the participant's prepared transactions with the shop's prefix. For each one, insert an abort "
+                "unless a row exists, read the row, and commit or roll back accordingly. Tolerate a transaction that "
+                "has disappeared, and collect the participants whose connection fails.",
             ),
         ),
         Exercise(

@@ -300,6 +300,36 @@ LESSON = Lesson(
                 "failed traces would miss this order. Let the exception pass through the with block of "
                 "start_as_current_span, which sets the status, or set it yourself.",
             },
+            stages={
+                "Cross the outbox": StagePlan(
+                    "basics",
+                    ["the API service stores order-3", "the relay publishes order-3"],
+                    requirements=[1, 2, 3, 8],
+                    hint="In `outbox_record`, inject into a dictionary and store it beside the order. In `publish`, "
+                    "extract from that dictionary, and pass the result as the span's `context`.",
+                ),
+                "Send the context": StagePlan(
+                    "idea",
+                    ["the relay publishes several orders in one batch, one of which is not sampled"],
+                    requirements=[4],
+                    hint="Inject into a new dictionary while the `PRODUCER` span is current, and pass it as the "
+                    "message's `headers`.",
+                ),
+                "Continue the trace": StagePlan(
+                    "idea",
+                    ["the packer receives messages from several traces, one of which is not sampled"],
+                    requirements=[5],
+                    hint="Start from `plain_process`. Extract the context from `properties.headers`, and pass it when "
+                    "you start the span.",
+                ),
+                "Missing headers and errors": StagePlan(
+                    "hardening",
+                    ["messages arrive without a valid trace context", "packing an order fails"],
+                    requirements=[6, 7],
+                    hint="If there are no headers, extract from an empty dictionary. Let an exception from `pack` pass "
+                    "through the span's `with` block.",
+                ),
+            },
             hints=(
                 "Look at how `place_order` and `handle_pay` pass the context through gRPC's metadata, and at the "
                 "diagram in “Context propagation”.",

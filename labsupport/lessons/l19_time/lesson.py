@@ -225,7 +225,7 @@ LESSON = Lesson(
             stages={
                 "Writes": StagePlan(
                     "idea",
-                    ["shards with fast and slow clocks commit in turn"],
+                    ["a shard commits one write", "shards with fast and slow clocks commit in turn"],
                     requirements=[1, 2, 4, 6],
                     hint="Store each version under `latest`, and reply once `earliest` has passed that timestamp. You "
                     "can answer reads immediately for now.",

@@ -326,7 +326,11 @@ LESSON = Lesson(
             stages={
                 "Invalidations": StagePlan(
                     "basics",
-                    ["gets and appends without faults", "one key is read often while another is written"],
+                    [
+                        "an append to a key that no cache holds",
+                        "gets and appends without faults",
+                        "one key is read often while another is written",
+                    ],
                     requirements=[1, 6, 7, 8],
                     hint="Cache each fill. Let the origin remember which caches hold a key, and invalidate their "
                     "entries before it applies an append.",

@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from labsupport.checks.run import situation
-from labsupport.checks.weighted import weight
+from labsupport.checks.weighted import opening, weight
 from labsupport.lessons.l15_transactions.checks.scripted import (
     CLIENT,
     CLIENT_LINK,
@@ -34,6 +34,7 @@ from labsupport.node.faults import Crash, Link, Partition, Pause, Planned
 from labsupport.node.letters import letter
 from labsupport.node.trace import Event
 from labsupport.sim.evidence import Deadline, Last
+from labsupport.sim.scripted import StandIn
 
 COORDINATOR = "coordinator"
 PARTICIPANTS = ("airline", "rental", "hotel")
@@ -96,6 +97,24 @@ class CommitCheck(TransactionTrial):
     passed = "every transaction had one outcome and released its locks, despite crashes, partitions and lost messages"
 
     # Test cases
+
+    @situation("the coordinator starts to book room 7", requirement=5)
+    @opening
+    def coordinator_alone(self) -> None:
+        nodes = {COORDINATOR: self.kinds["Coordinator"], **dict.fromkeys(PARTICIPANTS, StandIn)}
+        self.play(nodes, 0.1, clients={CLIENT: StandIn}, client_link=CLIENT_LINK)
+        self.world.send(CLIENT, COORDINATOR, letter("book", {"txid": "t1", "items": {"hotel": "room 7"}}))
+
+        def has_contacted_hotel() -> bool:
+            return any(packet.receiver == "hotel" for packet in self.world.packets.values())
+
+        self.must(
+            self.wait_until(has_contacted_hotel, DEADLINE_S),
+            misconception="",
+            sentence="the coordinator received Book for t1, but sent nothing to the hotel",
+            expected='Prepare(txid="t1", item="room 7")',
+            about=[COORDINATOR, Deadline()],
+        )
 
     @situation("all items are free", requirement=5)
     def no_faults(self) -> None:

@@ -109,7 +109,12 @@ class RecoveryCheck(Stage):
 
     # Test cases
 
-    @situation("nothing is in doubt", requirement=7)
+    @situation("the bank has prepared shop:t1, and the log says commit", requirement=1)
+    def example(self) -> None:
+        self.prepare("commit", on=["bank"], txid="t1")
+        self.recover_completely()
+
+    @situation("nothing is in doubt", requirement="all reached")
     def nothing_in_doubt(self) -> None:
         self.recover_completely()
 
@@ -245,10 +250,16 @@ class RecoveryCheck(Stage):
         return connection
 
     def prepare(
-        self, decision: str | None, *, on: Sequence[str] = SERVERS, gid: str = "", txid_prefix: str = "order"
+        self,
+        decision: str | None,
+        *,
+        on: Sequence[str] = SERVERS,
+        gid: str = "",
+        txid: str = "",
+        txid_prefix: str = "order",
     ) -> Transaction:
         """Prepare a new transaction on the servers `on`, and log `decision` unless it is None."""
-        txid = f"{txid_prefix}-{next(self.transaction_numbers)}"
+        txid = txid or f"{txid_prefix}-{next(self.transaction_numbers)}"
         transaction = Transaction(txid, gid or f"shop:{txid}", decision)
         for name in on:
             connection = self.connections[name]
@@ -372,7 +383,7 @@ class RecoveryCheck(Stage):
             sentence="`recover` did not return the list of the participants that were unreachable",
             expected=unreachable,
             got=result,
-            requirement=7,
+            requirement=7 if unreachable else "all reached",
         )
 
     def has_received(self, error_text: str) -> bool:

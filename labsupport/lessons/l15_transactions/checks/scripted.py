@@ -115,7 +115,7 @@ class TransactionTrial(ScriptedTrial):
     def sample(trials: Iterable[Trial], seed: int) -> Trial:
         """Choose a case with a single simulation, because the check repeats it with a new process for each node."""
         short_trials = (trial for trial in trials if isinstance(trial, TransactionTrial) and trial.simulations == 1)
-        return Trial.sample(short_trials, seed)
+        return ScriptedTrial.sample(short_trials, seed)
 
     def crash_at_each_save(self, run_and_judge: Callable[[], None]) -> None:
         """Call `run_and_judge` repeatedly, with a crash immediately before or after a different save each time."""

@@ -48,6 +48,9 @@ class Order:
         return json.dumps({"order": self.name}).encode()
 
 
+EXAMPLE = Order("order-3", "5f2c8e01b7a94d36a0c41e9d73b6f852", "9a41c07e2d5b38f6", sampled=True, tracestate="")
+
+
 def descends_from(span_id: str, ancestor_id: str, spans: Sequence[Span]) -> bool:
     """Return whether a span is `ancestor_id` itself, or is connected to it through the parents of `spans`."""
     parents = {span.span_id: span.parent_id for span in spans}
@@ -66,6 +69,26 @@ def describe(spans: Sequence[Span]) -> list[str]:
     return lines or ["no span was exported during the call"]
 
 
+def describe_publication(order: Order, api: Handled, relay: Handled) -> list[str]:
+    """Return the evidence of an order's way from the API service to the relay."""
+    sampling = "sampled" if order.sampled else "not sampled"
+    return [
+        f"api: calls outbox_record in the span {api.outer_id} of the trace {order.trace_id}, which is {sampling}",
+        f"outbox: stores {api.record}",
+        f"relay: calls publish in its own span {relay.outer_id}, which belongs to another trace",
+        *describe(relay.spans),
+    ]
+
+
+def explain_other_trace(order: Order, api: Handled, relay: Handled, span_id: str) -> dict[str, bool]:
+    """Return the mistakes that can put one of the relay's spans outside the order's trace, with their conditions."""
+    is_stored = order.trace_id in api.record or str(int(order.trace_id, 16)) in api.record
+    return {
+        "context_not_in_outbox": not is_stored,
+        "joins_the_relays_trace": is_stored and descends_from(span_id, relay.outer_id, relay.spans),
+    }
+
+
 class PropagationCheck(QueueStage):
     """The test cases of exercise 16.3."""
 
@@ -81,42 +104,34 @@ class PropagationCheck(QueueStage):
 
     # ---------------------------------------------------------------- test cases
 
+    @situation("the API service stores order-3", requirement=1)
+    def example_is_stored(self) -> None:
+        self.store([EXAMPLE])
+
+    @situation("the relay publishes order-3", requirement=3)
+    def example_is_published(self) -> None:
+        [(order, api)] = batch = self.store([EXAMPLE])
+        [(relay, _)] = self.publish_batch(batch)
+        self.evidence = describe_publication(order, api, relay)
+        self.require_cleanup("publish", relay)
+        producers = self.require_producers(relay)
+        self.must(
+            any(descends_from(span.span_id, api.outer_id, [*api.spans, *relay.spans]) for span in producers),
+            misconception=explain_other_trace(order, api, relay, producers[0].span_id),
+            sentence="the PRODUCER span is not a child of the span in which the order was paid",
+            expected=f"the parent {api.outer_id}",
+            got=f"the parent {producers[0].parent_id or '(none)'}",
+            at=self.last_sent("publish", about=order.name),
+        )
+
     @situation("the relay publishes several orders in one batch, one of which is not sampled", requirement=4)
     def batch_with_unsampled_order(self) -> None:
         orders = [self.new_order(), self.new_order(), self.new_order(sampled=False), self.new_order()]
         orders.insert(1, dataclasses.replace(self.new_order(), tracestate=""))
-        for order in orders:
-            self.wire.show(
-                f"check: the API service will call outbox_record({order.name!r}) in the context {order.headers}"
-            )
-        stored = self.call("api", run_api, calls=[(order.name, order.headers) for order in orders])
-        for order, api in zip(orders, stored, strict=True):
-            self.evidence = [f"api: calls outbox_record({order.name!r})"]
-            self.must(
-                api.record,
-                misconception="",
-                sentence="your function outbox_record did not return a dictionary that can be stored as JSON",
-                expected="a dictionary that contains only strings, numbers, lists and dictionaries",
-                requirement=1,
-            )
-            self.require_cleanup("outbox_record", api)
-
         # The relay reads the records in another order, so their position does not identify their trace.
-        batch = list(zip(orders, stored, strict=True))[::-1]
-        url = self.wire.relay(self.queues.url, "relay")
-        published = self.call("relay", run_relay, url=url, records=[api.record for _, api in batch])
-        messages = list(iter(lambda: self.queues.take(QUEUE), None))
-        self.evidence = []
-        self.must(
-            [order_in(body) for _, body in messages] == [order.name for order, _ in batch],
-            misconception="",
-            sentence=f"the queue {QUEUE} does not hold one message for each of the {len(batch)} published records",
-            expected='one message per order, whose body is a JSON object with the field "order"',
-            got=f"{len(messages)} messages",
-            requirement=2,
-        )
-        for (order, api), relay, (properties, _) in zip(batch, published, messages, strict=True):
-            self.require_traced_message(order, api, relay, properties.headers or {})
+        batch = self.store(orders)[::-1]
+        for (order, api), (relay, headers) in zip(batch, self.publish_batch(batch), strict=True):
+            self.require_traced_message(order, api, relay, headers)
 
     @situation("the packer receives messages from several traces, one of which is not sampled", requirement=5)
     def messages_from_several_traces(self) -> None:
@@ -240,6 +255,41 @@ class PropagationCheck(QueueStage):
             raise
         return [Handled.from_json(fields) for fields in results]
 
+    def store(self, orders: Sequence[Order]) -> list[tuple[Order, Handled]]:
+        """Let the API service create an outbox record for each order, and require that it can be stored."""
+        for order in orders:
+            self.wire.show(
+                f"check: the API service will call outbox_record({order.name!r}) in the context {order.headers}"
+            )
+        stored = self.call("api", run_api, calls=[(order.name, order.headers) for order in orders])
+        for order, api in zip(orders, stored, strict=True):
+            self.evidence = [f"api: calls outbox_record({order.name!r})"]
+            self.must(
+                api.record,
+                misconception="",
+                sentence="your function outbox_record did not return a dictionary that can be stored as JSON",
+                expected="a dictionary that contains only strings, numbers, lists and dictionaries",
+                requirement=1,
+            )
+            self.require_cleanup("outbox_record", api)
+        return list(zip(orders, stored, strict=True))
+
+    def publish_batch(self, batch: Sequence[tuple[Order, Handled]]) -> list[tuple[Handled, dict[str, Any]]]:
+        """Let the relay publish the stored records. Return each call's observations and its message's headers."""
+        url = self.wire.relay(self.queues.url, "relay")
+        published = self.call("relay", run_relay, url=url, records=[api.record for _, api in batch])
+        messages = list(iter(lambda: self.queues.take(QUEUE), None))
+        self.evidence = []
+        self.must(
+            [order_in(body) for _, body in messages] == [order.name for order, _ in batch],
+            misconception="",
+            sentence=f"the queue {QUEUE} does not hold one message for each of the {len(batch)} published records",
+            expected='one message per order, whose body is a JSON object with the field "order"',
+            got=f"{len(messages)} messages",
+            requirement=2,
+        )
+        return [(relay, properties.headers or {}) for relay, (properties, _) in zip(published, messages, strict=True)]
+
     def deliver(
         self,
         messages: Sequence[tuple[Order, dict[str, str] | None]],
@@ -259,12 +309,7 @@ class PropagationCheck(QueueStage):
     def require_traced_message(self, order: Order, api: Handled, relay: Handled, headers: dict[str, Any]) -> None:
         """Require that a message's headers continue the order's trace, and identify the relay's PRODUCER span."""
         sampling = "sampled" if order.sampled else "not sampled"
-        self.evidence = [
-            f"api: calls outbox_record in the span {api.outer_id} of the trace {order.trace_id}, which is {sampling}",
-            f"outbox: stores {api.record}",
-            f"relay: calls publish in its own span {relay.outer_id}, which belongs to another trace",
-            *describe(relay.spans),
-        ]
+        self.evidence = describe_publication(order, api, relay)
         self.require_cleanup("publish", relay)
         header = headers.get("traceparent")
         publish = self.last_sent("publish", about=order.name)
@@ -278,13 +323,9 @@ class PropagationCheck(QueueStage):
             at=publish,
         )
         assert match
-        is_stored = order.trace_id in api.record or str(int(order.trace_id, 16)) in api.record
         self.must(
             match["trace_id"] == order.trace_id,
-            misconception={
-                "context_not_in_outbox": not is_stored,
-                "joins_the_relays_trace": is_stored and descends_from(match["span_id"], relay.outer_id, relay.spans),
-            },
+            misconception=explain_other_trace(order, api, relay, match["span_id"]),
             sentence=f"the message for {order.name} does not belong to the trace in which the order was paid",
             expected=f"the trace ID {order.trace_id}",
             got=f"the trace ID {match['trace_id']}",
@@ -317,8 +358,8 @@ class PropagationCheck(QueueStage):
             at=publish,
         )
 
-    def require_producer_span(self, api: Handled, relay: Handled, header_span_id: str) -> None:
-        """Require a PRODUCER span that links the API service's span to the message."""
+    def require_producers(self, relay: Handled) -> list[Span]:
+        """Return the PRODUCER spans of a call of `publish`, and require at least one."""
         producers = [span for span in relay.spans if span.kind == "PRODUCER"]
         self.must(
             producers,
@@ -327,6 +368,11 @@ class PropagationCheck(QueueStage):
             expected="a PRODUCER span that has ended when publish returns",
             requirement=3,
         )
+        return producers
+
+    def require_producer_span(self, api: Handled, relay: Handled, header_span_id: str) -> None:
+        """Require a PRODUCER span that links the API service's span to the message."""
+        producers = self.require_producers(relay)
         self.must(
             header_span_id in [span.span_id for span in producers],
             misconception={"forwards_the_stored_context": header_span_id == api.outer_id},

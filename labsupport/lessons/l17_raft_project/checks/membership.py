@@ -79,6 +79,8 @@ class MembershipCheck(Milestone):
     def servers_outside_group(self) -> None:
         group = self.start(5, "FirstGroup")
         group.wait(ELECTION_WINDOW_S)
+        if group.leader() is None:  # Servers that do nothing at all must not earn this case.
+            group.elect()
 
     @situation("two servers are added, and then two of the first three crash", requirement=2)
     def original_servers_crash_after_additions(self) -> None:

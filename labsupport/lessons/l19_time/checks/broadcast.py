@@ -12,7 +12,7 @@ import re
 
 from labsupport.checks.run import situation
 from labsupport.checks.trial import Nodes, names_of
-from labsupport.checks.weighted import weight
+from labsupport.checks.weighted import opening, weight
 from labsupport.lessons.l19_time.checks.monitored import (
     DELAYS_S,
     LONGEST_DELAY_S,
@@ -164,16 +164,25 @@ class CausalityMonitor(Monitor):
         """Return whether every node has delivered every post."""
         return all(len(delivered) == len(self.posts) for delivered in self._delivered_s.values())
 
+    def _require_sent(self, text: str, post: Post, node: str) -> None:
+        if text and node != post.origin and node not in post.sent_to:
+            raise BrokenInvariant(
+                f"{post.origin} did not send {text!r} to {node} within 50 ms",
+                nodes=[post.origin],
+                about=Deadline(post.published_s + PROMPT_S),
+                requirement=1,
+            )
+
+    def require_published(self) -> None:
+        """Require that each origin has delivered its posts, and has sent them to its peers."""
+        for (text, post), node in itertools.product(self.posts.items(), self.world.servers):
+            self._require_own_posts(node)
+            self._require_sent(text, post, node)
+
     def require_progress(self) -> None:
         # The posts are in causal order, so the first missing one has no missing predecessor.
         for (text, post), node in itertools.product(self.posts.items(), self.world.servers):
-            if text and node != post.origin and node not in post.sent_to:
-                raise BrokenInvariant(
-                    f"{post.origin} did not send {text!r} to {node} within 50 ms",
-                    nodes=[post.origin],
-                    about=Deadline(post.published_s + PROMPT_S),
-                    requirement=1,
-                )
+            self._require_sent(text, post, node)
             if text not in self._delivered_s[node]:
                 ready_s = self._ready_s(node, post)
                 # The monitor cannot tell which message carries the empty text, or whether any does.
@@ -196,6 +205,15 @@ class BroadcastCheck(MonitoredTrial):
     passed = "every node delivered every post once, in causal order and without needless waiting"
     monitor: CausalityMonitor
     texts: list[str]
+
+    @situation("a node publishes a post, which has not reached its peers yet", requirement=1)
+    @opening
+    def origin_alone(self) -> None:
+        self.start(3)
+        for peer in ("n2", "n3"):
+            self.hold("n1", peer)
+        self.publish("n1")
+        self.monitor.require_published()
 
     @situation("the nodes publish in turn on a healthy network", requirement=1)
     def healthy(self) -> None:

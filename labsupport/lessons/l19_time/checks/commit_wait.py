@@ -12,7 +12,7 @@ import itertools
 import math
 
 from labsupport.checks.run import situation
-from labsupport.checks.weighted import weight
+from labsupport.checks.weighted import opening, weight
 from labsupport.lessons.l19_time.checks.monitored import (
     DELAYS_S,
     HISTORY_EFFORT,
@@ -206,6 +206,14 @@ class CommitWaitCheck(MonitoredTrial):
     passed = "timestamp order agreed with real time, and every read was a stable snapshot, despite clock errors"
     monitor: TrueTimeMonitor
     unusual_ids: list[str]
+
+    @situation("a shard commits one write", requirement=1)
+    @opening
+    def first_write(self) -> None:
+        self.start(7)
+        self.set_clock("n1", FAST)
+        self.write("n1", value="a")
+        self.settle()
 
     @situation("shards with fast and slow clocks commit in turn", requirement=2)
     def fast_and_slow(self) -> None:

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from labsupport.checks.run import situation
-from labsupport.checks.weighted import weight
+from labsupport.checks.weighted import opening, weight
 from labsupport.lessons.l19_time.checks.monitored import (
     DELAYS_S,
     LONG_HISTORY,
@@ -202,6 +202,13 @@ class SessionsCheck(MonitoredTrial):
     passed = "every session had all four guarantees, and was served whenever a reachable replica was recent enough"
     monitor: SessionMonitor
     unusual_comments: list[str]
+
+    @situation("a new session reads a comment", requirement=1)
+    @opening
+    def first_read(self) -> None:
+        self.start(3)
+        self.replicas.insert("r1", TOPICS[0], "guest-1")
+        self.operate("ann", "read", at="r1")
 
     @situation("a session writes, and then reads near a lagging replica", requirement=2)
     def reads_own_write(self) -> None:

@@ -9,7 +9,7 @@ import functools
 import itertools
 
 from labsupport.checks.run import Named, situation
-from labsupport.checks.weighted import weight
+from labsupport.checks.weighted import opening, weight
 from labsupport.lessons.l20_replication.checks.clients import CROWD, NAMES, Request
 from labsupport.lessons.l20_replication.checks.store_trial import (
     CLIENT_HOP_S,
@@ -44,6 +44,12 @@ class CacheCheck(StoreTrial):
     passed = "the caches answered most gets themselves and none with a stale value, despite partitions and restarts"
     caches: list[str]
     context_s = 0.1  # This usually includes the fill.
+
+    @situation("an append to a key that no cache holds", requirement=1)
+    @opening
+    def first_append(self) -> None:
+        self.start()
+        self.complete("append")
 
     @situation("gets and appends without faults", requirement=1)
     def no_faults(self) -> None:

@@ -1,0 +1,26 @@
+import psycopg
+from psycopg import sql
+
+
+def recover(log_url, participants):
+    """Resolve the shop's in-doubt transactions, and return the unreachable participants' names."""
+    unreachable = []
+    with psycopg.connect(log_url, autocommit=True) as log:
+        for name, url in participants.items():
+            # Without autocommit, PostgreSQL would refuse COMMIT PREPARED and ROLLBACK PREPARED.
+            with psycopg.connect(url, autocommit=True) as participant:
+                resolve_all(participant, log)
+    return unreachable
+
+
+def resolve_all(participant, log):
+    """Finish the shop's prepared transactions on one participant."""
+    query = "SELECT gid FROM pg_prepared_xacts WHERE database = current_database()"
+    for (gid,) in participant.execute(query).fetchall():
+        txid = gid.removeprefix("shop:")
+        row = log.execute("SELECT decision FROM decisions WHERE txid = %s", [txid]).fetchone()
+        if row is None:
+            log.execute("INSERT INTO decisions VALUES (%s, 'abort')", [txid])
+        decision = row[0] if row else "abort"
+        statement = "COMMIT PREPARED {}" if decision == "commit" else "ROLLBACK PREPARED {}"
+        participant.execute(sql.SQL(statement).format(gid))

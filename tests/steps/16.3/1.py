@@ -1,0 +1,28 @@
+import json
+
+import pika
+from opentelemetry import propagate
+from opentelemetry.trace import SpanKind
+
+def outbox_record(order):
+    """Return the record to store in the outbox, in the same transaction as the order."""
+    carrier = {}
+    propagate.inject(carrier)
+    return {"order": order, "trace_context": carrier}
+
+def publish(tracer, channel, record):
+    """Publish one outbox record to the queue `pack`, as part of the order's trace."""
+    parent = propagate.extract(record["trace_context"])
+    with tracer.start_as_current_span("send pack", context=parent, kind=SpanKind.PRODUCER):
+        properties = pika.BasicProperties(delivery_mode=pika.DeliveryMode.Persistent)
+        channel.basic_publish(
+            exchange="",
+            routing_key="pack",
+            body=json.dumps({"order": record["order"]}).encode(),
+            properties=properties,
+            mandatory=True,
+        )
+
+def process(tracer, properties, body, pack):
+    """Pack the order in one message, as part of the order's trace."""
+    raise NotImplementedError("Stage 3: extend plain_process, so that it continues the trace")
