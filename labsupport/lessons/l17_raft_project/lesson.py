@@ -117,7 +117,6 @@ LESSON = Lesson(
                         "an isolated leader receives requests",
                         "a follower that lacks committed entries campaigns first",
                         "a server with a longer but older log campaigns first",
-                        "an idle leader repairs 40 conflicting entries",
                     ],
                     requirements=[4, 5, 7, 8],
                     hint="Compare logs before you grant a vote. When a follower rejects a request, retry from an "

@@ -373,7 +373,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     3,
-                    "the results are linearizable for all clocks within the bounds",
+                    "the results are linearizable although the clocks differ",
                     ["compares_clocks", "ignores_drift"],
                 ),
                 Requirement(4, "a restarted origin keeps its data and honors its earlier leases", ["forgets_leases"]),
