@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import ClassVar
 
 from labsupport.checks.run import Decided, Run, all_cases
@@ -35,6 +35,11 @@ def _is_opening(check: type[Trial], title: str) -> bool:
     return hasattr(getattr(check, all_cases(check)[title]), "is_opening")
 
 
+def without_opening(trials: Iterable[Trial]) -> Iterator[Trial]:
+    """Skip the opening case, which runs too little of an answer to reveal state that its nodes share."""
+    return (trial for trial in trials if not _is_opening(type(trial), trial.title))
+
+
 class WeightedTrial(Trial):
     """A trial that repeats only the methods named ``random_…`` and those with a `weight`.
 
@@ -60,8 +65,7 @@ class WeightedTrial(Trial):
 
     @staticmethod
     def sample(trials: Iterable[Trial], seed: int) -> Trial:
-        """Skip the opening case, which runs too little of the answer to reveal state that its nodes share."""
-        return Trial.sample((trial for trial in trials if not _is_opening(type(trial), trial.title)), seed)
+        return Trial.sample(without_opening(trials), seed)
 
     @classmethod
     def _weight_of(cls, title: str) -> int:

@@ -306,7 +306,7 @@ LESSON = Lesson(
                 "Several shards": StagePlan(
                     "basics",
                     ["transactions read and append on one, two and three groups"],
-                    requirements=[1],
+                    requirements=[1, 2, 5],
                     hint="Split a request by shard, send each part to its owner, and combine the results in the order "
                     "of the operations.",
                 ),
@@ -318,9 +318,9 @@ LESSON = Lesson(
                         "a read-only transaction runs at each step of a commit",
                         "two transactions each read the key that the other appends to",
                     ],
-                    requirements=[2, 5],
-                    hint="Lock every key that a transaction reads or appends to, and make single-key requests wait "
-                    "too. Acquire the locks in one global order to avoid deadlocks.",
+                    requirements=[2, 4, 5],
+                    hint="Lock every key that a transaction reads or appends to, in one global order, and make "
+                    "single-key requests wait too. If an attempt times out, a retry or an agent must finish it.",
                 ),
                 "Recovery": StagePlan(
                     "idea",
@@ -356,7 +356,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     5,
-                    "even conflicting transactions finish within 10 seconds",
+                    "every transaction finishes within 10 seconds",
                     ["conflict_never_resolves"],
                     known_as=["response"],
                 ),

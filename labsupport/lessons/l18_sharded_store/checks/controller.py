@@ -10,6 +10,7 @@ from typing import Any, NoReturn
 
 from labsupport.checks.run import Cited, situation
 from labsupport.checks.trial import SEEDS
+from labsupport.checks.weighted import opening
 from labsupport.lessons.l18_sharded_store.checks.store_trial import StoreTrial
 from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, NUM_SHARDS
 from labsupport.lessons.l18_sharded_store.deployment import LAST_RESPONSE
@@ -176,6 +177,11 @@ class ControllerCheck(StoreTrial):
     """Send scripts of commands to the controller, and compare its results with the `Specification`."""
 
     passed = "every configuration was balanced with the fewest moves, and survived retries, restarts and leader changes"
+
+    @situation("the first group joins", requirement=2)
+    @opening
+    def first_join(self) -> None:
+        self.require_correct(_with_ids([["join", ["g1"]]]))
 
     @situation("groups join and leave one at a time", requirement=2)
     def groups_join_and_leave(self) -> None:

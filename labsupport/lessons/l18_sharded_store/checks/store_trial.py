@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 from labsupport.checks.scripted import ScriptedTrial
 from labsupport.checks.trial import MAX_EVIDENCE_LINES, SEEDS, Trial
+from labsupport.checks.weighted import without_opening
 from labsupport.lessons.l18_sharded_store.checks import model_scripts, random_scripts
 from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, NUM_SHARDS, group_of, shard_of
 from labsupport.lessons.l18_sharded_store.deployment import (
@@ -64,7 +65,7 @@ class StoreTrial(ScriptedTrial):
 
         The first case of each milestone uses all roles. A later one may have many deployments with many nodes.
         """
-        remaining = iter(trials)
+        remaining = without_opening(trials)
         first = next(remaining)
         for _ in remaining:
             pass  # Each iteration runs a trial, which is then dropped to free its trace.

@@ -29,7 +29,7 @@ from labsupport.lessons.l18_sharded_store.deployment import (
 )
 from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, NOT_ATOMIC, Symptom
 from labsupport.lessons.l18_sharded_store.network import Tripwire
-from labsupport.sim.scripted import Packet
+from labsupport.sim.scripted import BrokenInvariant, Packet
 
 LONG_DELAY_S = 3.0
 RANDOM_INTERRUPTIONS = 8
@@ -143,7 +143,7 @@ class TransactionCheck(StoreTrial):
 
     passed = "every history was strictly serializable, including those with crashes and migrations during a commit"
 
-    @situation("transactions read and append on one, two and three groups", requirement=1)
+    @situation("transactions read and append on one, two and three groups", requirement=2)
     def no_faults(self) -> None:
         store = self.deploy("g1", "g2", "g3")
         x, y, z, neighbor = (self.key_on(group) for group in ("g1", "g2", "g3", "g1"))
@@ -254,11 +254,30 @@ class TransactionCheck(StoreTrial):
 
     @situation("two transactions append to the same keys in opposite orders", requirement=5)
     def appends_in_opposite_orders(self) -> None:
+        diagnoses = {
+            "not_isolated": [Symptom.ANOMALY],
+            "conflict_never_resolves": [Symptom.STUCK],
+            "outcomes_disagree": [Symptom.PARTIAL],
+        }
+        try:
+            for scene in self.interruptions(_delay_protocol):
+                with self.diagnosing_transactions(misconception=diagnoses):
+                    scene.meanwhile([self.append(scene.y), self.append(scene.x)])
+                    scene.resume()
+        except BrokenInvariant as broken:
+            if broken.kind is Symptom.STUCK:
+                self.rule_out_orphaned_locks()
+            raise
+
+    def rule_out_orphaned_locks(self) -> None:
+        """Repeat the delays without a rival, because a conflict is to blame only if a single transaction finishes."""
+        store = self.store
         for scene in self.interruptions(_delay_protocol):
-            diagnoses = {"not_isolated": [Symptom.ANOMALY], "conflict_never_resolves": [Symptom.STUCK]}
-            with self.diagnosing_transactions(misconception=diagnoses):
-                scene.meanwhile([self.append(scene.y), self.append(scene.x)])
+            with self.diagnosing_transactions(misconception={"orphaned_locks": [Symptom.STUCK]}):
+                scene.store.sleep(BRIEF_WAIT_S)
                 scene.resume()
+        self.store = store
+        self.world = store.world
 
     @situation("single-key reads run at each step of a commit", requirement=2)
     def single_key_reads_during_commit(self) -> None:
