@@ -6,8 +6,8 @@ def recover(log_url, participants):
     """Resolve the shop's in-doubt transactions, and return the unreachable participants' names."""
     unreachable = []
     with psycopg.connect(log_url, autocommit=True) as log:
-        for name, url in participants.items():
-            # Without autocommit, PostgreSQL would refuse COMMIT PREPARED and ROLLBACK PREPARED.
+        # Without autocommit, PostgreSQL would refuse COMMIT PREPARED and ROLLBACK PREPARED.
+        for url in participants.values():
             with psycopg.connect(url, autocommit=True) as participant:
                 resolve_all(participant, log)
     return unreachable
