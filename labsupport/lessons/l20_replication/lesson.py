@@ -361,7 +361,7 @@ LESSON = Lesson(
                     "hardening",
                     requirements=[3, 4, 5],
                     hint="Let the origin honor each lease a little longer than the cache uses it. Save the data and "
-                    "the sessions, and wait for that longer term after every start.",
+                    "the sessions, wait for that longer term after every start, and ignore old acknowledgements.",
                 ),
             },
             requirements=(
