@@ -1,6 +1,7 @@
 """Lesson 16, Overload and observability: load shedding, retry budgets, circuit breakers and distributed tracing."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Overload and observability",
@@ -172,23 +173,46 @@ LESSON = Lesson(
                 "just as a price does. Treat it as a successful probe, and close the breaker.",
             },
             stages={
-                "timeouts and retries": (
-                    "the database is healthy",
-                    "an occasional query is refused",
-                    "an occasional query is lost",
-                    "every query for one item is refused",
-                    "every query for one item is lost",
-                    "users ask for many items that do not exist",
+                "Timeouts and retries": StagePlan(
+                    "basics",
+                    [
+                        "the database is healthy",
+                        "an occasional query is refused",
+                        "an occasional query is lost",
+                        "every query for one item is refused",
+                        "every query for one item is lost",
+                        "users ask for many items that do not exist",
+                    ],
+                    requirements=[1, 2, 3],
+                    hint="Make up to three attempts, each with a short timeout. Reply at once after a price or "
+                    "`NOT_FOUND`.",
                 ),
-                "the retry budget": (
-                    "40% of the first attempts are refused, and later only an occasional one",
-                    "40% of the first attempts are lost",
-                    "40% of the first attempts are refused after a long healthy period",
+                "The retry budget": StagePlan(
+                    "idea",
+                    [
+                        "40% of the first attempts are refused, and later only an occasional one",
+                        "40% of the first attempts are lost",
+                        "40% of the first attempts are refused after a long healthy period",
+                    ],
+                    requirements=[4],
+                    hint="Share one small token bucket among all requests. Each request adds a fraction of a token, "
+                    "and each retry takes a whole one.",
                 ),
-                "the circuit breaker": (
-                    "the database refuses all queries, and then recovers",
-                    "the database stops responding twice",
-                    "after an outage, users first ask for items that do not exist",
+                "The circuit breaker": StagePlan(
+                    "idea",
+                    [
+                        "the database refuses all queries, and then recovers",
+                        "the database stops responding twice",
+                        "after an outage, users first ask for items that do not exist",
+                    ],
+                    requirements=[5, 6, 7],
+                    hint="Open the breaker after several consecutive failures, and reject requests while it is open. "
+                    "After a cooldown, let one probe through.",
+                ),
+                "High loads and long outages": StagePlan(
+                    "hardening",
+                    hint="Compare your bucket's size and refill rate with requirement 4. Keep the cooldown short, "
+                    "however long an outage lasts.",
                 ),
             },
             hints=(
@@ -275,6 +299,36 @@ LESSON = Lesson(
                 "error_not_recorded": "Your span ended without the status ERROR although pack had failed. A search for "
                 "failed traces would miss this order. Let the exception pass through the with block of "
                 "start_as_current_span, which sets the status, or set it yourself.",
+            },
+            stages={
+                "Cross the outbox": StagePlan(
+                    "basics",
+                    ["the API service stores order-3", "the relay publishes order-3"],
+                    requirements=[1, 2, 3, 8],
+                    hint="In `outbox_record`, inject into a dictionary and store it beside the order. In `publish`, "
+                    "extract from that dictionary, and pass the result as the span's `context`.",
+                ),
+                "Send the context": StagePlan(
+                    "idea",
+                    ["the relay publishes several orders in one batch, one of which is not sampled"],
+                    requirements=[4],
+                    hint="Inject into a new dictionary while the `PRODUCER` span is current, and pass it as the "
+                    "message's `headers`.",
+                ),
+                "Continue the trace": StagePlan(
+                    "idea",
+                    ["the packer receives messages from several traces, one of which is not sampled"],
+                    requirements=[5],
+                    hint="Start from `plain_process`. Extract the context from `properties.headers`, and pass it when "
+                    "you start the span.",
+                ),
+                "Missing headers and errors": StagePlan(
+                    "hardening",
+                    ["messages arrive without a valid trace context", "packing an order fails"],
+                    requirements=[6, 7],
+                    hint="If there are no headers, extract from an empty dictionary. Let an exception from `pack` pass "
+                    "through the span's `with` block.",
+                ),
             },
             hints=(
                 "Look at how `place_order` and `handle_pay` pass the context through gRPC's metadata, and at the "
