@@ -185,7 +185,7 @@ def test_a_print_and_a_raise_are_shown_and_the_exception_leads_unless_the_code_c
 def test_a_replay_shows_a_print_before_every_line_that_ran(run, exercise):
     functions = functions_of(exercise).values()
     statements = [statement for function in functions for statement in statements_of(function, has_branches=True)]
-    titles = list(situations(load_check(exercise).__self__))
+    titles = exercise._staircase.ordered(situations(load_check(exercise).__self__))
     for count in (random.Random(exercise.id).randint(1, len(titles)), 1):  # Some cases only examine an earlier one.
         verdict, ran = run(exercise, statements, raises=False, only=titles[:count])
         if printed := {(process, line, f"prints: inserted {line}") for verb, line, process in ran if verb == "prints"}:

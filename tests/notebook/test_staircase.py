@@ -1,0 +1,108 @@
+"""The card, the course map and the hints show the same stage, and getting further never earns less."""
+
+import dataclasses
+import json
+import random
+
+import pytest
+
+from labsupport.checks.staircase import WEIGHTS, StagePlan, Staircase
+from labsupport.grading import records
+from labsupport.grading.assembly.assemble import Pristine
+from labsupport.grading.assembly.notebooks import read
+from labsupport.lessons import catalogue
+from labsupport.node.verdict import Outcome, Verdict
+from labsupport.notebook import cells
+from labsupport.publish import conversion, starters
+from tests import climbing
+from tests.notebook.test_production_and_stages import EXERCISE as SIZE
+from tests.notebook.test_slips import preamble
+from tests.releases.stored import all_notebooks
+
+PINGER = catalogue.find("00.2")
+
+
+@pytest.fixture(autouse=True)
+def own_progress(monkeypatch, tmp_path):
+    monkeypatch.setenv("LAB_PROGRESS_FILE", str(tmp_path / "progress.jsonl"))
+
+
+@pytest.fixture
+def check(tmp_path):
+    def checked(source):
+        (tmp_path / "mine.py").write_text(preamble("00.2") + source)
+        return cells.check_file("00.2", tmp_path / "mine.py")
+
+    return checked
+
+
+def test_a_later_failure_never_earns_less_and_hardening_is_at_most_a_quarter():
+    for seed in range(200):
+        generator = random.Random(seed)
+        kinds = [kind for kind in WEIGHTS for _ in range(generator.randint(kind == "idea", 3))]
+        stages = {
+            str(index): StagePlan(kind, [f"{index}.{case}" for case in range(generator.randint(1, 3))])
+            for index, kind in enumerate(kinds)
+        }
+        staircase = Staircase(stages)
+        titles = [title for plan in stages.values() for title in plan]
+        assert staircase.ordered(generator.sample(titles, len(titles))) == titles
+        credits = []
+        for position, title in enumerate(titles):
+            before = generator.choices(["passed", "not applicable"], k=position)
+            after = generator.choices(["passed", "not reached"], k=len(titles) - position - 1)
+            cases = tuple(zip(titles, [*before, "failed", *after], strict=True))
+            verdict = Verdict("99.1", Outcome.FAIL, "", situations=cases, stages=staircase.results(cases, Outcome.FAIL))
+            assert records.loads(Verdict, records.dumps(verdict)) == verdict
+            assert verdict.stages_done == int(title.partition(".")[0])
+            assert verdict.credit >= 0.75 or kinds[verdict.stages_done] != "hardening"
+            credits.append(verdict.credit)
+        assert credits == sorted(credits) and credits[0] == 0 and credits[-1] < 1
+        assert len(set(credits)) == len(kinds)
+
+
+def test_the_card_the_map_and_the_hint_follow_the_learner_up_and_down(check):
+    sources = climbing.steps(PINGER)
+    titles = list(PINGER.stages)
+    for done in (1, 2, 1):
+        card = check(sources[done])
+        assert f"{done} of {len(titles)} stages done" in card.headline
+        assert f"✓ Stage {done}: {titles[done - 1]}\n  ✗ Stage {done + 1}: {titles[done]}\n" in card.text()
+        assert f"00.2 ({done} of {len(titles)} stages)" in cells.progress().text()
+        hints = cells.hint("00.2")
+        assert card.stage_hint == hints.rows[0][1] == PINGER.stages[titles[done]].hint
+        assert hints.rung == 1
+    assert cells.hint("00.2").rung == 2
+
+
+def test_only_an_untouched_answer_is_not_started(check):
+    starter = climbing.steps(PINGER)[0]
+    assert check(f"{starter}\n    # Later.").verdict.outcome is Outcome.NOT_STARTED
+    begun = check(f"{starter}\n    def resend(self, ctx):\n        pass")
+    assert begun.headline.startswith("IN PROGRESS 00.2")
+    assert (begun.verdict.outcome, begun.verdict.credit) == (Outcome.FAIL, 0)
+
+
+def test_cases_run_in_the_order_of_their_stages_and_a_finished_part_counts(monkeypatch):
+    def size(number):
+        if number > 0:
+            raise NotImplementedError
+        return -number
+
+    stages = {"<Negative>": StagePlan("basics", ["negative"]), "Any": StagePlan("idea")}
+    monkeypatch.setattr(catalogue, "find", lambda _: dataclasses.replace(SIZE, stages=stages))
+    card = cells.check("99.1", size)
+    assert card.verdict.situations == (("negative", "passed"), ("positive", "not reached"))
+    assert card.headline.startswith("IN PROGRESS") and card.verdict.credit == 15 / 80
+    assert "&lt;Negative&gt;" in card.html()
+    assert cells.check("99.1", size, stage=1) and not cells.check("99.1", size, stage=2)
+
+
+@pytest.mark.second
+def test_the_starter_of_every_release_counts_as_untouched():
+    for path in (path for path in all_notebooks() if path.name[:2].isdigit()):
+        given = json.dumps(conversion._converted(path.read_text("utf-8"))).encode()
+        found, _ = read(given)
+        pristine = Pristine.of(catalogue.lesson(path.name[:2]))
+        assert [answer.exercise for answer in pristine.assemble(found) if answer.is_begun] == [], path
+        assert all(starters.is_released(cell.source) for cell in found if "exercise" in cell.tags), path
