@@ -37,16 +37,20 @@ class LogRecord(NamedTuple):
     value: str
 
 
+def _delete_groups(server: Kafka, admin: AdminClient, timeout_s: float) -> None:
+    for group in admin.list_consumer_groups().result(timeout_s).valid:
+        name = group.group_id
+        # A killed consumer remains a member until its session expires, and only an empty group can be deleted.
+        for member in admin.describe_consumer_groups([name])[name].result(timeout_s).members:
+            wire_kafka.leave(server.port, name, member.member_id, timeout_s=timeout_s)
+        admin.delete_consumer_groups([name])[name].result(timeout_s)
+
+
 def delete_groups_and_topics(server: Kafka, timeout_s: float) -> None:
     """Delete all consumer groups and topics of a broker whose clients have exited, and wait until they are gone."""
     deadline = time.monotonic() + timeout_s
     with AdminClient(server.options) as admin:
-        for group in admin.list_consumer_groups().result(timeout_s).valid:
-            name = group.group_id
-            # A killed consumer remains a member until its session expires, and only an empty group can be deleted.
-            for member in admin.describe_consumer_groups([name])[name].result(timeout_s).members:
-                wire_kafka.leave(server.port, name, member.member_id, timeout_s=timeout_s)
-            admin.delete_consumer_groups([name])[name].result(timeout_s)
+        _delete_groups(server, admin, timeout_s)
 
         def topics() -> list[str]:
             return [name for name in admin.list_topics(timeout=timeout_s).topics if not name.startswith("__")]
@@ -203,6 +207,10 @@ class Topic:
         """Remove all members from the consumer group, to avoid waiting for a killed consumer's session to time out."""
         for member in self.members:
             wire_kafka.leave(self.server.port, self.group, member.member_id)
+
+    def _forget_groups(self) -> None:
+        """Delete all consumer groups with their committed offsets. Their consumers must have exited."""
+        _delete_groups(self.server, self._admin, SERVERS_S)
 
     def _described(self, group: str) -> Any:
         return self._admin.describe_consumer_groups([group])[group].result(SERVERS_S)

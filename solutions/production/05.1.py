@@ -5,6 +5,7 @@ def send_events(options, topic, events):
     stored = []
 
     def on_delivery(error, message):
+        """Handle the delivery report of one message."""
         if error is None:
             stored.append((message.key().decode(), message.value().decode()))
 
@@ -20,7 +21,11 @@ def send_events(options, topic, events):
                     raise
             return
 
-    producer = Producer({**options, "acks": "all", "enable.idempotence": True})
+    producer = Producer({
+        **options,
+        "acks": "all",
+        "enable.idempotence": True,
+    })
     try:
         for account, text in events:
             send(account, text)

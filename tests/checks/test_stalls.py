@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
-import functools
 import os
 import random
 import signal
@@ -102,13 +101,12 @@ def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_candidate(m
 def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_consumer(monkeypatch, judge):
     case, stalls = consumer.Applying.job_outlasts_poll_interval, [consumer.SESSION_TIMEOUT_S + 2]
 
-    @functools.wraps(case)
-    def stall_first(stage):
-        stage.jobs_predate_consumer()
+    def start_and_stall(stage):
+        stage.next_consumer()
+        stage.until(lambda: stage.held.reached, what="the first job")
         stall(stage.worker.pid, stalls.pop())
-        case(stage)
 
-    monkeypatch.setattr(consumer.Applying, "job_outlasts_poll_interval", stall_first)
+    monkeypatch.setattr(consumer.Applying, "start_over", start_and_stall)
     verdict = verdict_of_case(judge, "right_answers/05.2/commits_each_job.py", case.situation)
     assert not stalls
     assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()

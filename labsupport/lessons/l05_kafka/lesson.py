@@ -1,6 +1,7 @@
 """The exercises of lesson 05: a keyed producer, an at-least-once consumer and a replicated log."""
 
 from labsupport.checks.exercise import Activity, Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Publish–subscribe with Kafka",
@@ -24,11 +25,8 @@ LESSON = Lesson(
                     "an event is stored only when all in-sync replicas have it",
                     ["wants_no_answer", "trusts_the_leader"],
                 ),
-                Requirement(
-                    5,
-                    "wait for the outcome of every event, and return the stored ones",
-                    ["never_flushes", "never_retries"],
-                ),
+                Requirement(5, "return the events that were stored", ["never_retries"]),
+                Requirement(5, "wait for the outcome of every event", ["never_flushes"]),
                 Requirement(
                     6,
                     "leave a rejected event out of the result, and send the others",
@@ -85,9 +83,41 @@ LESSON = Lesson(
                     "then produce it again."
                 ),
             },
+            stages={
+                "Send the events": StagePlan(
+                    "basics",
+                    ["the example's events reach the topic", "each account's events follow its older ones"],
+                    requirements=[1, 2, 3, 5],
+                    hint=(
+                        "Call `producer.produce` with the account as the key and the text as the value. After the "
+                        "loop, call `producer.flush()`."
+                    ),
+                ),
+                "Report the stored events": StagePlan(
+                    "idea",
+                    [
+                        "the broker responds slowly",
+                        "the events belong to many accounts",
+                        "the broker rejects an event that is too large",
+                    ],
+                    requirements=[4, 5, 6],
+                    hint=(
+                        "Pass `on_delivery` to `produce`, and set `acks` to `all`. If a delivery report has no error, "
+                        "decode the message's key and value, and append the pair to `stored`."
+                    ),
+                ),
+                "Retry without duplicates": StagePlan(
+                    "idea",
+                    ["the connection breaks and an acknowledgement is lost"],
+                    requirements=[3],
+                    hint=(
+                        "The client already retries. Set `enable.idempotence`, so that the broker can detect the "
+                        "duplicate."
+                    ),
+                ),
+            },
             hints=(
-                "Review the delivery reports in “Partitions and keys”, and the table of producer settings above the "
-                "exercise.",
+                "Review the delivery reports in “Partitions and keys”, and the section “The idempotent producer”.",
                 "How does your code find out whether the broker has stored a message? What does the client do if the "
                 "broker stores a message but the response is lost?",
                 "Create an idempotent producer from the options. Produce each event with its account as the key, and "
@@ -153,9 +183,38 @@ LESSON = Lesson(
                     "interval well above 30 seconds, and make sure that `options` does not override your value."
                 ),
             },
+            stages={
+                "Apply the jobs": StagePlan(
+                    "basics",
+                    ["the topic already contains jobs"],
+                    requirements=[1],
+                    hint=(
+                        "Set `auto.offset.reset`, subscribe to the topic, and poll in a loop. Skip None and errors, "
+                        "and pass the value of every other message to `apply`."
+                    ),
+                ),
+                "Survive a crash": StagePlan(
+                    "idea",
+                    [
+                        "the first job is still running",
+                        "the consumer is killed during the second job",
+                        "the consumer finishes all jobs",
+                    ],
+                    requirements=[2, 3, 4],
+                    hint="Set `enable.auto.commit` to False, and commit each message after `apply` has returned.",
+                ),
+                "Keep running": StagePlan(
+                    "hardening",
+                    ["the first job is slow", "the topic is idle, then a job arrives after a gap in the offsets"],
+                    requirements=[5, 6],
+                    hint=(
+                        "Set `max.poll.interval.ms` well above 30 seconds, after `**options` so that your value wins. "
+                        "Keep polling when `poll()` returns None."
+                    ),
+                ),
+            },
             hints=(
-                "Review the worker that crashes in “Committing offsets”, and the table of consumer settings above "
-                "the exercise.",
+                "Review the worker that crashes in “Committing offsets”, and the section “Committing by hand”.",
                 "Where does your group start if it has no committed offset? Which line of your code tells Kafka that "
                 "a job is finished? How much time can pass between two polls?",
                 "Create a consumer with a fixed group ID that starts at the earliest offset, has auto-commit "
@@ -176,7 +235,7 @@ LESSON = Lesson(
                 Requirement(4, "`ListCommittedOffsets` returns the committed offsets of the requested keys"),
                 Requirement(
                     5,
-                    "acknowledged data survives a restart and the loss of `n1`",
+                    "acknowledged data survives a crash",
                     ["forgets_at_restart", "acks_before_the_copy"],
                 ),
                 Requirement(6, "an offset always holds the same message", ["offset_reused"]),
@@ -216,25 +275,71 @@ LESSON = Lesson(
                 ),
             },
             stages={
-                "one node": (
-                    "clients send and poll without any faults",
-                    "n1 restarts and is polled before it receives another message",
+                "Send and poll": StagePlan(
+                    "basics",
+                    ["tea and jam are sent and polled", "clients send and poll without any faults"],
+                    requirements=[1, 2, 6, 7],
+                    hint=(
+                        "Keep a list of `[offset, msg]` records for each key in `self.logs`. A record's offset is its "
+                        "index, so a poll returns a slice of the list."
+                    ),
                 ),
-                "replication": (
-                    "replies from n2 are lost, then n1 restarts and later fails",
-                    "delayed messages from n1 arrive after the failover",
-                    "a node crashes while saving, and n1 later fails permanently",
+                "Survive a restart": StagePlan(
+                    "idea",
+                    ["n1 restarts and is polled before it receives another message", "n1 restarts between two sends"],
+                    requirements=[5],
+                    hint="Call `ctx.save` after you append a record, and `ctx.load` in `on_start`.",
                 ),
-                "the high watermark": ("n1 is partitioned from n2, restarts and then fails",),
-                "committed offsets": (
-                    "an older commit arrives after a newer one",
-                    "n1 restarts and receives more messages",
-                    "n1 fails permanently",
-                    "n2 restarts, then n1 fails permanently",
-                    "a replication message is lost, later ones arrive, and n1 fails",
-                    "a consumer keeps polling while replication messages are lost",
-                    "a client commits while n1 is partitioned from n2, and then n1 fails",
-                    "a node crashes while saving a commit, and n1 later fails permanently",
+                "Replicate": StagePlan(
+                    "idea",
+                    ["n2 takes over the messages of n1"],
+                    requirements=[5],
+                    hint=(
+                        "Await `self.replicate` in `append`, and send each `Copy` with `ctx.rpc`. In `on_copy`, "
+                        "append and save the record only if its offset is the log's next one, but always reply."
+                    ),
+                ),
+                "Retry replication": StagePlan(
+                    "idea",
+                    [
+                        "n2 restarts before it takes over the messages",
+                        "clients send while n1 cannot reach n2",
+                        "replies from n2 are lost, then n1 restarts and later fails",
+                        "delayed messages from n1 arrive after the failover",
+                        "a node crashes while saving, and n1 later fails permanently",
+                    ],
+                    requirements=[7],
+                    hint=(
+                        "Give `ctx.rpc` a short timeout, such as 0.1 seconds. After a `TimeoutError`, send the same "
+                        "record again without advancing the high watermark."
+                    ),
+                ),
+                "Hide unreplicated records": StagePlan(
+                    "idea",
+                    ["n1 is partitioned from n2, restarts and then fails"],
+                    requirements=[6],
+                    hint=(
+                        "In `on_poll`, use the records that `self.replicate` returns. `self.logs` can also hold "
+                        "records that `n2` does not have."
+                    ),
+                ),
+                "Commit offsets": StagePlan(
+                    "idea",
+                    [
+                        "an older commit arrives after a newer one",
+                        "n1 restarts and receives more messages",
+                        "n1 fails permanently",
+                        "n2 restarts, then n1 fails permanently",
+                        "a replication message is lost, later ones arrive, and n1 fails",
+                        "a consumer keeps polling while replication messages are lost",
+                        "a client commits while n1 is partitioned from n2, and then n1 fails",
+                        "a node crashes while saving a commit, and n1 later fails permanently",
+                    ],
+                    requirements=[3, 4, 5],
+                    hint=(
+                        "Append each commit to `OFFSETS_LOG`, which saves and replicates it. To list the offsets, "
+                        "read that log and keep the highest offset of each requested key."
+                    ),
                 ),
             },
             hints=(

@@ -5,23 +5,26 @@ As in Jepsen's analyses of queues, only a confirmed message can count as lost: h
 
 from __future__ import annotations
 
+import functools
 import random
 import reprlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from labsupport.checks.answer import Answer
 from labsupport.checks.child import Tell
-from labsupport.checks.run import Run
-
-needs_servers = False
+from labsupport.checks.run import situation
+from labsupport.checks.stage import Stage
 
 Sent = tuple[str, str, bool]  # The fields are the key, the message and whether it was confirmed.
+Reported = dict[str, list[str]] | str
 Audit = Mapping[str, set[str]]
 
+EXAMPLE = "the example has one lost message"
+NO_ARRIVAL = "no message arrives"
 # Each entry lists the sent messages, the received messages, and the wrong audit that each misconception produces.
 # The notation "a2?" stands for an unconfirmed message with the key "a".
 RUNS: dict[str, tuple[str, str, dict[str, str]]] = {
+    EXAMPLE: ("a1 a2 b1 b2?", "a2 a1 a2", {"unconfirmed_is_lost": "lost b1 b2", "compares_counts": "nothing"}),
     "all messages arrive in order": ("a1 a2 b1 a3", "a1 a2 b1 a3", {}),
     "an unconfirmed message does not arrive": ("a1 a2? a3", "a1 a3", {"unconfirmed_is_lost": "lost a2"}),
     "one message is lost and another is duplicated": (
@@ -35,7 +38,7 @@ RUNS: dict[str, tuple[str, str, dict[str, str]]] = {
         {"a_repeat_is_not_late": "repeated a2 late a2"},
     ),
     "a message arrives three times": ("a1 a2", "a1 a2 a2 a2", {}),
-    "no message arrives": ("a1 a2? b1", "", {}),
+    NO_ARRIVAL: ("a1 a2? b1", "", {}),
     "the last message arrives first": ("a1 a2 a3", "a3 a1 a2", {"blames_who_was_early": "late a3"}),
     "messages with different keys overtake each other": (
         "a1 b1 a2 b2",
@@ -69,11 +72,20 @@ def correct_audit(sent: Sequence[Sent], received: Sequence[str]) -> Audit:
     }
 
 
-def run_audits(given: Any, tell: Tell, runs: list[Any]) -> list[dict[str, list[str]] | str]:
-    """In the child process, return the learner's audit of each run, or its `repr` if it has the wrong form."""
-    audits: list[dict[str, list[str]] | str] = []
-    for sent, received in runs:
-        audit = given.audit([(key, message, confirmed) for key, message, confirmed in sent], list(received))
+def run_audits(given: Any, tell: Tell, runs: list[Any], raising: int | None = None) -> list[Reported | None]:
+    """In the child process, return the learner's audit of each run, or its `repr` if it has the wrong form.
+
+    An exception gives None, so that it fails only its own test case. It propagates in the run with the index `raising`.
+    """
+    audits: list[Reported | None] = []
+    for index, (sent, received) in enumerate(runs):
+        try:
+            audit = given.audit([(key, message, confirmed) for key, message, confirmed in sent], list(received))
+        except Exception:
+            if index == raising:
+                raise
+            audits.append(None)
+            continue
         try:
             audits.append({name: sorted(map(str, set(audit[name]))) for name in REQUIREMENT_OF})
         except KeyError as missing:  # Naming the key lets a verdict point to a misspelled one.
@@ -99,41 +111,90 @@ def random_run(random: random.Random) -> tuple[list[Sent], list[str]]:
     return sent, [message for _, message in sorted(arrivals)]
 
 
-def check(answer: Answer, run: Run) -> str:
-    """Compare the learner's audit of each run with the correct one, and return the summary for a passing answer."""
-    runs = {title: (_parse_sent(sent), received.split()) for title, (sent, received, _) in RUNS.items()}
-    runs[RANDOM_RUN] = random_run(run.random)
-    runs[OPAQUE] = (OPAQUE_SENT, OPAQUE_RECEIVED)
-    run.requirement = 1
-    with answer.start(run_audits, runs=list(runs.values())) as child:
-        audits = dict(zip(runs, child.result(what="`audit` to return"), strict=True))
-    for title in run.each(runs):
-        sent, received = runs[title]
+def _case(title: str, up_to: str) -> Callable[..., None]:
+    """Return a test case that compares the audits of one run, ignoring the anomalies that come after `up_to`."""
+
+    @situation(title, requirement=REQUIREMENT_OF[up_to])
+    def case(self: Audits) -> None:
+        self.compare(title, up_to)
+
+    return case
+
+
+class Audits(Stage):
+    """The test cases of exercise 06.3. Each stage compares one more kind of anomaly."""
+
+    passed = "`audit` found exactly the lost, repeated and late messages in every run"
+    needs_servers = False
+
+    example = _case(EXAMPLE, "lost")
+    in_order = _case("all messages arrive in order", "lost")
+    unconfirmed = _case("an unconfirmed message does not arrive", "lost")
+    no_arrival = _case(NO_ARRIVAL, "lost")
+    lost_and_duplicated = _case("one message is lost and another is duplicated", "repeated")
+    three_times = _case("a message arrives three times", "repeated")
+    late_duplicate = _case("a duplicate arrives after a later message", "late")
+    last_first = _case("the last message arrives first", "late")
+    different_keys = _case("messages with different keys overtake each other", "late")
+    first_last = _case("the first message arrives last", "late")
+    unconfirmed_and_late = _case("an unconfirmed message arrives late and twice", "late")
+    random_faults = _case(RANDOM_RUN, "late")
+    opaque_names = _case(OPAQUE, "late")
+
+    @situation("the runs of the earlier stages are audited completely", requirement=4)
+    def all_anomalies(self) -> None:
+        for title in RUNS:
+            self.compare(title, "late")
+
+    def begin(self) -> None:
+        self.runs = {title: (_parse_sent(sent), received.split()) for title, (sent, received, _) in RUNS.items()}
+        self.runs[RANDOM_RUN] = random_run(self.run.random)
+        self.runs[OPAQUE] = (OPAQUE_SENT, OPAQUE_RECEIVED)
+
+    @functools.cached_property
+    def audits(self) -> dict[str, Any]:
+        """Return the learner's audit of each run. One process serves all test cases."""
+        return self.call_audit()
+
+    def call_audit(self, raising: int | None = None) -> dict[str, Any]:
+        with self.launch("audit", run_audits, runs=list(self.runs.values()), raising=raising) as child:
+            return dict(zip(self.runs, child.result(what="`audit` to return"), strict=True))
+
+    def compare(self, title: str, up_to: str) -> None:
+        """Require that the learner's audit of a run is correct in the anomaly `up_to` and in those before it."""
+        sent, received = self.runs[title]
+        audit = self.audits[title] or self.call_audit(raising=list(self.runs).index(title))[title]
         messages = [_sent_for_display(*each) for each in sent]
         evidence = [f"sent: {' '.join(messages)}", f"received: {' '.join(received)}"]
-        if isinstance(audits[title], str):
-            run.reject(
-                misconception="",
-                summary="`audit` did not return a dictionary with three sets or lists of messages",
-                expected='the keys "lost", "repeated" and "late", each with a set or a list',
-                got=audits[title],
-                evidence=evidence,
-            )
-        correct = correct_audit(sent, received)
-        got = _summarize(audits[title])
-        if got != _summarize(correct):
-            mistakes = RUNS[title][2] if title in RUNS else {}
-            misconception = next((name for name, summary in mistakes.items() if summary == got), "")
-            anomaly = next(name for name in correct if correct[name] != set(audits[title][name]))
-            run.reject(
-                misconception=misconception,
-                summary=_first_difference(anomaly, correct[anomaly], set(audits[title][anomaly])),
+        self.must(
+            not isinstance(audit, str),
+            misconception="",
+            sentence="`audit` did not return a dictionary with three sets or lists of messages",
+            expected='the keys "lost", "repeated" and "late", each with a set or a list',
+            got=audit,
+            evidence=evidence,
+            requirement=1,
+        )
+        got = {name: set(audit[name]) for name, number in REQUIREMENT_OF.items() if number <= REQUIREMENT_OF[up_to]}
+        correct = {name: found for name, found in correct_audit(sent, received).items() if name in got}
+        if anomaly := next((name for name in correct if correct[name] != got[name]), ""):
+            self.run.reject(
+                misconception=self.diagnose(title, got),
+                summary=_first_difference(anomaly, correct[anomaly], got[anomaly]),
                 requirement=REQUIREMENT_OF[anomaly],
                 expected=_for_display(correct),
-                got=_for_display(audits[title]),
+                got=_for_display(got),
                 evidence=evidence,
             )
-    return "`audit` found exactly the lost, repeated and late messages in every run"
+
+    def diagnose(self, title: str, got: Audit) -> str:
+        """Return the misconception that produces the wrong audit `got` of a run, or "" if there is none."""
+        mistakes = RUNS[title][2] if title in RUNS else {}
+        name = next((name for name, summary in mistakes.items() if summary == _summarize(got)), "")
+        # A duplicate explains a missed loss only if the audit finds the losses of a run without duplicates.
+        without_duplicates = self.audits[NO_ARRIVAL]
+        finds_losses = isinstance(without_duplicates, dict) and without_duplicates["lost"]
+        return "" if name == "compares_counts" and not finds_losses else name
 
 
 def _first_difference(anomaly: str, correct: set[str], reported: set[str]) -> str:
@@ -143,7 +204,7 @@ def _first_difference(anomaly: str, correct: set[str], reported: set[str]) -> st
     return f"`audit` wrongly reported {min(reported - correct)} as {anomaly}"
 
 
-def _for_display(audit: Audit | Mapping[str, list[str]]) -> str:
+def _for_display(audit: Audit) -> str:
     return "; ".join(f"{anomaly}: {', '.join(sorted(messages)) or 'none'}" for anomaly, messages in audit.items())
 
 
@@ -158,6 +219,6 @@ def _parse_sent(sent: str) -> list[Sent]:
     return [(word[0], word.rstrip("?"), not word.endswith("?")) for word in sent.split()]
 
 
-def _summarize(audit: Audit | Mapping[str, list[str]]) -> str:
+def _summarize(audit: Audit) -> str:
     """Summarize an audit in the notation of `RUNS`, such as "repeated a2 late a2"."""
     return " ".join(f"{name} {' '.join(sorted(found))}" for name, found in audit.items() if found) or "nothing"

@@ -1,6 +1,7 @@
 """The exercises of lesson 06: topic routing, a reliable publisher and a delivery audit."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Publish–subscribe with RabbitMQ",
@@ -17,7 +18,7 @@ LESSON = Lesson(
                 Requirement(2, "return the name of the queue"),
                 Requirement(
                     3,
-                    "each department receives the events that it needs and no others",
+                    "a department receives the events that it needs and no others",
                     [
                         "everything_for_everybody",
                         "whole_keys_only",
@@ -64,6 +65,36 @@ LESSON = Lesson(
                     "Your queue did not store the events that arrived while no worker was connected. An exclusive or "
                     "auto-delete queue is deleted when its consumers disconnect, along with its bindings. Declare a "
                     "durable queue without those options."
+                ),
+            },
+            stages={
+                "Route to billing": StagePlan(
+                    "basics",
+                    ["only billing has a worker"],
+                    requirements=[1, 2, 3],
+                    hint=(
+                        "Call `exchange_declare` for a topic exchange, `queue_declare` for a durable queue, and "
+                        "`queue_bind` with a pattern whose second word is `payment`."
+                    ),
+                ),
+                "Serve all departments": StagePlan(
+                    "idea",
+                    [
+                        "each department has one worker",
+                        "each department has two workers",
+                        "events arrive while no worker is connected",
+                    ],
+                    requirements=[4, 5],
+                    hint=(
+                        "Name the queue after the department, and never delete it. Add the other departments' "
+                        "patterns, of which `on-call` needs two."
+                    ),
+                ),
+                "Match longer keys": StagePlan(
+                    "idea",
+                    ["some routing keys have extra words"],
+                    requirements=[3],
+                    hint="End each pattern with `#`, and use one `*` for each word before the one that matters.",
                 ),
             },
             hints=(
@@ -140,14 +171,51 @@ LESSON = Lesson(
                     "`basic_publish` returns, and republish it after a connection error."
                 ),
             },
+            stages={
+                "Publish an order": StagePlan(
+                    "basics",
+                    ["the example's first order is published"],
+                    requirements=[1, 2],
+                    hint=(
+                        "Call `queue_declare` for a durable queue and `queue_bind` before the first order, and "
+                        "`basic_publish` for each order."
+                    ),
+                ),
+                "Report the queued orders": StagePlan(
+                    "idea",
+                    ["one of the orders is unroutable", "a full queue rejects an order and later has room again"],
+                    requirements=[3, 5],
+                    hint=(
+                        "Call `confirm_delivery()`, and publish with `mandatory=True`. Append the body to `queued` "
+                        "unless the call raises `UnroutableError` or `NackError`."
+                    ),
+                ),
+                "Survive a restart": StagePlan(
+                    "idea",
+                    ["the broker restarts after the orders are published"],
+                    requirements=[4],
+                    hint=(
+                        "Make the queue durable, and pass `properties` with the persistent `delivery_mode` to "
+                        "`basic_publish`."
+                    ),
+                ),
+                "Reconnect": StagePlan(
+                    "hardening",
+                    ["the connection breaks and the broker restarts while orders are in flight"],
+                    requirements=[6],
+                    hint=(
+                        "After an `AMQPConnectionError`, pause briefly and connect again. An order must stay in "
+                        "`pending` until its outcome is known."
+                    ),
+                ),
+            },
             hints=(
                 "Review the figure of the four publishing outcomes in “Durability and persistence”.",
                 "Which three responses can the broker give to an order, and what does each one tell you? What do you "
                 "know about the order if the connection breaks before any response arrives?",
-                "Keep a list of pending orders. Connect, enable confirms, and declare and bind a durable queue. "
-                "Publish the first pending order as persistent and mandatory, and record it if the call returns. "
-                "Remove it from the list once it is confirmed, returned or rejected. After a connection error, pause "
-                "briefly and start again with a new connection.",
+                "Enable confirms, and declare and bind a durable queue. Publish the first pending order as persistent "
+                "and mandatory, and record it if the call returns. Skip it if it is returned or rejected. After a "
+                "connection error, pause briefly and start again with a new connection.",
             ),
         ),
         Exercise(
@@ -155,7 +223,7 @@ LESSON = Lesson(
             title="Auditing message delivery",
             points=3,
             takes=("audit",),
-            checked_by="labsupport.lessons.l06_rabbitmq.books",
+            checked_by="labsupport.lessons.l06_rabbitmq.books:Audits",
             requirements=(
                 Requirement(1, "return a dictionary with the lost, repeated and late messages"),
                 Requirement(
@@ -197,6 +265,43 @@ LESSON = Lesson(
                     "Your audit reported the overtaking messages as late. The late message is the one that was sent "
                     "earlier but arrived later. Reverse the comparison, so that you report the message that was "
                     "overtaken."
+                ),
+            },
+            stages={
+                "Lost messages": StagePlan(
+                    "basics",
+                    [
+                        "the example has one lost message",
+                        "all messages arrive in order",
+                        "an unconfirmed message does not arrive",
+                        "no message arrives",
+                    ],
+                    requirements=[1, 2],
+                    hint="Go through `sent`, and collect each confirmed message that is not in `received`.",
+                ),
+                "Repeated messages": StagePlan(
+                    "idea",
+                    ["one message is lost and another is duplicated", "a message arrives three times"],
+                    requirements=[3],
+                    hint="Go through `received`, and collect each message that you have seen before.",
+                ),
+                "Late messages": StagePlan(
+                    "idea",
+                    [
+                        "a duplicate arrives after a later message",
+                        "the last message arrives first",
+                        "messages with different keys overtake each other",
+                        "the first message arrives last",
+                        "an unconfirmed message arrives late and twice",
+                        "200 messages are randomly lost, duplicated and reordered",
+                        "the names of the messages reveal neither their keys nor their order",
+                        "the runs of the earlier stages are audited completely",
+                    ],
+                    requirements=[4],
+                    hint=(
+                        "Find the position of each message's first arrival. Compare it with the positions of the "
+                        "messages that have the same key and were sent later."
+                    ),
                 ),
             },
             hints=(

@@ -18,7 +18,7 @@ def test_the_log_gives_the_replies_in_the_statements_table(capsys):
                 print(await ctx.rpc(node, eval(request, names), timeout_s=1))
                 await ctx.sleep(1)
 
-    faults = Faults(plan=[Crash("n1", at_s=2.5, restart_after_s=None)])
+    faults = Faults(plan=[Crash("n1", at_s=3.5, restart_after_s=None)])
     World(names["Log"], nodes=2, seed=1, clients={"client": Client}, faults=faults).run(until_s=10)
-    assert len(rows) == 5
+    assert len(rows) == 6
     assert capsys.readouterr().out.splitlines() == [str(eval(reply, names)) for _, _, reply in rows]

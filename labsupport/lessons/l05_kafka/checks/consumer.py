@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import confluent_kafka
@@ -19,6 +20,8 @@ from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
 from labsupport.checks.wiretap import JOINS, Stop, WireEvent, format_payloads
 
+EXAMPLE = ("job A", "job B")
+CLIENT = "its client"
 AUTO_COMMIT_INTERVAL_S = 1.0  # This is the auto-commit interval, counted from the assignment of the partition.
 SESSION_TIMEOUT_S = 6.0  # This is the session timeout and the poll interval, unless the learner overrides them.
 MAX_JOB_S = 30.0  # The exercise allows a job to take this long.
@@ -61,7 +64,7 @@ class Applying(RpcStage):
         self.numbers = itertools.count(self.run.random.randrange(100, 900))
         self.jobs: list[str] = []  # The jobs are in offset order.
         self.ledger: set[str] = set()
-        self.publish(3)
+        self.publish_jobs(EXAMPLE)
         self.keep_open(self.excusing_stalls(SESSION_TIMEOUT_S / 2, ping=self.topic.groups))
 
     def finish_all_jobs(self) -> None:
@@ -82,7 +85,7 @@ class Applying(RpcStage):
                 self.within(AUTO_COMMIT_INTERVAL_S, lambda: self.held.reached)
         self.until(lambda: self.held.reached, what="a job to be applied")
         what = f"your consumer started with {self.current_job}, but the oldest job in the topic is {self.jobs[0]}"
-        later = self.current_job in self.jobs[3:]
+        later = self.current_job in self.jobs[len(EXAMPLE) :]
         self.must(
             self.current_job == self.jobs[0],
             misconception={"only_new_jobs": later},
@@ -91,70 +94,18 @@ class Applying(RpcStage):
             got=self.current_job,
             at=self.held.event,
         )
+        self.start_second_job()
 
-    @situation("the first job is slow", requirement=5)
-    def job_outlasts_poll_interval(self) -> None:
-        """The consumer must stay in its group and commit nothing while the job is running."""
-        intervals_s = [int(event.words[1]) / 1000 for event in self.wire.events if event.name == JOINS]
-        long_s = SESSION_TIMEOUT_S + 1.5
-        if short_s := next((interval_s for interval_s in intervals_s if interval_s <= MAX_JOB_S), 0):
-            # A static member, or one of the new protocol, does not leave when its poll interval ends. It only stops
-            # its heartbeats, so the broker removes it a session timeout later.
-            long_s += short_s
-            self.wire.note(f"check: {self.current_job} outlasts the poll interval of {short_s:g} s")
-        else:
-            self.wire.note(f"check: {self.current_job} takes {long_s:g} s")
-        members = len(self.topic.members)
-        with contextlib.suppress(TimeoutError):
-            self.run.wait_until(
-                lambda: self.topic.committed > 0 or len(self.topic.members) < members,
-                what="a commit",
-                timeout_s=long_s,
-                every_s=GROUP_POLL_S,
-            )
-        gone = len(self.topic.members) < members
-        others = self.ledger
-        early = self.topic.committed > 0 and not others
-        if early:
-            problem = "an offset was committed"
-        elif gone:
-            problem = "your consumer was removed from its group"
-        else:
-            problem = "your consumer applied another job"
-        what = f"{problem} while {self.current_job} was still being processed"
-        names = {"commits_before_the_work": early, "work_longer_than_poll_interval": gone}
-        self.must(
-            not (early or gone or others),
-            misconception=names,
-            sentence=what,
-            expected="the job finishes, then its offset is committed",
-            at=self.last_commit() if early else None,
-            requirement=1,
-        )
+    @situation("the first job is still running", requirement=2)
+    def job_outlasts_auto_commit_interval(self) -> None:
+        self.publish(1)  # With a third job, a commit of the whole batch differs from a commit of the current job.
+        self.start_over()
+        self.hold_first_job(1.5 * AUTO_COMMIT_INTERVAL_S)
 
     @situation("the consumer is killed during the second job", requirement=4)
     def killed_during_second_job(self) -> None:
-        self.next_job()
-        first, second, *_ = self.jobs
-        self.must(
-            self.current_job == second,
-            misconception="",
-            sentence=f"after {first}, your consumer applied {self.current_job} instead of {second}",
-            expected=second,
-            at=self.held.event,
-            requirement=1,
-        )
-        self.committed_first_job = self.happens(lambda: self.topic.committed > 0)
-        done = max(self.topic.committed, 0)
-        self.must(
-            done <= 1,
-            misconception="commits_the_whole_batch",
-            sentence=f"your consumer committed offset {done}, although it had finished only the job at offset 0",
-            expected="committed offset 1",
-            got=f"committed offset {done}",
-            at=self.last_commit() if done > 1 else None,
-        )
-        self.crash_and_resume(done)
+        self.start_second_job()
+        self.crash_and_resume(self.first_commit())
 
     def crash_and_resume(self, done: int) -> None:
         """Kill the consumer during a job, when its committed offset is `done`, and require the next one to resume."""
@@ -196,14 +147,43 @@ class Applying(RpcStage):
             always_one = not self.committed_first_job and lag == self.final_lag() == 1
             self.wire.note(f"check: {what}; {MANY} more jobs were then published")
             names = {"never_commits": self.topic.committed < 0, "offset_of_the_last": always_one}
-            self.must(False, misconception=names, sentence=what, expected=f"offset {done}", got=f"offset {at}")
+            self.must(
+                False, misconception=names, sentence=what, expected=f"offset {done}", got=f"offset {at}", requirement=3
+            )
         what = f"your consumer finished {self.jobs[0]}, but did not commit it while {self.jobs[1]} was running"
         self.must(
             self.committed_first_job,
             misconception="",
             sentence=what,
             expected="a commit within a few seconds of finishing a job",
+            requirement=3,
         )
+
+    @situation("the first job is slow", requirement=5)
+    def job_outlasts_poll_interval(self) -> None:
+        """The consumer must stay in its group and commit nothing while the job is running."""
+        self.start_over()
+        intervals_s = [int(event.words[1]) / 1000 for event in self.wire.events if event.name == JOINS]
+        long_s = SESSION_TIMEOUT_S + 1.5
+        if short_s := next((interval_s for interval_s in intervals_s if interval_s <= MAX_JOB_S), 0):
+            # A static member, or one of the new protocol, does not leave when its poll interval ends. It only stops
+            # its heartbeats, so the broker removes it a session timeout later.
+            long_s += short_s
+            self.wire.note(f"check: {self.current_job} outlasts the poll interval of {short_s:g} s")
+        else:
+            self.wire.note(f"check: {self.current_job} takes {long_s:g} s")
+        members = len(self.topic.members)
+        self.hold_first_job(long_s, ends_early=lambda: len(self.topic.members) < members)
+        self.must(
+            len(self.topic.members) >= members,
+            misconception="work_longer_than_poll_interval",
+            sentence=f"your consumer was removed from its group while {self.current_job} was still being processed",
+            expected="the job finishes, then its offset is committed",
+        )
+        # A consumer that polls during a slow job must neither drop the jobs that it receives nor commit them.
+        self.start_second_job()
+        self.first_commit()
+        self.backlog_finished()
 
     @starts_lane(setup=finish_all_jobs)
     @situation("the topic is idle, then a job arrives after a gap in the offsets", requirement=6)
@@ -233,7 +213,9 @@ class Applying(RpcStage):
 
     def publish(self, count: int) -> list[int]:
         """Publish new jobs, and return their offsets."""
-        new = [f"job {next(self.numbers)}" for _ in range(count)]
+        return self.publish_jobs([f"job {next(self.numbers)}" for _ in range(count)])
+
+    def publish_jobs(self, new: Sequence[str]) -> list[int]:
         self.jobs += new
         self.wire.show(f"check: publishes {format_payloads(new)}")
         return self.topic.publish(("", job) for job in new)
@@ -246,16 +228,80 @@ class Applying(RpcStage):
             "session.timeout.ms": SESSION_TIMEOUT_S,
             "max.poll.interval.ms": SESSION_TIMEOUT_S,
         }
-        options = self.topic.options(self.wire, "its client", process=LEARNER)
+        options = self.topic.options(self.wire, CLIENT, process=LEARNER)
         options |= {name: int(1000 * each) for name, each in times.items()}
         self.start(run_consumer, options=options, topic=self.topic.name)
 
-    def next_job(self) -> None:
-        """Let the current job finish, and block the consumer in the next one."""
+    def start_over(self) -> None:
+        """Replace the consumer with one that has no committed offset, and wait until it is blocked in the first job."""
+        self.worker.kill("this test case needs a new consumer")
+        self.settles(lambda: self.wire.is_over(CLIENT), what="the killed consumer's connections to close")
+        self.wire.show("check: deletes the consumer group and empties the ledger, to start again at offset 0")
+        self.topic._forget_groups()
+        self.ledger.clear()
+        self.next_consumer()
+        self.until(lambda: self.held.reached, what="a job to be applied", requirement=1)
+
+    def hold_first_job(self, hold_s: float, ends_early: Callable[[], bool] = lambda: False) -> None:
+        """Let the first job run for `hold_s`, and require that the consumer neither commits nor applies another job."""
+        with contextlib.suppress(TimeoutError):
+            self.run.wait_until(
+                lambda: self.topic.committed > 0 or ends_early(),
+                what="a commit",
+                timeout_s=hold_s,
+                every_s=GROUP_POLL_S,
+            )
+        is_early = self.topic.committed > 0
+        self.must_apply_one_at_a_time()
+        self.must(
+            not is_early,
+            misconception="commits_before_the_work",
+            sentence=f"an offset was committed while {self.current_job} was still being processed",
+            expected="the job finishes, then its offset is committed",
+            at=self.last_commit() if is_early else None,
+        )
+
+    def must_apply_one_at_a_time(self) -> None:
+        """Require an empty ledger while the consumer is blocked in its first job."""
+        self.must(
+            not self.ledger,
+            misconception="",
+            sentence=f"your consumer applied another job while {self.current_job} was still being processed",
+            expected="one job at a time",
+            requirement=1,
+        )
+
+    def start_second_job(self) -> None:
+        """Let the first job finish, and block the consumer in the second."""
         before = self.held
-        self.held = self.wire.stop_at(self.calling("apply"))
+        following = self.wire.stop_at(self.calling("apply"))
+        self.must_apply_one_at_a_time()
+        self.held = following
         before.release()
         self.until(lambda: self.held.reached, what="the next job to be applied", requirement=1)
+        first, second, *_ = self.jobs
+        self.must(
+            self.current_job == second,
+            misconception="",
+            sentence=f"after {first}, your consumer applied {self.current_job} instead of {second}",
+            expected=second,
+            at=self.held.event,
+            requirement=1,
+        )
+
+    def first_commit(self) -> int:
+        """Wait for a commit during the second job, and return the committed offset, which must not be past that job."""
+        self.committed_first_job = self.happens(lambda: self.topic.committed > 0)
+        done = max(self.topic.committed, 0)
+        self.must(
+            done <= 1,
+            misconception="commits_before_the_work" if done == 2 else "commits_the_whole_batch",
+            sentence=f"your consumer committed offset {done}, although it had finished only the job at offset 0",
+            expected="committed offset 1",
+            got=f"committed offset {done}",
+            at=self.last_commit() if done > 1 else None,
+        )
+        return done
 
     @property
     def current_job(self) -> str:

@@ -16,6 +16,7 @@ from labsupport.checks.run import production_case, situation
 from labsupport.checks.wiretap import ANSWER, JOINS, one_line
 from labsupport.checks.wiretap.kafka import count_records
 
+EXAMPLE = [("ann", "+10"), ("bob", "+7"), ("ann", "-5")]
 PARTITIONS = 3
 ACCOUNTS = 12  # With this many accounts, a random partitioner passes only once in half a million runs.
 MAX_RESPONSES = 4 * ACCOUNTS  # One response per event is enough, unless the producer keeps resending.
@@ -57,17 +58,9 @@ class Sending(RpcStage):
     def begin(self) -> None:
         self.topic = self._open.enter_context(Topic.of(self.run, PARTITIONS, max_message_bytes=str(MAX_BATCH_BYTES)))
         self.accounts = [f"account-{number}" for number in self.run.random.sample(range(1000, 10_000), ACCOUNTS)]
-        self.topic.publish((account, "opened") for account in self.accounts)
+        self.topic.publish((account, "opened") for account in (*dict(EXAMPLE), *self.accounts))
         self.partition_of = {str(record.key): record.partition for record in self.topic.records()}
         self.start(run_sender, options=self.topic.options(self.wire, LEARNER), topic=self.topic.name)
-
-    def before_each(self) -> None:
-        super().before_each()
-        for partition in range(PARTITIONS):
-            accounts = [account for account in self.accounts if self.partition_of[account] == partition]
-            self.wire.show(
-                f"check: partition {partition} has the older events of {', '.join(accounts) or 'no account'}"
-            )
 
     def describe_call(self, function: str, arguments: Sequence[Any]) -> str:
         if function == "configure":
@@ -92,6 +85,16 @@ class Sending(RpcStage):
         return min(sum(event.name == ANSWER for event in self.events), MAX_RESPONSES)
 
     # ---------------------------------------------------------------- test cases
+
+    @situation("the example's events reach the topic", requirement=1)
+    def example(self) -> None:
+        """Leave the partitions to the next case, because a wrong partitioner often places two accounts correctly."""
+        self._must_store(EXAMPLE)
+
+    @situation("each account's events follow its older ones", requirement=1)
+    def partitions_and_order(self) -> None:
+        events = self._events(2)
+        self._must_be_in_order(events, self._must_store(events), if_duplicated="")
 
     @situation("the broker responds slowly", requirement=5)
     def slow_broker(self) -> None:
@@ -219,9 +222,17 @@ class Sending(RpcStage):
 
     def _events(self, per_account: int) -> list[tuple[str, str]]:
         """Return `per_account` new events for each account, shuffled so that sorting them would change their order."""
+        self._show_partitions()
         accounts = self.accounts * per_account
         self.run.random.shuffle(accounts)
         return [self._event(account) for account in accounts]
+
+    def _show_partitions(self) -> None:
+        for partition in range(PARTITIONS):
+            accounts = [account for account in self.accounts if self.partition_of[account] == partition]
+            self.wire.show(
+                f"check: partition {partition} has the older events of {', '.join(accounts) or 'no account'}"
+            )
 
     def _event(self, account: str) -> tuple[str, str]:
         return account, f"event {self.run.random.randrange(10**12)}"
@@ -240,27 +251,39 @@ class Sending(RpcStage):
             got=sent,
         )
 
-    def _must_match_log(
-        self,
-        events: list[tuple[str, str]],
-        reported: list[list[str]],
-        required: Sequence[tuple[str, str]] = (),
-        if_duplicated: str = "retries_without_idempotence",
-        if_omitted: str = "",
-    ) -> None:
-        """Compare the events with the log and with the result of the learner's function.
+    def _records_of(self, events: list[tuple[str, str]]) -> list[LogRecord]:
+        texts = {text for _, text in events}
+        return [record for record in self.topic.records() if record.value in texts]
 
-        Args:
-            events: The events that the function was given.
-            reported: The events that it returned as stored.
-            required: The events that it must have stored and returned.
-            if_duplicated: The misconception to report if the log contains a duplicate.
-            if_omitted: The misconception to report if a stored event was not returned.
-        """
+    def _must_store(self, events: list[tuple[str, str]]) -> list[LogRecord]:
+        """Require that the learner's function stores all events, whatever it returns. Return their records."""
+        self.ask("send_events", events)
+        records = self._records_of(events)
+        if len(records) < len(events):  # With acks=0, the events can arrive after the function has returned.
+            self.happens(lambda: len(self._records_of(events)) >= len(events))
+            records = self._records_of(events)
+        self.must(
+            self.last_sent("publish"),
+            misconception="never_flushes",
+            sentence="`send_events` returned without sending any event to the broker",
+            at=self.last_reply,
+        )
+        values = {record.value for record in records}
+        for account, text in events:
+            self.must(
+                text in values,
+                misconception="",
+                sentence=f"`send_events` was given {(account, text)}, but no stored message has the value {text!r}",
+                expected="a message for each event, with the text as its value",
+            )
+        return records
+
+    def _must_be_in_order(
+        self, events: list[tuple[str, str]], new_records: list[LogRecord], if_duplicated: str
+    ) -> None:
+        """Require that the events' records are in their accounts' partitions, in order and without duplicates."""
         owner = {text: account for account, text in events}
         account_at = {(self.partition_of[account], text): account for account, text in events}
-        records = self.topic.records()
-        new_records = [record for record in records if record.value in owner]
         if misplaced := [record for record in new_records if (record.partition, record.value) not in account_at]:
             self._reject_misplaced(new_records, misplaced, owner)
         for account in self.accounts:
@@ -283,6 +306,26 @@ class Sending(RpcStage):
                 got=", ".join(log),
                 requirement=2,
             )
+
+    def _must_match_log(
+        self,
+        events: list[tuple[str, str]],
+        reported: list[list[str]],
+        required: Sequence[tuple[str, str]] = (),
+        if_duplicated: str = "retries_without_idempotence",
+        if_omitted: str = "",
+    ) -> None:
+        """Compare the events with the log and with the result of the learner's function.
+
+        Args:
+            events: The events that the function was given.
+            reported: The events that it returned as stored.
+            required: The events that it must have stored and returned.
+            if_duplicated: The misconception to report if the log contains a duplicate.
+            if_omitted: The misconception to report if a stored event was not returned.
+        """
+        new_records = self._records_of(events)
+        self._must_be_in_order(events, new_records, if_duplicated)
         for pair in Counter(tuple(pair) for pair in reported) - Counter(events):
             self.must(
                 pair not in events,
@@ -307,16 +350,12 @@ class Sending(RpcStage):
         ]
         sentence = f"{len(unstored)} of the {len(reported)} events that `send_events` returned are not in the log"
         misconceptions = {"ignores_delivery_reports": new_records and len(reported) == len(events)}
-        evidence = (
-            [] if new_records else [f"no message has one of the texts as its value; the last message is {records[-1]}"]
-        )
         self.must(
             not unstored,
             misconception=misconceptions,
             sentence=sentence,
             expected="only acknowledged events",
             got=", ".join(unstored[:3]),
-            evidence=evidence,
             requirement=5 if new_records else 1,
         )
         unreported = [

@@ -27,6 +27,9 @@ FAILURE_S = 6.0
 AFTER_FAILOVER_S = 6.3
 FINAL_READ_S = 7.0
 N1_FAILS = Crash("n1", FAILURE_S, None)
+N2_RESTARTS = Crash("n2", 3.0, 0.5)
+BRIEF_PARTITION = Partition([["n1"]], 1.9, 0.2)
+LASTING_PARTITION = Partition([["n1"]], 2.0, None)
 # The requirement that each anomaly breaks. For a missing message, that depends on whether a node crashed.
 REQUIREMENT_OF = {
     "nonmonotonic send": 1,
@@ -78,19 +81,12 @@ class ReplicatedLog(Trial):
         "n1 restarts and receives more messages", formerly="n1 dies and starts again, and more is sent", requirement=5
     )
     def leader_restarts(self) -> None:
-        self.send_and_poll(
-            [1.0, 1.1, 3.0, 3.1],
-            Crash("n1", 2.0, 0.5),
-            if_missing="forgets_at_restart",
-            if_offset_reused="offset_reused",
-        )
+        self.sends_around_restart()
         self.commit_and_list("n1", [2, 5], "forgets_at_restart", Crash("n1", 4.0, 0.5))
 
     @situation("n1 fails permanently", formerly="n1 dies for good", requirement=5)
     def leader_fails(self) -> None:
-        """Crash n1 long after the first requests, so that replication has had enough time."""
-        self.send_and_poll([1.0, 1.1, 1.2], N1_FAILS, if_missing="acks_before_the_copy")
-        self.send_and_poll([1.0, 1.1, 1.2, AFTER_FAILOVER_S], N1_FAILS, if_offset_reused="offset_reused")
+        self.sends_around_failover()
         n2_restarts = Crash("n2", 6.8, 0.1)  # By then n2 has accepted messages on its own.
         self.send_and_poll(
             [AFTER_FAILOVER_S],
@@ -107,10 +103,8 @@ class ReplicatedLog(Trial):
         "n2 restarts, then n1 fails permanently", formerly="n2 dies for a moment, and then n1 for good", requirement=5
     )
     def follower_restarts_then_leader_fails(self) -> None:
-        n2_restarts = Crash("n2", 3.0, 0.5)
-        self.send_and_poll([1.0, 1.1], n2_restarts, N1_FAILS, if_missing="forgets_at_restart")
-        self.send_and_poll([1.0, 1.1, AFTER_FAILOVER_S], n2_restarts, N1_FAILS, if_offset_reused="offset_reused")
-        self.commit_and_list("n2", [2, 5], "forgets_at_restart", n2_restarts, N1_FAILS)
+        self.sends_around_follower_restart()
+        self.commit_and_list("n2", [2, 5], "forgets_at_restart", N2_RESTARTS, N1_FAILS)
 
     @situation(
         "n1 is partitioned from n2, restarts and then fails",
@@ -118,12 +112,15 @@ class ReplicatedLog(Trial):
         requirement=5,
     )
     def partition_then_leader_fails(self) -> None:
-        partition = Partition([["n1"]], 2.0, None)
         n1_restarts = Crash("n1", 4.8, 0.1)
-        options: dict[str, Any] = {"silent": None, "patience_s": 2.5, "available_from_s": FINAL_READ_S}
-        self.send_and_poll([1.0, 2.1, 5.7], partition, N1_FAILS, if_missing="acks_before_the_copy", **options)
+        self.send_during_lasting_partition()
         self.send_and_poll(
-            [1.0, 3.0, 4.5, AFTER_FAILOVER_S], partition, n1_restarts, N1_FAILS, silent=None, read_before_failure=True
+            [1.0, 3.0, 4.5, AFTER_FAILOVER_S],
+            LASTING_PARTITION,
+            n1_restarts,
+            N1_FAILS,
+            silent=None,
+            read_before_failure=True,
         )
 
     @situation(
@@ -132,21 +129,9 @@ class ReplicatedLog(Trial):
         requirement=5,
     )
     def lost_replication_message(self) -> None:
-        """Allow the send whose replication fails to go unacknowledged, but require later sends to succeed."""
-        lost = Partition([["n1"]], 1.9, 0.2)
-        self.send_and_poll(
-            [1.0, 2.0, 3.5, 4.5, AFTER_FAILOVER_S],
-            lost,
-            N1_FAILS,
-            if_missing="gap_ends_the_log",
-            silent=None,
-            available_from_s=3.0,
-        )
-        self.commit_and_list("n2", [2, 5], "acks_before_the_copy", lost, N1_FAILS, silent=None)
-        lost = Partition([["n1"]], 4.85, 1.09)  # Node n2 misses the send at 4.9 s but receives the next.
-        self.send_and_poll(
-            [1.0, 4.9, 5.95, AFTER_FAILOVER_S], lost, N1_FAILS, if_offset_reused="offset_reused", silent=None
-        )
+        self.send_around_brief_partition()
+        self.commit_and_list("n2", [2, 5], "acks_before_the_copy", BRIEF_PARTITION, N1_FAILS, silent=None)
+        self.fail_over_after_lost_copy()
 
     @situation(
         "replies from n2 are lost, then n1 restarts and later fails",
@@ -214,6 +199,68 @@ class ReplicatedLog(Trial):
     def poll_after_restart(self) -> None:
         """Poll without another Send, which could rebuild lost state such as the high watermark."""
         self.send_and_poll([1.0, 1.1], Crash("n1", 2.0, 0.5), if_missing="forgets_at_restart")
+
+    @situation("tea and jam are sent and polled", requirement=2)
+    def example(self) -> None:
+        """Poll after each send, so that the second poll starts after tea, whichever offsets the node assigns."""
+        steps = [
+            (0.5, "n1", Step("assign", BEGINNING, ["orders"])),
+            (1.0, "n1", Step("send", "orders", "tea")),
+            (2.0, "n1", Step("poll", BEGINNING)),
+            (3.0, "n1", Step("send", "orders", "jam")),
+            (FINAL_READ_S, "n1", Step("poll", BEGINNING)),
+        ]
+        history = self.ask("kafka", 2, steps)
+        self.must_be_consistent(history, misconception="poll_skips", final_from=FINAL_READ_S * SECOND)
+
+    # The next cases need no commits, so they can run in earlier stages than the cases above that extend them.
+
+    @situation("n1 restarts between two sends", requirement=5)
+    def sends_around_restart(self) -> None:
+        self.send_and_poll(
+            [1.0, 1.1, 3.0, 3.1],
+            Crash("n1", 2.0, 0.5),
+            if_missing="forgets_at_restart",
+            if_offset_reused="offset_reused",
+        )
+
+    @situation("n2 takes over the messages of n1", requirement=5)
+    def sends_around_failover(self) -> None:
+        """Crash n1 long after the first requests, so that replication has had enough time."""
+        self.send_and_poll([1.0, 1.1, 1.2], N1_FAILS, if_missing="acks_before_the_copy")
+        self.send_and_poll([1.0, 1.1, 1.2, AFTER_FAILOVER_S], N1_FAILS, if_offset_reused="offset_reused")
+
+    @situation("n2 restarts before it takes over the messages", requirement=5)
+    def sends_around_follower_restart(self) -> None:
+        self.send_and_poll([1.0, 1.1], N2_RESTARTS, N1_FAILS, if_missing="forgets_at_restart")
+        self.send_and_poll([1.0, 1.1, AFTER_FAILOVER_S], N2_RESTARTS, N1_FAILS, if_offset_reused="offset_reused")
+
+    @situation("clients send while n1 cannot reach n2", requirement=5)
+    def sends_during_partitions(self) -> None:
+        self.send_during_lasting_partition()
+        self.send_around_brief_partition()
+        self.fail_over_after_lost_copy()
+
+    def send_during_lasting_partition(self) -> None:
+        options: dict[str, Any] = {"silent": None, "patience_s": 2.5, "available_from_s": FINAL_READ_S}
+        self.send_and_poll([1.0, 2.1, 5.7], LASTING_PARTITION, N1_FAILS, if_missing="acks_before_the_copy", **options)
+
+    def send_around_brief_partition(self) -> None:
+        """Allow the send whose replication fails to go unacknowledged, but require later sends to succeed."""
+        self.send_and_poll(
+            [1.0, 2.0, 3.5, 4.5, AFTER_FAILOVER_S],
+            BRIEF_PARTITION,
+            N1_FAILS,
+            if_missing="gap_ends_the_log",
+            silent=None,
+            available_from_s=3.0,
+        )
+
+    def fail_over_after_lost_copy(self) -> None:
+        lost = Partition([["n1"]], 4.85, 1.09)  # Node n2 misses the send at 4.9 s but receives the next.
+        self.send_and_poll(
+            [1.0, 4.9, 5.95, AFTER_FAILOVER_S], lost, N1_FAILS, if_offset_reused="offset_reused", silent=None
+        )
 
     # -------------------------------------------------------------------------------------------- assertions
 

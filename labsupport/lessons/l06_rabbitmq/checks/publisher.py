@@ -42,35 +42,20 @@ class Orders(QueueStage):
 
     # ---------------------------------------------------------------- test cases
 
+    @situation("the example's first order is published", requirement=2)
+    def example(self) -> None:
+        orders = {"tea": "order"}
+        self.story(*orders)
+        self.result_of(self.start_publisher(orders))
+        self.must_be_queued(orders, 1, "1 order")
+
     @situation("one of the orders is unroutable", requirement=3)
     def unroutable_order(self) -> None:
+        self.queues.delete("orders")
         orders = self.new_orders("order", "odrer", "order")
         repeated, unroutable, other = orders
         reported = self.reported_orders(self.start_publisher(orders, repeated))
-        waiting = self.queues.waiting("orders")
-        self.must(
-            self.queues.exists("orders"),
-            misconception="",
-            sentence="`publish_orders` returned without declaring a queue named `orders`",
-            requirement=1,
-        )
-        for event in (event for event in self.events if event.kind == "publish"):
-            key = orders.get(event.bodies[0].decode(errors="replace"))
-            self.must(
-                key is None or event.words[1:] == ("shop", key),
-                misconception="",
-                sentence=f"an order with the routing key `{key}` was not published to `shop` with that key",
-                at=event,
-                requirement=2,
-            )
-        self.must(
-            waiting == 3,
-            misconception="",
-            sentence=f"the queue `orders` should hold 3 orders (two of them are equal), but it holds {waiting}",
-            expected=3,
-            got=waiting,
-            requirement=2 if self.is_bound_first() else 1,
-        )
+        self.must_be_queued(orders, 3, "3 orders (two of them are equal)")
         uses_confirms = any(event.name in ("Confirm.Select", "Tx.Select") for event in self.events)
         sentence = f"`publish_orders` reported {unroutable} as queued, but no binding matches its routing key"
         queued = ", ".join([repeated, other, repeated])
@@ -86,7 +71,7 @@ class Orders(QueueStage):
         is_correct = sorted(reported) == sorted([repeated, repeated, other])
         self.must(
             is_correct,
-            misconception="" if reported else "asks_the_return_value",
+            misconception={"no_confirms": not uses_confirms, "asks_the_return_value": not reported},
             sentence=sentence,
             expected=queued,
             got=", ".join(reported) or "[]",
@@ -105,7 +90,6 @@ class Orders(QueueStage):
         orders = self.new_orders("order", FULL_QUEUE_KEY, FULL_QUEUE_KEY)
         order, rejected, later = orders
         held = self.wire.stop_at(functools.partial(self.is_publish_of, later))
-        earlier = self.queues.waiting("orders")
         child = self.start_publisher(orders)
 
         def can_proceed() -> bool:
@@ -143,16 +127,17 @@ class Orders(QueueStage):
             expected=expected,
             got=", ".join(reported),
         )
-        self.must(
-            self.queues.waiting("orders") > earlier,
-            misconception="",
-            sentence="the second call of `publish_orders` removed orders that the first call had reported as queued",
-            requirement=4,
-        )
 
     @situation("the broker restarts after the orders are published", requirement=4)
     def broker_restarts_after_publishing(self) -> None:
+        earlier = self.queues.waiting("orders")
+        self.reported_orders(self.start_publisher(self.new_orders("order")))
         before = self.queues.waiting("orders")
+        self.must(
+            before > earlier,
+            misconception="",
+            sentence="`publish_orders` removed orders that an earlier call had reported as queued",
+        )
         self.restart_broker()
         # A quorum queue looks empty until it has elected a leader, and this call waits for the election.
         self.queues.in_hand("orders")
@@ -268,21 +253,53 @@ class Orders(QueueStage):
         self.wire.show(f"check: {who} calls publish_orders with {[tuple(message) for message in messages]}")
         return self.launch(who, run_publisher, rabbit_url=self.wire.relay(self.queues.url, who), orders=messages)
 
-    def reported_orders(self, child: Child) -> list[str]:
-        """Wait for the publisher to finish, and return the orders that it reported as queued."""
+    def result_of(self, child: Child) -> list[str] | None:
+        """Wait until the publisher has finished and the broker has received its orders, and return its result."""
         result = self.must_return(child, "`publish_orders`")
         self.wire.show(f"check: publish_orders has returned {result['sure']}")
+        self.settles(lambda: self.wire.is_over(self._names[child]), what="the broker to receive all published orders")
+        self.round_trip()
+        return result["sure"]
+
+    def reported_orders(self, child: Child) -> list[str]:
+        """Wait for the publisher to finish, and return the orders that it reported as queued."""
+        reported = self.result_of(child)
         self.must(
-            result["sure"] is not None,
+            reported is not None,
             misconception="",
             sentence="`publish_orders` returned None instead of a list",
             expected="a list",
             got="None",
             requirement=3,
         )
-        self.settles(lambda: self.wire.is_over(self._names[child]), what="the broker to receive all published orders")
-        self.round_trip()
-        return result["sure"]
+        return reported or []
+
+    def must_be_queued(self, orders: dict[str, str], count: int, description: str) -> None:
+        """Require that the orders went through `shop`, and that the queue `orders` holds `count` of them."""
+        waiting = self.queues.waiting("orders")
+        self.must(
+            self.queues.exists("orders"),
+            misconception="",
+            sentence="`publish_orders` returned without declaring a queue named `orders`",
+            requirement=1,
+        )
+        for event in (event for event in self.events if event.kind == "publish"):
+            key = orders.get(event.bodies[0].decode(errors="replace"))
+            self.must(
+                key is None or event.words[1:] == ("shop", key),
+                misconception="",
+                sentence=f"an order with the routing key `{key}` was not published to `shop` with that key",
+                at=event,
+                requirement=2,
+            )
+        self.must(
+            waiting == count,
+            misconception="",
+            sentence=f"the queue `orders` should hold {description}, but it holds {waiting}",
+            expected=count,
+            got=waiting,
+            requirement=2 if self.is_bound_first() else 1,
+        )
 
     def is_bound_first(self) -> bool:
         """Return whether the publisher bound a queue before it published its first order."""

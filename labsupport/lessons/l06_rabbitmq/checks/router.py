@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import collections
 import itertools
+from collections.abc import Iterable
 from typing import Any
 
 import pika
@@ -78,27 +79,16 @@ class Departments(QueueStage):
 
     # ---------------------------------------------------------------- test cases
 
+    @situation("only billing has a worker", requirement=3)
+    def example(self) -> None:
+        self.start_workers(["billing"])
+        self.check_routing("us.payment.info", "us.login.info")
+
     @situation("each department has one worker", requirement=3)
     def one_worker_per_department(self) -> None:
+        self.stop_workers(why="this test case starts new workers")
         self.start_workers()
-        exchanges = [event.words for event in self.wire.events if event.name == "Exchange.Declare"]
-        self.must(
-            any(name == "events" for name, _ in exchanges),
-            misconception="",
-            sentence="`subscribe` did not declare an exchange named `events`",
-            requirement=1,
-        )
-        if len(set(self.worker_queues)) < len(self.worker_queues):  # Two departments consume from the same queue.
-            if_missing = "one_queue_for_all"
-        elif ("events", "direct") in exchanges:
-            if_missing = "whole_keys_only"
-        else:
-            if_missing = ""
-        self.publish_and_check(
-            *map(".".join, itertools.product(REGIONS, KINDS, SEVERITIES)),
-            if_missing=if_missing,
-            if_extra="everything_for_everybody" if ("events", "fanout") in exchanges else "",
-        )
+        self.check_routing(*map(".".join, itertools.product(REGIONS, KINDS, SEVERITIES)))
 
     @situation("some routing keys have extra words", requirement=3)
     def routing_keys_with_extra_words(self) -> None:
@@ -118,14 +108,8 @@ class Departments(QueueStage):
 
     @situation("events arrive while no worker is connected", requirement=5)
     def no_worker_connected(self) -> None:
-        for process in self.processes:
-            self.kill(process, None, why="the next events arrive while no worker is connected")
         queues = set(self.worker_queues)
-        self.settles(
-            lambda: all(map(self.queues.take_back, queues)),
-            what="the broker to notice that the workers have disconnected",
-        )
-        self.worker_queues.clear()
+        self.stop_workers(why="the next events arrive while no worker is connected")
         events = self.publish(*["eu.payment.error"] * self.inputs.tell("events", BACKLOG_SIZE))
         has_backlog = all(map(self.queues.waiting, queues))
         self.start_workers()
@@ -140,17 +124,15 @@ class Departments(QueueStage):
 
     # ---------------------------------------------------------------- workers and events
 
-    def start_workers(self) -> None:
+    def start_workers(self, departments: Iterable[str] = SUBSCRIPTIONS) -> None:
         """Start one more worker for each department, all in one process."""
         since = len(self.wire.events)
-        who = f"workers {len(self.processes) + 1}"
-        names = list(SUBSCRIPTIONS)
+        who = f"workers {len(self._names) + 1}"
+        names = self.departments = list(departments)
         urls = [(name, self.wire.relay(self.queues.url, name, process=who)) for name in names]
         self.wire.show(f"check: calls subscribe for {', '.join(names)}, and consumes from each returned queue")
         process = self.launch(who, run_workers, urls=urls)
-        self.until(
-            lambda: process.heard("listening"), what="the workers of all departments to start consuming", by=process
-        )
+        self.until(lambda: process.heard("listening"), what="the workers to start consuming", by=process)
         for event in process.heard("no queue"):
             self.must(
                 False,
@@ -162,6 +144,18 @@ class Departments(QueueStage):
         self.processes.append(process)
         self.worker_queues += [event.words[0] for event in self.wire.events[since:] if event.name == "Basic.Consume"]
 
+    def stop_workers(self, why: str) -> None:
+        """Kill all workers, and wait until the broker has noticed."""
+        for process in self.processes:
+            self.kill(process, None, why=why)
+        queues = set(self.worker_queues)
+        self.settles(
+            lambda: all(map(self.queues.take_back, queues)),
+            what="the broker to notice that the workers have disconnected",
+        )
+        self.worker_queues.clear()
+        self.processes.clear()
+
     def publish(self, *keys: str) -> dict[str, str]:
         """Publish an event for each routing key, and return a mapping from bodies to keys."""
         events = {f"event-{self.last_number + number}": key for number, key in enumerate(keys, 1)}
@@ -172,6 +166,27 @@ class Departments(QueueStage):
             for body, key in events.items():
                 channel.basic_publish("events", key, body.encode())
         return events
+
+    def check_routing(self, *keys: str) -> None:
+        """Call `publish_and_check` with the misconceptions that the workers' declarations prove."""
+        exchanges = [event.words for event in self.wire.events if event.name == "Exchange.Declare"]
+        self.must(
+            any(name == "events" for name, _ in exchanges),
+            misconception="",
+            sentence="`subscribe` did not declare an exchange named `events`",
+            requirement=1,
+        )
+        if len(set(self.worker_queues)) < len(self.worker_queues):  # Two departments consume from the same queue.
+            if_missing = "one_queue_for_all"
+        elif ("events", "direct") in exchanges:
+            if_missing = "whole_keys_only"
+        else:
+            if_missing = ""
+        self.publish_and_check(
+            *keys,
+            if_missing=if_missing,
+            if_extra="everything_for_everybody" if ("events", "fanout") in exchanges else "",
+        )
 
     def publish_and_check(self, *keys: str, if_missing: str = "", if_extra: str = "") -> None:
         """Publish an event for each routing key, and check the deliveries with `check_deliveries`."""
@@ -191,9 +206,9 @@ class Departments(QueueStage):
         self.settles(
             lambda: self.count_deliveries()[END_MARKER.decode()] == len(self.worker_queues), what="all events to arrive"
         )
-        deliveries = {name: self.count_deliveries(name) for name in SUBSCRIPTIONS}
-        for (body, key), (name, needs) in itertools.product(events.items(), SUBSCRIPTIONS.items()):
-            expected = int(needs(*key.split(".")))
+        deliveries = {name: self.count_deliveries(name) for name in self.departments}
+        for (body, key), name in itertools.product(events.items(), self.departments):
+            expected = int(SUBSCRIPTIONS[name](*key.split(".")))
             got = deliveries[name][body]
             self.about = (body,)
             sentence = (

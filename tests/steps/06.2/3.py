@@ -1,0 +1,34 @@
+import time
+
+import pika
+
+def publish_orders(rabbit_url, orders):
+    """Publish each (routing_key, body) pair, and return the bodies that are safely queued."""
+    persistent = pika.BasicProperties(delivery_mode=pika.DeliveryMode.Persistent)
+    pending = list(orders)
+    queued = []
+    while pending:
+        try:
+            with pika.BlockingConnection(pika.URLParameters(rabbit_url)) as connection:
+                channel = connection.channel()
+                channel.confirm_delivery()
+                channel.queue_declare(queue="orders", durable=True)
+                channel.queue_bind(queue="orders", exchange="shop", routing_key="order")
+                while pending:
+                    routing_key, body = pending[0]
+                    try:
+                        channel.basic_publish(
+                            exchange="shop",
+                            routing_key=routing_key,
+                            body=body,
+                            properties=persistent,
+                            mandatory=True,
+                        )
+                    except (pika.exceptions.UnroutableError, pika.exceptions.NackError):
+                        pass  # After a nack, other queues may have the order, so we do not retry.
+                    else:
+                        queued.append(body)
+                    pending.pop(0)
+        except pika.exceptions.AMQPConnectionError:
+            raise  # Stage 4: Keep trying instead, without flooding the broker.
+    return queued
