@@ -286,7 +286,7 @@ LESSON = Lesson(
                 ),
                 "Survive a restart": StagePlan(
                     "idea",
-                    ["n1 restarts and is polled before it receives another message", "n1 restarts between two sends"],
+                    ["n1 restarts between two sends", "n1 restarts and is polled before it receives another message"],
                     requirements=[5],
                     hint="Call `ctx.save` after you append a record, and `ctx.load` in `on_start`.",
                 ),

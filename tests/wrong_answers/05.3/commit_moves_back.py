@@ -60,11 +60,12 @@ class CopyOk:
 class Log(Node):
     def on_start(self, ctx):
         self.logs, self.committed = ctx.load("logs", {}), ctx.load("committed", {})
+        self.confirmed = set()
 
     async def on_send(self, message, sender, ctx):
         record = [len(self.logs.get(message.key, [])), message.msg]
         self.add(message.key, record, ctx)
-        await self.copied(Copy(message.key, record), ctx)
+        await self.replicated(message.key, ctx)
         ctx.reply(message, SendOk(record[0]))
 
     def on_copy(self, message, sender, ctx):
@@ -73,9 +74,8 @@ class Log(Node):
 
     def add(self, key, record, ctx):
         log = self.logs.setdefault(key, [])
-        if record not in log:
+        if record[0] == len(log):
             log.append(record)
-            log.sort()
             ctx.save(logs=self.logs)
 
     async def copied(self, message, ctx):
@@ -83,8 +83,16 @@ class Log(Node):
             with suppress(TimeoutError):
                 return await ctx.rpc("n2", message, timeout_s=0.3)
 
-    def on_poll(self, message, sender, ctx):
-        logs = {key: self.logs.get(key, []) for key in message.offsets}
+    async def replicated(self, key, ctx):
+        records = list(self.logs.get(key, []))
+        for record in records:
+            if (key, record[0]) not in self.confirmed:
+                await self.copied(Copy(key, record), ctx)
+                self.confirmed.add((key, record[0]))
+        return records
+
+    async def on_poll(self, message, sender, ctx):
+        logs = {key: await self.replicated(key, ctx) for key in message.offsets}
         ctx.reply(message, PollOk({key: [one for one in logs[key] if one[0] >= message.offsets[key]] for key in logs}))
 
     async def on_commit_offsets(self, message, sender, ctx):

@@ -60,7 +60,7 @@ class Log(Node):
     def on_start(self, ctx):
         self.logs = ctx.load("logs", {})
         self.committed = ctx.load("committed", {})
-        self.copied = {}  # how many records of a key the other node has
+        self.copied = ctx.load("copied", {})  # how many records of a key the other node has
 
     async def tell(self, request, ctx):
         for _ in range(5):
@@ -74,6 +74,7 @@ class Log(Node):
         while ctx.me == "n1" and (offset := self.copied.get(key, 0)) < min(end, len(self.logs[key])):
             await self.tell(Copy(key, [offset, self.logs[key][offset]]), ctx)
             self.copied[key] = max(offset + 1, self.copied.get(key, 0))
+            ctx.save(copied=self.copied)
 
     async def on_send(self, message, sender, ctx):
         log = self.logs.setdefault(message.key, [])
