@@ -47,7 +47,7 @@ class Orders(QueueStage):
         orders = {"tea": "order"}
         self.story(*orders)
         self.result_of(self.start_publisher(orders))
-        self.must_be_queued(orders, 1, "1 order")
+        self.must_be_queued(orders, count=1, description="1 order")
 
     @situation("one of the orders is unroutable", requirement=3)
     def unroutable_order(self) -> None:
@@ -55,7 +55,7 @@ class Orders(QueueStage):
         orders = self.new_orders("order", "odrer", "order")
         repeated, unroutable, other = orders
         reported = self.reported_orders(self.start_publisher(orders, repeated))
-        self.must_be_queued(orders, 3, "3 orders (two of them are equal)")
+        self.must_be_queued(orders, count=3, description="3 orders (two of them are equal)")
         uses_confirms = any(event.name in ("Confirm.Select", "Tx.Select") for event in self.events)
         sentence = f"`publish_orders` reported {unroutable} as queued, but no binding matches its routing key"
         queued = ", ".join([repeated, other, repeated])
