@@ -41,7 +41,7 @@ class Log(Node):
 
     def on_copy(self, request, sender, ctx):
         """On the follower, store `request.record` and reply with CopyOk."""
-        raise NotImplementedError("Stage 3: Store the record unless its offset is taken, and reply.")
+        raise NotImplementedError("Stage 3: Save the record unless its offset is taken, and reply.")
 
     async def on_commit_offsets(self, request, sender, ctx):
         """Store `request.offsets`, and reply with CommitOffsetsOk."""
