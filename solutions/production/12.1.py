@@ -7,12 +7,6 @@ import redis
 
 def worker(rabbit_url, store_url, queue):
     """Add the sum of each job to the ledger exactly once, until SIGTERM is received."""
-    # Redis does not roll back, so the write that can reject the amount comes first.
-    add_once = """
-        if redis.call('HEXISTS', KEYS[1], ARGV[1]) == 0 then
-            redis.call('INCRBY', KEYS[2], ARGV[2])
-            redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
-        end"""
     store = redis.Redis.from_url(store_url)
     connection = pika.BlockingConnection(pika.URLParameters(rabbit_url))
     channel = connection.channel()
@@ -20,6 +14,13 @@ def worker(rabbit_url, store_url, queue):
 
     stop_requested = threading.Event()
     signal.signal(signal.SIGTERM, lambda signum, frame: stop_requested.set())
+
+    # Redis does not roll back, so the write that can reject the amount comes first.
+    add_once = """
+        if redis.call('HEXISTS', KEYS[1], ARGV[1]) == 0 then
+            redis.call('INCRBY', KEYS[2], ARGV[2])
+            redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
+        end"""
 
     def parse(body):
         job = json.loads(body)

@@ -32,6 +32,7 @@ class CrashCases(ConsumerStage):
         prefetched_too_many: Misconception = "",
         never_acknowledged: Misconception = "",
         skipped_redelivery: Misconception = "",
+        tests_prefetch: bool = True,
     ) -> None:
         """Kill the worker before its first write. All jobs must return to the queue, and a new worker must apply them.
 
@@ -42,6 +43,7 @@ class CrashCases(ConsumerStage):
             prefetched_too_many: The worker held more than `MAX_UNACKED` jobs.
             never_acknowledged: The new worker applied a job but did not acknowledge it.
             skipped_redelivery: The new worker skipped only jobs that had been delivered before.
+            tests_prefetch: Pass False if a later stage tests the limit of `MAX_UNACKED`.
         """
         batch = self.more(count)
         self.story(*batch[0].marks)
@@ -85,6 +87,15 @@ class CrashCases(ConsumerStage):
             at=self.settlement(job),
             requirement=NOT_LOST,
         )
+        if tests_prefetch:
+            self._must_have_prefetched_few(prefetched, count, prefetched_too_many)
+        redelivered = [job for job in batch if self.delivered(job)]
+        self.next_worker()
+        self._must_settle_all(batch, never_acknowledged)
+        self._must_have_applied_all(batch, redelivered, skipped_redelivery)
+        self.must_be_right("", "every job was delivered and acknowledged, but the store is wrong")
+
+    def _must_have_prefetched_few(self, prefetched: int, count: int, prefetched_too_many: Misconception) -> None:
         self.must(
             prefetched <= MAX_UNACKED,
             misconception=prefetched_too_many,
@@ -94,11 +105,6 @@ class CrashCases(ConsumerStage):
             at=self.last_sent(about="Basic.Qos") or self.last_sent(about="Basic.Consume"),
             requirement=PREFETCH_LIMITED,
         )
-        redelivered = [job for job in batch if self.delivered(job)]
-        self.next_worker()
-        self._must_settle_all(batch, never_acknowledged)
-        self._must_have_applied_all(batch, redelivered, skipped_redelivery)
-        self.must_be_right("", "every job was delivered and acknowledged, but the store is wrong")
 
     def _must_settle_all(self, batch: Sequence[Job], never_acknowledged: Misconception) -> None:
         if all(self.happens(functools.partial(self.settled, job)) for job in batch):
@@ -130,6 +136,8 @@ class CrashCases(ConsumerStage):
         refused = any(missing[0].body in event.bodies for event in self.said(self.worker, "refuse"))
         sentence = f"{missing[0]} was {'rejected' if refused else 'acknowledged'}, but its result is not in the store"
         only_redeliveries = all(job in redelivered for job in missing)
+        if len(redelivered) > max(len(missing), MAX_UNACKED):
+            only_redeliveries = False  # Without a prefetch limit, a job that is skipped for any reason is a redelivery.
         if only_redeliveries:
             sentence += "; the job was a redelivery that no worker had applied yet"
         self.must(

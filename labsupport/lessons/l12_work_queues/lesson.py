@@ -1,6 +1,7 @@
 """Lesson 12, Work queues: a crash-safe worker, retries with backoff, and reliable jobs on Gearman."""
 
 from labsupport.checks.exercise import Activity, Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Work queues",
@@ -13,12 +14,65 @@ LESSON = Lesson(
             points=4,
             takes=("worker",),
             checked_by="labsupport.lessons.l12_work_queues.checks.crash_safe_worker:Sums",
+            stages={
+                "Process a job": StagePlan(
+                    "basics",
+                    ["job-1 arrives, and nothing fails"],
+                    requirements=[1],
+                    hint="Parse the body with json.loads. Write the sum with store.hset and store.incrby, and pass the "
+                    "delivery tag to channel.basic_ack.",
+                ),
+                "Lose no job": StagePlan(
+                    "idea",
+                    ["the worker is killed before its first write to Redis"],
+                    requirements=[1],
+                    hint="The broker deletes a job as soon as you acknowledge it, so acknowledge only after Redis has "
+                    "stored the sum.",
+                ),
+                "Count it once": StagePlan(
+                    "idea",
+                    [
+                        "the worker is killed after a write, before its acknowledgement arrives",
+                        "the worker is killed between two Redis commands",
+                        "an old job is published again",
+                        "two workers process different jobs concurrently",
+                        "two workers process the same job concurrently",
+                    ],
+                    requirements=[2, 3],
+                    hint="Replace your two writes with one Lua script, as in “Idempotent workers”. It runs INCRBY only "
+                    "if HSETNX returns 1.",
+                ),
+                "Bad messages": StagePlan(
+                    "hardening",
+                    ["malformed messages arrive", "Redis temporarily rejects writes", "the broker restarts"],
+                    requirements=[5, 6],
+                    hint="Catch ValueError, KeyError and TypeError while you parse the job, and call "
+                    "channel.basic_reject with requeue=False. Keep the call to Redis outside that try block.",
+                ),
+                "Share and stop": StagePlan(
+                    "hardening",
+                    [
+                        "a worker starts while many jobs are waiting",
+                        "SIGTERM arrives while the worker is idle",
+                        "SIGTERM arrives in the middle of a job",
+                    ],
+                    requirements=[4, 7],
+                    hint="Call channel.basic_qos before the loop. Let a signal handler set a flag, as in “Graceful "
+                    "shutdown”, and test the flag in every iteration, even if no job has arrived.",
+                ),
+            },
             requirements=(
                 Requirement(
                     1,
-                    "record and acknowledge every valid job, and lose none in a crash",
-                    ["auto_ack", "ack_before_work", "never_acks", "trusts_redelivered"],
-                    known_as=["no job is lost", "each job is applied and then acknowledged"],
+                    "record every valid job in `sums` and `total`, and acknowledge it",
+                    ["never_acks"],
+                    known_as=["each job is applied and then acknowledged"],
+                ),
+                Requirement(
+                    1,
+                    "lose no job in a crash",
+                    ["auto_ack", "ack_before_work", "trusts_redelivered"],
+                    known_as=["no job is lost"],
                 ),
                 Requirement(
                     2,
@@ -118,8 +172,7 @@ LESSON = Lesson(
                 "Set a prefetch limit and install a signal handler that sets a flag. For each message, parse the "
                 "body, and reject it without requeueing if it is invalid. Otherwise run one Lua script that records "
                 "the ID if it is new and adds to the total only in that case, then acknowledge. Check the flag after "
-                "each message and after each inactivity timeout. When it is set, cancel the consumer and close the "
-                "connection.",
+                "each message and after each inactivity timeout. When it is set, leave the loop.",
             ),
         ),
         Exercise(

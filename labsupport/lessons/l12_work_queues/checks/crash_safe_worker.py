@@ -8,11 +8,13 @@ from typing import Any
 
 from labsupport.checks.child import Child
 from labsupport.checks.consumer import Job
+from labsupport.checks.consumer.base import NOT_LOST
 from labsupport.checks.ledger import Ledger, preload_client
 from labsupport.checks.rabbitmq import QueueConsumer
 from labsupport.checks.run import production_case, situation
 
 MAX_SUM = 10**12
+BACKLOG = 24
 JOBS_BETWEEN_DUPLICATES = 30
 MALFORMED = (
     b"sum of \xbd and 2",
@@ -53,15 +55,44 @@ class Sums(QueueConsumer):
 
     # ---------------------------------------------------------------- test cases
 
-    @situation("the worker is killed before its first write to Redis", requirement=1)
+    @situation("job-1 arrives, and nothing fails", requirement=1)
+    def example(self) -> None:
+        job = _job("job-1", 2, 3)
+        self.jobs = [job]
+        self.story(str(job))
+        self.publish(job)
+        self.worker = self.start("the worker", self.queue)
+        self.happens(self.after_traffic(lambda: not self.fault()))
+        fault = self.fault()
+        self.must(
+            not fault,
+            misconception="",
+            sentence=f"{job} was not recorded correctly: {fault}",
+            expected=f"sums[{job}] is 5, and total is 5",
+            at=self.last_sent("command", "ack", "refuse"),
+        )
+        # An automatic acknowledgement is enough here. The next case shows what it loses.
+        is_gone = self.after_traffic(lambda: not (self.source.in_hand(self.queue) or self.source.waiting(self.queue)))
+        self.must(
+            self.happens(is_gone) and not self.last_sent("refuse"),
+            misconception="never_acks",
+            sentence=f"{job} was recorded but never acknowledged",
+            expected="the job is acknowledged",
+        )
+        # The later cases find a job's messages by its name and its sum, for which "job-1" and "5" are too short.
+        self.kill(self.worker, None, why="the test case is over")
+        self.store.client.flushdb()
+        self.jobs = []
+
+    @situation("the worker is killed before its first write to Redis", requirement=NOT_LOST)
     def killed_before_first_write(self) -> None:
         self.killed_before_its_effect(
-            24,
+            BACKLOG,
             lost_many="auto_ack",
             lost_one="ack_before_work",
-            prefetched_too_many="unlimited_prefetch",
             never_acknowledged="never_acks",
             skipped_redelivery="trusts_redelivered",
+            tests_prefetch=False,
         )
 
     @situation("the worker is killed after a write, before its acknowledgement arrives", requirement=2)
@@ -82,6 +113,14 @@ class Sums(QueueConsumer):
             self.many_jobs_pass(JOBS_BETWEEN_DUPLICATES)
         self.old_jobs_are_duplicated(misconception="", what="old jobs were published again almost an hour later")
 
+    @situation("two workers process different jobs concurrently", requirement=3)
+    def race_on_different_jobs(self) -> None:
+        self.race_second_worker(misconception="reads_then_writes", same_job=False)
+
+    @situation("two workers process the same job concurrently", requirement=2)
+    def race_on_same_job(self) -> None:
+        self.race_second_worker(misconception="checks_then_acts", same_job=True)
+
     @situation("malformed messages arrive", requirement=5)
     def malformed_messages(self) -> None:
         self.poison_messages_arrive(
@@ -100,15 +139,24 @@ class Sums(QueueConsumer):
 
     @situation("the broker restarts", requirement=6)
     def broker_restarts(self) -> None:
+        if self.second_worker:
+            self.second_worker.kill("this test case needs only one worker")
         self.broker_restarts_before_ack()
 
-    @situation("two workers process different jobs concurrently", requirement=3)
-    def race_on_different_jobs(self) -> None:
-        self.race_second_worker(misconception="reads_then_writes", same_job=False)
-
-    @situation("two workers process the same job concurrently", requirement=2)
-    def race_on_same_job(self) -> None:
-        self.race_second_worker(misconception="checks_then_acts", same_job=True)
+    @situation("a worker starts while many jobs are waiting", requirement=4)
+    def backlog(self) -> None:
+        batch = self.more(BACKLOG)
+        self.story(*batch[0].marks)
+        held = self._hold_command_for(batch)
+        self.publish(*batch, queue=self.second_queue)
+        self.second_worker = self.start("the new worker", self.second_queue)
+        self.until(lambda: held.reached, what="the worker to send its first job to the store", by=self.second_worker)
+        prefetched = BACKLOG - self.source.waiting(self.second_queue)
+        self.wire.note(f"check: {prefetched} of {BACKLOG} jobs had been delivered to the worker before its first write")
+        self._must_have_prefetched_few(prefetched, BACKLOG, prefetched_too_many="unlimited_prefetch")
+        held.release()
+        for job in batch:
+            self.wait_for(job, by=self.second_worker)
 
     @situation("SIGTERM arrives while the worker is idle", requirement=7)
     def terminated_while_idle(self) -> None:

@@ -1,0 +1,29 @@
+import json
+import signal
+import threading
+
+import pika
+import redis
+
+def worker(rabbit_url, store_url, queue):
+    """Add the sum of each job to the ledger exactly once, until SIGTERM is received."""
+    store = redis.Redis.from_url(store_url)
+    connection = pika.BlockingConnection(pika.URLParameters(rabbit_url))
+    channel = connection.channel()
+    # Stage 5: Limit the prefetch count, and let SIGTERM set a flag.
+
+    def process(delivery_tag, body):
+        job = json.loads(body)
+        job_id = job["id"]
+        amount = job["a"] + job["b"]
+        channel.basic_ack(delivery_tag)
+        store.hset("sums", job_id, amount)
+        store.incrby("total", amount)
+
+    for method, _, body in channel.consume(queue, inactivity_timeout=0.2):
+        if method is not None:
+            process(method.delivery_tag, body)
+        # Stage 5: Leave the loop if the flag is set.
+
+    channel.cancel()
+    connection.close()
