@@ -65,8 +65,8 @@ PROOFS = {
     "09.3/compares_whole_names": Proof([r"OK \[.*, .*\] \(for getChildren"], r"(bob|cid|dot) -> check: work\(\)"),
     "12.1/unlimited_prefetch": Proof(["basic.consume", "basic.deliver", "24 of 24 jobs had been"], "basic.consume"),
     "12.2/requeues_at_once": Proof(
-        [r"handle\(b'job-", "basic.nack .*requeue=true", "basic.deliver .*redelivered=true"],
-        "basic.nack delivery_tag=1",
+        [r"handle\(b'flaky-", "basic.nack .*requeue=true", "basic.deliver .*redelivered=true"],
+        "basic.nack delivery_tag=2",
     ),
     "12.3/takes_accepted_for_done": Proof(["SUBMIT_JOB_BG", "JOB_CREATED", r"returns \[\] from send_labels"]),
     "13.1/acks_early": Proof(["basic.deliver", "kills worker 1", "is missing"], "RabbitMQ: basic.ack"),

@@ -180,7 +180,9 @@ def test_a_repeated_request_is_counted_although_the_result_overtakes_it(monkeypa
     requests = set()
 
     def is_repeated(event):
-        is_known = event.kind == "publish" and tuple(event.bodies) in requests
+        if event.kind != "publish" or not event.reply:
+            return False
+        is_known = tuple(event.bodies) in requests
         requests.add(tuple(event.bodies))
         return is_known
 

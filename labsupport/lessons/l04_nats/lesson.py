@@ -1,6 +1,7 @@
 """Lesson 04, Publish–subscribe with NATS: a subscriber, request/reply workers and a durable consumer."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Publish–subscribe with NATS",
@@ -12,6 +13,39 @@ LESSON = Lesson(
             points=3,
             takes=("subscriber",),
             checked_by="labsupport.lessons.l04_nats.checks.subscriber:Listening",
+            stages={
+                "Receive messages": StagePlan(
+                    "basics",
+                    [
+                        "three messages for the prefix plant7.hall3",
+                        "messages on subjects inside and outside the prefix",
+                    ],
+                    requirements=[1, 3, 5],
+                    hint="Await nc.subscribe with cb=handle. The subject is the prefix, a dot and the wildcard for one "
+                    "or more tokens.",
+                ),
+                "Miss no message": StagePlan(
+                    "idea",
+                    [
+                        "startup while the subscriber's commands are delayed",
+                        "a burst of messages while another subscriber is running",
+                        "startup while only the SUB command is delayed",
+                    ],
+                    requirements=[2, 3, 4],
+                    hint="Subscribing only buffers a command. Await nc.flush twice before you report that you are "
+                    "ready.",
+                ),
+                "Stop cleanly": StagePlan(
+                    "hardening",
+                    [
+                        "a period with no messages",
+                        "shutdown while messages are buffered and in flight",
+                        "shutdown before any message has arrived",
+                    ],
+                    requirements=[5, 6],
+                    hint="Keep the subscription in a variable, and await its drain method after stop is set.",
+                ),
+            },
             requirements=(
                 Requirement(
                     1,
@@ -23,7 +57,10 @@ LESSON = Lesson(
                     "call `ready()` only after the server has registered the subscription",
                     ["ready_before_flush", "trusts_one_flush"],
                 ),
-                Requirement(3, "handle the messages one at a time", ["handles_in_background"]),
+                Requirement(3, "pass every message to `handle` once, in order"),
+                Requirement(
+                    3, "handle the messages one at a time", ["handles_in_background"], known_as=["one at a time"]
+                ),
                 Requirement(4, "every instance receives every matching message", ["joins_a_queue_group"]),
                 Requirement(5, "keep running until `stop` is set", ["returns_before_stop", "silence_ends_it"]),
                 Requirement(
@@ -82,8 +119,7 @@ LESSON = Lesson(
                 "How can you be sure that the server has registered your subscription? At shutdown, how can you be "
                 "sure that no more messages are in flight?",
                 "Subscribe to the prefix followed by the multi-token wildcard, with handle as the callback. Flush "
-                "twice, as the lesson does, and then report that you are ready. Wait for the stop event, and finally "
-                "drain the subscription.",
+                "twice before you report that you are ready. After the stop event, drain the subscription.",
             ),
         ),
         Exercise(
@@ -92,8 +128,49 @@ LESSON = Lesson(
             points=4,
             takes=("serve", "ask"),
             checked_by="labsupport.lessons.l04_nats.checks.workers:Jobs",
+            stages={
+                "Answer a request": StagePlan(
+                    "basics",
+                    ["a request for the sum of [1, 2, 3]"],
+                    requirements=[1, 2],
+                    hint="Subscribe with a callback like add in “Request-reply”. It decodes message.data, calls "
+                    "compute and passes the encoded reply to message.respond.",
+                ),
+                "Share the work": StagePlan(
+                    "idea",
+                    ["two workers on the same subject"],
+                    requirements=[1],
+                    hint="Let all workers join one queue group, by passing the same queue name to nc.subscribe.",
+                ),
+                "Send a request": StagePlan(
+                    "idea",
+                    ["a worker that replies promptly"],
+                    requirements=[4, 5],
+                    hint="Pass the encoded request and timeout=timeout_s to nc.request. Decode the reply, and test "
+                    "which key it has.",
+                ),
+                "Missing replies": StagePlan(
+                    "idea",
+                    [
+                        "a request that the worker never answers",
+                        "a request to a subject with no subscribers",
+                        "replies that contain a sum or an error",
+                    ],
+                    requirements=[6, 7],
+                    hint="Catch NoRespondersError and TimeoutError from nats.errors separately. Only the first proves "
+                    "that no worker received the request.",
+                ),
+                "Bad requests": StagePlan(
+                    "hardening",
+                    ["a worker that receives valid and invalid requests"],
+                    requirements=[3],
+                    hint="In the callback, put both the decoding and compute into a try block. Reply to any exception "
+                    "with an error object.",
+                ),
+            },
             requirements=(
-                Requirement(1, "only one worker handles each request", ["no_common_group"]),
+                Requirement(1, "subscribe to `subject`, and return the subscription"),
+                Requirement(1, "only one worker handles each request", ["no_common_group"], known_as=["one worker"]),
                 Requirement(2, "reply on the request's reply subject", ["reply_to_wrong_subject"]),
                 Requirement(
                     3,
@@ -160,16 +237,55 @@ LESSON = Lesson(
             points=5,
             takes=("billing",),
             checked_by="labsupport.lessons.l04_nats.checks.durable_consumer:Billing",
+            stages={
+                "Bill an order": StagePlan(
+                    "basics",
+                    ["Ann's orders a1 and a2, without a crash"],
+                    requirements=[1, 2],
+                    hint="Create the subscription with js.pull_subscribe, as for courier. For each order, read its "
+                    "account with accounts.get, add the price, write it back as JSON and acknowledge the message.",
+                ),
+                "Bill it once": StagePlan(
+                    "idea",
+                    [
+                        "several orders for one account",
+                        "an order that is redelivered after another process crashed",
+                        "an order that is redelivered after newer orders",
+                        "a crash before the account is updated",
+                        "a crash between the update and the ack",
+                        "a crash after each write",
+                        "an order that is published twice",
+                    ],
+                    requirements=[2, 3, 4],
+                    hint="Store the order's ID in the account, in the same write as the total, and skip an order whose "
+                    "ID is already there. Acknowledge last in both cases.",
+                ),
+                "Lose no update": StagePlan(
+                    "idea",
+                    ["an update that the server rejects", "a delayed write from a crashed process"],
+                    requirements=[5, 8],
+                    hint="Write with accounts.update, and pass the revision that you read as last. Let its exception "
+                    "propagate, so that the order is redelivered.",
+                ),
+                "Long waits": StagePlan(
+                    "hardening",
+                    ["an existing order that is slow to price", "a period with no orders"],
+                    requirements=[6, 7],
+                    hint="While you bill an order, let a background task call in_progress several times per ack wait, "
+                    "as in “Other responses”.",
+                ),
+            },
             requirements=(
                 Requirement(
                     1,
                     "use the durable consumer `billing`, and include earlier orders",
                     ["fresh_durable_name", "only_new_orders"],
                 ),
+                Requirement(2, "add each order's price to its account, and acknowledge it", ["never_acks"]),
                 Requirement(
                     2,
                     "update the account, and then acknowledge",
-                    ["ack_before_work", "never_acks"],
+                    ["ack_before_work"],
                     known_as=["each job is applied and then acknowledged"],
                 ),
                 Requirement(
@@ -190,7 +306,6 @@ LESSON = Lesson(
                 Requirement(
                     5,
                     "never overwrite a concurrent update",
-                    ["ignores_the_revision"],
                     known_as=["no update is overwritten"],
                 ),
                 Requirement(

@@ -181,11 +181,56 @@ LESSON = Lesson(
             points=4,
             takes=("retrying_worker",),
             checked_by="labsupport.lessons.l12_work_queues.checks.retry:Retries",
-            requirements=(
-                Requirement(1, "call `handle` for every delivery, and acknowledge a success"),
-                Requirement(
-                    2, "each retry waits for the next delay in the list", ["requeues_at_once", "same_delay_every_time"]
+            stages={
+                "Handle a message": StagePlan(
+                    "basics",
+                    ["a job succeeds on the first attempt"],
+                    requirements=[1],
+                    hint="Consume from the queue, as the workers earlier in this lesson do. Pass each message's body "
+                    "and properties to handle, and then acknowledge it.",
                 ),
+                "Retry later": StagePlan(
+                    "idea",
+                    ["a job fails once and then succeeds"],
+                    requirements=[2, 6, 7],
+                    hint="Declare a delay queue whose messages expire into the work queue, as in “Retries with "
+                    "backoff”. If handle raises an exception, publish a copy there and acknowledge the original.",
+                ),
+                "Back off and give up": StagePlan(
+                    "idea",
+                    [
+                        "a job fails on every attempt",
+                        "two jobs succeed after different numbers of retries",
+                        "a different worker process makes the next attempt",
+                        "other jobs arrive while one is waiting for its retry",
+                    ],
+                    requirements=[2, 3, 4],
+                    hint="Declare one queue for each delay, and count the retries in a header of the copy. That count "
+                    "selects the next delay queue, or the dead-letter queue if no delay is left.",
+                ),
+                "Lose no message": StagePlan(
+                    "idea",
+                    [
+                        "the worker is killed while it moves a job to another queue",
+                        "a delay queue is deleted while a job is being published to it",
+                        "the broker restarts while jobs are waiting for a retry",
+                    ],
+                    requirements=[8],
+                    hint="Make the delay queues durable, and enable publisher confirms. Publish the copy as a "
+                    "persistent, mandatory message before you acknowledge the original.",
+                ),
+                "Keep the properties": StagePlan(
+                    "hardening",
+                    ["a job with headers and properties is dead-lettered"],
+                    requirements=[5],
+                    hint="Publish the copy with the properties that you received, and add your count to their existing "
+                    "headers.",
+                ),
+            },
+            requirements=(
+                Requirement(1, "call `handle` for every delivery, and acknowledge a success", ["auto_ack"]),
+                Requirement(2, "retry a failed message after its delay", ["requeues_at_once"]),
+                Requirement(2, "each retry waits for the next delay in the list", ["same_delay_every_time"]),
                 Requirement(
                     3,
                     "if the attempt after the last delay fails, keep the message in the dead-letter queue",
@@ -202,7 +247,7 @@ LESSON = Lesson(
                 Requirement(
                     8,
                     "never lose a message",
-                    ["auto_ack", "loses_the_message_between_queues", "trusts_the_publish", "forgets_persistence"],
+                    ["loses_the_message_between_queues", "trusts_the_publish", "forgets_persistence"],
                 ),
             ),
             misconceptions={
@@ -269,6 +314,34 @@ LESSON = Lesson(
             points=3,
             takes=("label_worker", "send_labels"),
             checked_by="labsupport.lessons.l12_work_queues.checks.labels:Labels",
+            stages={
+                "Print a label": StagePlan(
+                    "basics",
+                    ["the worker registers with the job server", "Ann's label prints at the first attempt"],
+                    requirements=[1, 3],
+                    hint="Register a function like shout, which decodes job.data, calls label and returns bytes. In "
+                    "the client, submit the encoded text with a long poll_timeout.",
+                ),
+                "Retry failures": StagePlan(
+                    "idea",
+                    [
+                        "a label is submitted before any worker is running",
+                        "the printer fails once",
+                        "two labels always fail, one fails twice and one succeeds",
+                        "one label crashes every worker, and another alternates between exceptions and crashes",
+                    ],
+                    requirements=[2, 4, 6],
+                    hint="Count the failures in the client. Submit the text again until the request's state is "
+                    "COMPLETE or it has been FAILED three times.",
+                ),
+                "Survive a restart": StagePlan(
+                    "idea",
+                    ["the job server restarts while a label is queued"],
+                    requirements=[5],
+                    hint="Catch GearmanError around submit_job. Sleep briefly and submit the text again, without "
+                    "counting a failure.",
+                ),
+            },
             requirements=(
                 Requirement(1, "call `label` with the original string", ["bytes_for_text"]),
                 Requirement(2, "the worker survives an exception from `label`", ["ends_to_get_a_retry"]),

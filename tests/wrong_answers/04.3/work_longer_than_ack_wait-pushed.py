@@ -1,4 +1,4 @@
-"""Has its orders pushed to a callback, and puts the record without comparing."""
+"""Has its orders pushed to a callback, and extends the ack wait only of the one that it is pricing."""
 
 import asyncio
 import json
@@ -20,10 +20,11 @@ async def billing(nc, price, ack_wait_s):
         order = json.loads(message.data)
         priced = asyncio.ensure_future(price(order))
         await busy(message, priced)
-        account = json.loads((await accounts.get(order["account"])).value)
+        entry = await accounts.get(order["account"])
+        account = json.loads(entry.value)
         if order["id"] not in account["orders"]:
             account = {"total": account["total"] + priced.result(), "orders": [*account["orders"], order["id"]]}
-            await accounts.put(order["account"], json.dumps(account).encode())
+            await accounts.update(order["account"], json.dumps(account).encode(), last=entry.revision)
         await message.ack_sync()
 
     config = ConsumerConfig(ack_wait=ack_wait_s)

@@ -6,13 +6,14 @@ Delivery and acknowledgements are described at https://docs.nats.io/nats-concept
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import itertools
 import json
 from collections.abc import Sequence
 from typing import Any
 
-from labsupport.checks.child import Child, Tell
+from labsupport.checks.child import Child, ChildEnded, Tell
 from labsupport.checks.child.peer import Peer
 from labsupport.checks.consumer import Job, Store
 from labsupport.checks.consumer.base import ALMOST_AN_HOUR_S
@@ -24,6 +25,7 @@ from labsupport.checks.wiretap import WireEvent
 from labsupport.node.text import cut
 
 ACK_WAIT_S = 1.0
+MAX_PRICINGS = 4  # A consumer that has priced an order more often than this will not acknowledge it.
 ORDERS_BETWEEN_DUPLICATES = 20
 DISTINCT_PRICES = 20  # The first orders cost different powers of two, so a total shows which of them were billed.
 CUSTOMERS = ("ann", "bob", "cid", "dee")
@@ -139,17 +141,26 @@ class Billing(StreamConsumer):
 
     # ---------------------------------------------------------------- the test cases
 
-    @situation("an existing order that is slow to price", requirement=6)
-    def pricing_outlasts_ack_wait(self) -> None:
-        """Require the order to be priced only once, since no process crashes."""
-        job = self.next_job()
-        self.publish(job)
-        self.next_worker()
+    @situation("Ann's orders a1 and a2, without a crash", requirement=2)
+    def example(self) -> None:
+        usual = self.store
+        self.store = Accounts(self.source, self.inputs.tell("accounts", ["ann"]))
+        self.starts_blocked = False
+        for job in (_order("a1", "ann", 30), _order("a2", "ann", 12)):
+            self.jobs.append(job)
+            self.story(*job.marks)
+            self.publish(job)
+            if not self.workers_started:
+                self.next_worker()
+                self._must_read_whole_stream(job)
+            self._must_bill(job)
+        # The later cases need prices that are powers of two, so they use other accounts.
+        self.kill(self.worker, None, why="the test case is over")
+        self.store = usual
+        self.jobs = []
 
-        def pricings() -> int:
-            return len(self.worker.heard("pricing"))
-
-        received = self.happens(lambda: pricings() or self.settled(job))
+    def _must_read_whole_stream(self, job: Job) -> None:
+        received = self.happens(lambda: self.worker.heard("pricing") or self.settled(job))
         config = self.source.consumer.get("config", {})
         self.must(
             received,
@@ -176,69 +187,61 @@ class Billing(StreamConsumer):
             got=policy,
             requirement=1,
         )
-        extended = self.job_outlasts_ack_wait(
-            job, ACK_WAIT_S, acknowledged_early="ack_before_work", never_acknowledged="never_acks"
-        )
-        self.worker.sync()
-        if extended and self.delivered(job) > 1 and pricings() > 1:
-            self.run.unknown(TOO_LATE)
-        what = f"price() took longer than the ack wait, and {job} was priced {pricings()} times"
-        self.must(
-            pricings() == 1,
-            misconception={"work_longer_than_ack_wait": self.delivered(job) > 1},
-            sentence=what,
-            expected="once",
-            at=call_in(self.worker, self.worker.heard("pricing")[-1]) if pricings() else None,
-        )
-        chosen = config.get("ack_wait") != 30e9 or any(event.name == "in_progress" for event in self.events)
-        self.must(
-            chosen,
-            misconception="work_longer_than_ack_wait",
-            sentence="your consumer uses the default ack wait of 30 s",
-            expected="ack_wait_s",
-        )
-        self._must_price_backlog_once()
 
-    def _must_price_backlog_once(self) -> None:
-        """Require that the orders which a consumer has prefetched are not priced again after a slow one."""
-        backlog = self.more(3)
-        earlier = len(self.wire.events)
-        extended = self.jobs_wait_behind_slow_job(backlog)
-        self.worker.sync()
-        events = self.wire.events[earlier:]
-        priced = [event["id"] for event in self.worker.heard("pricing")]
-        # A consumer that bills orders concurrently may price one again because its write has met a conflict.
-        has_conflict = any(event.kind == "reply" and event.concerns([REFUSAL]) for event in events)
-        for job in backlog:
-            times = priced.count(str(job))
-            is_repeated = times > 1 and self.delivered(job) > 1
-            if is_repeated and extended and not has_conflict:
-                self.run.unknown(TOO_LATE)
-            self.must(
-                extended or not is_repeated,
-                misconception="work_longer_than_ack_wait",
-                sentence=f"{job} waited in your process during a slow price() call, and was priced {times} times",
-                expected="once",
+    def _must_bill(self, job: Job) -> None:
+        """Require the acknowledgement and the right total, in either order."""
+
+        def is_decided() -> bool:
+            return (
+                self.settled(job)
+                or [event["id"] for event in self.worker.heard("pricing")].count(str(job)) > MAX_PRICINGS
             )
+
+        self.happens(is_decided)
+        expects_ack = self.source.consumer.get("config", {}).get("ack_policy") != "none"
+        self.must(
+            self.settled(job),
+            misconception={"never_acks": expects_ack and not self.store.lacks_any(self.jobs)},
+            sentence=f"{job} was never acknowledged",
+        )
+        self.happens(self.after_traffic(lambda: not self.store.lacks_any(self.jobs)))
+        fault = self.fault()
+        if fault and self.delivered(job) > 1 and not self.store.lacks_any(self.jobs):
+            self.run.unknown(f"{job} was redelivered before your ack arrived, probably on a busy machine; run it again")
+        self.must(not fault, misconception="", sentence=f"{job} was acknowledged, and {fault}", at=self.settlement(job))
+
+    @situation("several orders for one account", requirement=3)
+    def backlog(self) -> None:
+        """Find the mistakes that would lose an order in the next cases for another reason than its redelivery."""
+        self.account = self.store.names[0]
+        backlog = self.more(3)
+        self.story(*map(str, backlog))
+        self.publish(*backlog)
+        self.next_worker()
+        self.wait_for(*backlog)
+        sent = self.said(self.worker, "command", "ack")
+        for event in itertools.takewhile(lambda event: not _is_write(event), sent):
+            for job in backlog:
+                self.must(
+                    event.kind != "ack" or job.body not in event.bodies,
+                    misconception="ack_before_work",
+                    sentence=f"{job} was acknowledged before its account was updated, so a crash would lose it",
+                    at=event,
+                )
+        self._must_have_billed_backlog(backlog, self.events)
+
+    def _must_have_billed_backlog(self, backlog: Sequence[Job], events: Sequence[WireEvent]) -> None:
         writes = [event for event in events if event.kind == "command" and event.concerns(["$KV.accounts."])]
-        are_all_written = not has_conflict and all(any(one.concerns([str(job)]) for one in writes) for job in backlog)
+        are_all_written = not _has_conflict(events) and all(
+            any(one.concerns([str(job)]) for one in writes) for job in backlog
+        )
         is_unconditional = any(not one.headers for one in writes)
         is_overwritten = are_all_written and is_unconditional and self.store.lacks_any(self.jobs)
         self.must_be_right(
             misconception="ignores_the_revision" if is_overwritten else "",
             what="several orders were in the stream when your consumer started",
-            requirement=5 if is_overwritten else "",
         )
 
-    @situation("a period with no orders", requirement=7)
-    def stream_is_idle(self) -> None:
-        """End the lane, because the server still serves the pull requests that have timed out in the client."""
-        if not self.workers_started:  # This case has been selected alone.
-            self.bill_first_order()
-        self.drivers.must_outlast_idle_hour(self.worker, misconception="silence_ends_it")
-        self.process(*self.more())
-
-    @starts_lane(setup=bill_first_order)
     @situation("an order that is redelivered after another process crashed", requirement=3)
     def redelivered_after_crash(self) -> None:
         self.old_job_is_redelivered(newer=0, skipped="trusts_redelivered")
@@ -277,10 +280,6 @@ class Billing(StreamConsumer):
     def killed_before_ack(self) -> None:
         self.killed_after_its_effect(deduplicated_in_memory="remembers_in_memory", applied_twice="not_idempotent")
 
-    @situation("an update that the server rejects", requirement=8)
-    def update_rejected(self) -> None:
-        self.store_rejects_write(self.store.set_full, refusal=REFUSAL)
-
     @situation("a crash after each write", requirement=3)
     def killed_between_writes(self) -> None:
         self.killed_between_its_changes(not_atomic="mark_and_effect_in_two_steps")
@@ -294,17 +293,90 @@ class Billing(StreamConsumer):
         )
         self.account = _account(self.jobs[0])
         self.many_jobs_pass(ORDERS_BETWEEN_DUPLICATES)
-        self.drivers.skip(self.worker, ALMOST_AN_HOUR_S)
+        with contextlib.suppress(ChildEnded):  # Only a later stage requires an idle consumer to keep running.
+            self.drivers.skip(self.worker, ALMOST_AN_HOUR_S)
+        self.wait_until_recovered()
         self.old_jobs_are_duplicated(
             misconception="remembers_only_the_last", what="the shop published old orders a second time"
         )
         self.new_jobs_are_duplicated(*self._varied_orders())
+
+    @situation("an update that the server rejects", requirement=8)
+    def update_rejected(self) -> None:
+        self.store_rejects_write(self.store.set_full, refusal=REFUSAL)
 
     @situation("a delayed write from a crashed process", requirement=5)
     def write_delayed_past_crash(self) -> None:
         # Prefer an account without a long history.
         self.account = min(self.store.names, key=[*map(_account, self.jobs)].count)
         self.late_writes_arrive(applied_twice="not_idempotent", unconditional="ignores_the_revision")
+
+    @starts_lane()
+    @situation("an existing order that is slow to price", requirement=6)
+    def pricing_outlasts_ack_wait(self) -> None:
+        """Require the order to be priced only once, since no process crashes."""
+        job = self.next_job()
+        self.publish(job)
+        self.next_worker()
+
+        def pricings() -> int:
+            return len(self.worker.heard("pricing"))
+
+        self.until(lambda: pricings() or self.settled(job), what=f"{job} to be priced", requirement=1)
+        config = self.source.consumer["config"]
+        extended = self.job_outlasts_ack_wait(
+            job, ACK_WAIT_S, acknowledged_early="ack_before_work", never_acknowledged="never_acks"
+        )
+        self.worker.sync()
+        if extended and self.delivered(job) > 1 and pricings() > 1:
+            self.run.unknown(TOO_LATE)
+        what = f"price() took longer than the ack wait, and {job} was priced {pricings()} times"
+        self.must(
+            pricings() == 1,
+            misconception={"work_longer_than_ack_wait": self.delivered(job) > 1},
+            sentence=what,
+            expected="once",
+            at=call_in(self.worker, self.worker.heard("pricing")[-1]) if pricings() else None,
+        )
+        chosen = config.get("ack_wait") != 30e9 or any(event.name == "in_progress" for event in self.events)
+        self.must(
+            chosen,
+            misconception="work_longer_than_ack_wait",
+            sentence="your consumer uses the default ack wait of 30 s",
+            expected="ack_wait_s",
+        )
+        self._must_price_backlog_once()
+
+    def _must_price_backlog_once(self) -> None:
+        """Require that the orders which a consumer has prefetched are not priced again after a slow one."""
+        backlog = self.more(3)
+        earlier = len(self.wire.events)
+        extended = self.jobs_wait_behind_slow_job(backlog)
+        self.worker.sync()
+        events = self.wire.events[earlier:]
+        priced = [event["id"] for event in self.worker.heard("pricing")]
+        # A consumer that bills orders concurrently may price one again because its write has met a conflict.
+        has_conflict = _has_conflict(events)
+        for job in backlog:
+            times = priced.count(str(job))
+            is_repeated = times > 1 and self.delivered(job) > 1
+            if is_repeated and extended and not has_conflict:
+                self.run.unknown(TOO_LATE)
+            self.must(
+                extended or not is_repeated,
+                misconception="work_longer_than_ack_wait",
+                sentence=f"{job} waited in your process during a slow price() call, and was priced {times} times",
+                expected="once",
+            )
+        self._must_have_billed_backlog(backlog, events)
+
+    @situation("a period with no orders", requirement=7)
+    def stream_is_idle(self) -> None:
+        """End the lane, because the server still serves the pull requests that have timed out in the client."""
+        if not self.workers_started:  # This case has been selected alone.
+            self.bill_first_order()
+        self.drivers.must_outlast_idle_hour(self.worker, misconception="silence_ends_it")
+        self.process(*self.more())
 
     # ---------------------------------------------------------------- workers and orders
 
@@ -337,6 +409,14 @@ class Billing(StreamConsumer):
         if misconception in BOOKED_TWICE and self.store.lacks_any(self.jobs):
             misconception = ""
         super().must_be_right(misconception, what, at, requirement=requirement)
+
+
+def _has_conflict(events: Sequence[WireEvent]) -> bool:
+    return any(event.kind == "reply" and event.concerns([REFUSAL]) for event in events)
+
+
+def _is_write(event: WireEvent) -> bool:
+    return event.kind == "command" and event.words[0].startswith("$KV.")
 
 
 def _order(name: str, account: str, price: int) -> Job:

@@ -61,7 +61,7 @@ class Listening(NatsStage):
     def begin(self) -> None:
         super().begin()
         randrange = self.run.random.randrange
-        self.prefix = f"plant{randrange(10, 99)}.hall{randrange(10, 99)}"
+        self.prefix = self.random_prefix = f"plant{randrange(10, 99)}.hall{randrange(10, 99)}"
         self.numbers = itertools.count(randrange(100, 900))
         self.connected: set[str] = set()
         self.wire.is_routine = self._is_routine
@@ -75,27 +75,30 @@ class Listening(NatsStage):
             self.connected.add(event.who)
         return is_handshake or self._drivers.is_flushing
 
-    @situation("startup while the subscriber's commands are delayed", requirement=2)
-    def startup_with_delayed_commands(self) -> None:
-        """Delay all of the client's commands, so that it cannot yet know that the server has its subscription."""
-        self.worker = self._start_subscriber(
-            "your client", held_back=("SUB", "PUB", "PING"), misconception="ready_before_flush"
-        )
-        self._must_be_running()
-        self.command(self.worker, "flush")  # A later case catches a subscriber that relies on a single flush.
+    @situation("three messages for the prefix plant7.hall3", requirement=1)
+    def example(self) -> None:
+        self.prefix = "plant7.hall3"
+        self._replace_subscriber("your subscriber")
+        inside = [f"{self.prefix}.heat", f"{self.prefix}.line2.speed"]
+        self._must_receive_only(inside, subjects=[inside[0], self.prefix, inside[1]])
+        self.prefix = self.random_prefix
 
     @situation("messages on subjects inside and outside the prefix", requirement=1)
     def subjects_inside_and_outside_prefix(self) -> None:
-        """Infer the subscription from what the server delivers, regardless of any filtering in the client."""
+        self._replace_subscriber("your next subscriber")
         sibling = self.prefix.rpartition(".")[0] + ".yard.line3.alarm"
         outside = [f"{self.prefix}x.temperature", sibling, self.prefix, f"other.{self.prefix}.alarm"]
         inside = [f"{self.prefix}.{tail}" for tail in ("temperature", "line3.motor.left.bearing.speed", "line3.alarm")]
-        subjects = self.run.random.sample(inside + outside, 7)
+        self._must_receive_only(inside, subjects=self.run.random.sample(inside + outside, 7))
+        self._must_handle_equal_messages(inside)
+
+    def _must_receive_only(self, inside: list[str], subjects: list[str]) -> None:
+        """Infer the subscription from what the server delivers, regardless of any filtering in the client."""
         self.story(self.prefix)
         payloads = {subject: self._publish(subject)[0] for subject in subjects}
         delivered = self._delivered_subjects()
         missed = [name for name in inside if name not in delivered]
-        unwanted = [name for name in outside if name in delivered]
+        unwanted = [name for name in subjects if name in delivered and name not in inside]
         misconception = "no_wildcard" if len(missed) == len(inside) else "star_instead_of_greater"
         self.must(
             not missed,
@@ -104,7 +107,8 @@ class Listening(NatsStage):
             expected=f"all subjects below {self.prefix}",
             at=self._subscription(),
         )
-        misconception = "" if unwanted == [self.prefix] else "subscribes_to_everything"
+        names_prefix = any(event.name == "SUB" and event.words[0] == self.prefix for event in self.wire.events)
+        misconception = "" if unwanted == [self.prefix] and names_prefix else "subscribes_to_everything"
         self.must(
             not unwanted,
             misconception=misconception,
@@ -119,13 +123,18 @@ class Listening(NatsStage):
             requirement=3,
         )
         self._must_handle([payloads[subject] for subject in subjects if subject in inside])
-        self._must_handle_equal_messages(inside)
 
-    @situation("a period with no messages", requirement=5)
-    def idle_period(self) -> None:
-        self._drivers.must_outlast_idle_hour(self.worker, misconception="silence_ends_it")
+    @situation("startup while the subscriber's commands are delayed", requirement=2)
+    def startup_with_delayed_commands(self) -> None:
+        """Delay all of the client's commands, so that it cannot yet know that the server has its subscription."""
+        self._end_subscribers()
+        self.worker = self._start_subscriber(
+            "your client", held_back=("SUB", "PUB", "PING"), misconception="ready_before_flush"
+        )
+        self._must_be_running()
+        self.command(self.worker, "flush")  # A later case catches a subscriber that relies on a single flush.
 
-    @situation("a burst of messages while another subscriber is running", requirement=3)
+    @situation("a burst of messages while another subscriber is running", requirement="one at a time")
     def burst_with_second_subscriber(self) -> None:
         """Block `handle` on the first message, and join any queue group that the subscriber uses."""
         groups = [event.words[:2] for event in self.wire.events if event.name == "SUB" and len(event.words) == 3]
@@ -148,12 +157,7 @@ class Listening(NatsStage):
             at=self._subscription(),
             requirement=4,
         )
-        resumed = self.happens(lambda: self._reported("begun", payloads))
-        self.must(
-            resumed,
-            misconception="silence_ends_it",
-            sentence="your subscriber did not handle new messages after a quiet period",
-        )
+        self.until(lambda: self._reported("begun", payloads), what="your subscriber to call handle()")
         for _ in range(3):  # Each command runs the event loop, so any pending task gets to start.
             self.command(self.worker)
         running = len(self._reported("begun", payloads))
@@ -166,6 +170,29 @@ class Listening(NatsStage):
         self.command(self.worker, "open")
         self._must_handle(payloads)
 
+    @situation("startup while only the SUB command is delayed", requirement=2)
+    def startup_with_delayed_sub(self) -> None:
+        """Delay only the SUB command, so that a PONG for an earlier PING proves nothing about it."""
+        self._end_subscribers()
+        self.story(self.prefix, "PING", "PONG")
+        self._start_subscriber("your client on a slow network", held_back=("SUB",), misconception="trusts_one_flush")
+        self._end_subscribers()
+        self._must_outwait_slow_network()
+
+    @situation("a period with no messages", requirement=5)
+    def idle_period(self) -> None:
+        self._replace_subscriber("your long-running client")
+        self._must_handle(self._publish(f"{self.prefix}.before"))
+        self._drivers.must_outlast_idle_hour(self.worker, misconception="silence_ends_it")
+        payloads = self._publish(f"{self.prefix}.after")
+        resumed = self.happens(lambda: self._reported("begun", payloads))
+        self.must(
+            resumed,
+            misconception="silence_ends_it",
+            sentence="your subscriber did not handle new messages after a quiet period",
+        )
+        self._must_handle(payloads)
+
     @situation("shutdown while messages are buffered and in flight", requirement=6)
     def shutdown_with_pending_messages(self) -> None:
         """Set `stop` while some messages are in the client's buffer and others are delayed in the network."""
@@ -173,7 +200,7 @@ class Listening(NatsStage):
         self.command(self.worker, "shut")
         buffered = self._publish(f"{self.prefix}.here", FINAL_BATCH_SIZE)
         self.command(self.worker, "flush")
-        held = self.wire.stop_at(lambda event: event.kind == "deliver")
+        held = self.wire.stop_at(lambda event: event.kind == "deliver" and event.who == self.worker.name)
         in_flight = self._publish(f"{self.prefix}.under-way", FINAL_BATCH_SIZE)
         self.until(lambda: held.reached, what="the server to send the messages")
         self.wire.note("check: sets stop")
@@ -202,22 +229,12 @@ class Listening(NatsStage):
         self._must_have_handled_in_turn(buffered + in_flight)
         self._must_outwait_slow_shutdown()
 
-    @situation("startup while only the SUB command is delayed", requirement=2)
-    def startup_with_delayed_sub(self) -> None:
-        """Delay only the SUB command, so that a PONG for an earlier PING proves nothing about it."""
-        self.story(self.prefix, "PING", "PONG")
-        subscriber = self._start_subscriber(
-            "your client on a slow network", held_back=("SUB",), misconception="trusts_one_flush"
-        )
+    @situation("shutdown before any message has arrived", requirement=6)
+    def shutdown_while_idle(self) -> None:
+        self._replace_subscriber("your idle client")
         self.wire.show("check: sets stop")
-        self.command(subscriber, "stop")
-        self.until(
-            lambda: subscriber.returned,
-            what="your idle subscriber to return after stop was set",
-            by=subscriber,
-            requirement=6,
-        )
-        self._must_outwait_slow_network()
+        self.command(self.worker, "stop")
+        self.until(lambda: self.worker.returned, what="your idle subscriber to return after stop was set")
 
     @production_case("messages arrive while the UNSUB command is in flight")
     def shutdown_with_delayed_unsub(self) -> None:
@@ -240,6 +257,19 @@ class Listening(NatsStage):
         )
 
     # ---------------------------------------------------------------- helpers
+
+    def _end_subscribers(self) -> None:
+        for subscriber in self._names:
+            if subscriber.running:
+                subscriber.kill("the check starts a new subscriber")
+
+    def _replace_subscriber(self, who: str) -> None:
+        """Start the only subscriber, and make sure that the server has its subscription even if it does not flush."""
+        self._end_subscribers()
+        self.worker = self.connect(who, run_subscriber, prefix=self.prefix)
+        self.until(lambda: self.worker.heard("ready", "returned"), what="your function to call ready()")
+        self._must_be_running()
+        self.command(self.worker, "flush")
 
     def _start_subscriber(self, who: str, held_back: tuple[str, ...], misconception: str) -> Child:
         """Start a subscriber with delayed commands, and require that it does not call ready() too early.
@@ -360,7 +390,7 @@ class Listening(NatsStage):
     def _delivered_subjects(self) -> list[str]:
         """Wait for the server's pending deliveries, and return the subjects of all delivered messages."""
         self.command(self.worker, "flush")
-        return [event.words[0] for event in self.events if event.kind == "deliver"]
+        return [event.words[0] for event in self.events if event.kind == "deliver" and event.who == self.worker.name]
 
     def _reported(self, progress: str, payloads: list[str]) -> list[str]:
         """Return the payloads for which `handle` reported `progress` before the learner's function returned.

@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import functools
 import json
+import time
 from typing import Any, NamedTuple
 
 from labsupport.checks.child import Child, Tell
@@ -19,6 +20,7 @@ from labsupport.checks.rpc import ShownCall
 from labsupport.checks.run import situation
 from labsupport.checks.wiretap import WireEvent
 
+DEFAULT_TIMEOUT_S = 0.5  # A request of nats-py times out after this long by default.
 SHORT_TIMEOUT_S = 0.7  # This timeout for ask() expires soon, but later than the default of nats-py.
 LONG_TIMEOUT_S = 120.0  # This timeout for ask() never expires during a check.
 REQUESTS = 20
@@ -93,7 +95,106 @@ class Jobs(NatsStage):
         self.serve_subject = f"jobs.sum{numbers[1]}"  # The learner's workers subscribe to this subject.
         self.unserved_subject = f"jobs.sum{numbers[2]}"
 
+    # ---------------------------------------------------------------- serve()
+
+    @situation("a request for the sum of [1, 2, 3]", requirement=2)
+    def example_request(self) -> None:
+        self._serve(self.second_worker)
+        self.story("{")
+        numbers, inbox = self._send_request(1, 2, 3)
+        reply = self.until(
+            lambda: self.said(self.second_worker, "publish"),
+            what="your worker to reply to a request",
+            by=self.second_worker,
+        )[0]
+        self.must(
+            reply.words == (inbox,),
+            misconception="reply_to_wrong_subject",
+            sentence=f"your worker published its reply to {reply.words[0]}, but the reply subject was {inbox}",
+            at=reply,
+        )
+        expected = {"sum": sum(numbers)}
+        self.must(
+            decoded(reply) == expected,
+            misconception="",
+            sentence=f"your worker sent the wrong reply for the sum of {numbers}",
+            expected=json.dumps(expected),
+            got=reply,
+            at=reply,
+        )
+        _, inbox = self._send_request(*numbers)  # An equal request is still a new one.
+        self.until(lambda: self.answers(inbox), what="your worker to reply to a second request", by=self.second_worker)
+
+    @situation("two workers on the same subject", requirement="one worker")
+    def two_workers(self) -> None:
+        """Require each request to be delivered to only one of the two workers."""
+        self._serve(self.worker)
+        self.story("{")
+        count = self.inputs.tell("requests", REQUESTS)
+        self.wire.note(f"check: sends {count} requests on {self.serve_subject}")
+        expected = {}
+        for number in range(count):
+            numbers = self._random_numbers()
+            expected[f"sums.{number}"] = {"sum": sum(numbers)}
+            self.client.publish(self.serve_subject, json.dumps({"numbers": numbers}).encode(), f"sums.{number}")
+        self.round_trip()
+
+        def replies() -> list[WireEvent]:
+            return [event for event in self.events if event.kind == "publish" and event.words[0] in expected]
+
+        self.until(
+            lambda: len({event.words for event in replies()}) == count,
+            what="a reply to each request",
+            by=self.second_worker,
+            requirement=2,
+        )
+        for worker in (self.worker, self.second_worker):
+            self.command(worker, "flush")
+        deliveries = [event.words for event in self.events if event.kind == "deliver"].count((self.serve_subject,))
+        self.must(
+            deliveries == count,
+            misconception="no_common_group",
+            sentence=f"{deliveries - count} of {count} requests were delivered to both workers",
+            expected="each request is delivered to one worker",
+        )
+        self.must(
+            len(replies()) == count,
+            misconception="",
+            sentence=f"your workers sent {len(replies())} replies to {count} requests",
+            expected="one reply per request",
+            requirement=2,
+        )
+        for reply in replies():
+            self.must(
+                decoded(reply) == expected[reply.words[0]],
+                misconception="",
+                sentence=f"the reply on {reply.words[0]} does not belong to the request with that reply subject",
+                expected=json.dumps(expected[reply.words[0]]),
+                got=reply.bodies[0].decode(errors="replace"),
+                at=reply,
+                requirement=2,
+            )
+
     # ---------------------------------------------------------------- ask()
+
+    @situation("a worker that replies promptly", requirement=5)
+    def example_replies(self) -> None:
+        self.client.subscribe("add")
+        self.client.echo()
+        self._must_report_reply([1, 2, 3], reply={"sum": 6})
+        self._must_report_reply([1, "two"], reply={"error": "not a number"})
+
+    def _must_report_reply(self, numbers: list[Any], reply: dict[str, Any]) -> None:
+        self.story("{")
+        began = time.monotonic()
+        call = PendingAsk("add", numbers, self.order(self.worker, "ask", "add", numbers, LONG_TIMEOUT_S))
+        self._reply(call, reply)
+        self.until(lambda: is_obeyed(call.outcome), what="ask() to return")
+        gave_up = "ignores_the_timeout" if time.monotonic() - began > DEFAULT_TIMEOUT_S else ""
+        if "sum" in reply:
+            self._must_return_outcome(call, "done", reply["sum"], unknown=gave_up)
+        else:
+            self._must_return_outcome(call, "failed", reply["error"], unknown=gave_up, done="error_taken_for_result")
 
     @situation("a request that the worker never answers", requirement=4)
     def worker_never_replies(self) -> None:
@@ -192,35 +293,13 @@ class Jobs(NatsStage):
         self._reply(call, {"sum": total})
         self._must_return_outcome(call, "done", total)
 
-    # ---------------------------------------------------------------- serve()
+    # ---------------------------------------------------------------- invalid requests
 
     @situation("a worker that receives valid and invalid requests", requirement=2)
     def valid_and_invalid_requests(self) -> None:
+        self.serve_subject += ".checked"  # Only one worker serves this subject.
         self._serve(self.second_worker)
         self.story("{")
-        numbers, inbox = self._send_request()
-        reply = self.until(
-            lambda: self.said(self.second_worker, "publish"),
-            what="your worker to reply to a request",
-            by=self.second_worker,
-        )[0]
-        self.must(
-            reply.words == (inbox,),
-            misconception="reply_to_wrong_subject",
-            sentence=f"your worker published its reply to {reply.words[0]}, but the reply subject was {inbox}",
-            at=reply,
-        )
-        expected = {"sum": sum(numbers)}
-        self.must(
-            decoded(reply) == expected,
-            misconception="",
-            sentence=f"your worker sent the wrong reply for the sum of {numbers}",
-            expected=json.dumps(expected),
-            got=reply,
-            at=reply,
-        )
-        _, inbox = self._send_request(*numbers)  # An equal request is still a new one.
-        self.until(lambda: self.answers(inbox), what="your worker to reply to a second request", by=self.second_worker)
         inboxes = {defect: self.request(self.serve_subject, body) for defect, body in INVALID_REQUESTS.items()}
         _, last = self._send_request(7, -7)
         self.happens(lambda: all(map(self.answers, [*inboxes.values(), last])), by=self.second_worker)
@@ -246,56 +325,6 @@ class Jobs(NatsStage):
                 sentence=f"a request with {defect} must get one error reply, but it got {replies or 'no reply'}",
                 expected='{"error": …}',
                 requirement=2 if len(replies) > 1 else 3,
-            )
-
-    @situation("two workers on the same subject", requirement=1)
-    def two_workers(self) -> None:
-        """Require each request to be delivered to only one of the two workers."""
-        self._serve(self.worker)
-        self.story("{")
-        count = self.inputs.tell("requests", REQUESTS)
-        self.wire.note(f"check: sends {count} requests on {self.serve_subject}")
-        expected = {}
-        for number in range(count):
-            numbers = self._random_numbers()
-            expected[f"sums.{number}"] = {"sum": sum(numbers)}
-            self.client.publish(self.serve_subject, json.dumps({"numbers": numbers}).encode(), f"sums.{number}")
-        self.round_trip()
-
-        def replies() -> list[WireEvent]:
-            return [event for event in self.events if event.kind == "publish" and event.words[0] in expected]
-
-        self.until(
-            lambda: len({event.words for event in replies()}) == count,
-            what="a reply to each request",
-            by=self.second_worker,
-            requirement=2,
-        )
-        for worker in (self.worker, self.second_worker):
-            self.command(worker, "flush")
-        deliveries = [event.words for event in self.events if event.kind == "deliver"].count((self.serve_subject,))
-        self.must(
-            deliveries == count,
-            misconception="no_common_group",
-            sentence=f"{deliveries - count} of {count} requests were delivered to both workers",
-            expected="each request is delivered to one worker",
-        )
-        self.must(
-            len(replies()) == count,
-            misconception="",
-            sentence=f"your workers sent {len(replies())} replies to {count} requests",
-            expected="one reply per request",
-            requirement=2,
-        )
-        for reply in replies():
-            self.must(
-                decoded(reply) == expected[reply.words[0]],
-                misconception="",
-                sentence=f"the reply on {reply.words[0]} does not belong to the request with that reply subject",
-                expected=json.dumps(expected[reply.words[0]]),
-                got=reply.bodies[0].decode(errors="replace"),
-                at=reply,
-                requirement=2,
             )
 
     # ---------------------------------------------------------------- helpers

@@ -21,6 +21,7 @@ from labsupport.services import Gearman
 MAX_ATTEMPTS = 3
 ENDLESS_ATTEMPTS = 10  # More attempts than this indicate an endless loop rather than a counting error.
 EARLY_RETURN_S = 2.5  # A client that does not wait for the result returns within this time.
+IMMEDIATE_RETURN_S = 0.3  # One that does not wait at all returns within this time.
 FAILURE_DELIVERY_S = 1.0  # A client that polls has this long to read a job's failure before the server is killed.
 REACTION_CPU_S = 0.05  # A client that never blocks has read its connection after this much CPU time.
 DOWNTIME_S = 1.5  # The exercise states that the server restarts "a second or two later".
@@ -105,11 +106,44 @@ class Labels(Stage):
 
     # ---------------------------------------------------------------- test cases
 
+    @situation("the worker registers with the job server", requirement=1)
+    def worker_registers(self) -> None:
+        """Send no job yet, because only the learner's client knows how the worker expects it to be encoded."""
+        self.supervise()
+        self.until(
+            lambda: any(counts.workers for counts in self.server.queues().values()),
+            what='the worker to register a function for the jobs named "label"',
+            by=self.workers[0],
+        )
+        self._dismiss_workers()
+
+    @situation("Ann's label prints at the first attempt", requirement=3)
+    def example(self) -> None:
+        client = self._submit_texts(["Ann"])
+        self._must_wait_for_worker(client, IMMEDIATE_RETURN_S)
+
+        def has_returned() -> object:
+            self.supervise()
+            return client.returned
+
+        self.until(has_returned, what="send_labels to return", by=client)
+        self._dismiss_workers()
+
+    def _dismiss_workers(self) -> None:
+        while self.workers:
+            self.workers.pop().kill("the test case is over")
+
     @situation("a label is submitted before any worker is running", requirement=3)
     def submitted_without_worker(self) -> None:
         client = self.submit(FINE)
+        self._must_wait_for_worker(client, EARLY_RETURN_S)
+        self.must_finish_correctly(client)
+
+    def _must_wait_for_worker(self, client: Child, delay_s: float) -> None:
+        """Start the first worker after a delay, and require it to receive the client's only text."""
         self.wait_until_queued(client)
-        returned = self.within(EARLY_RETURN_S, lambda: client.returned)
+        self.wait_for_reaction(client)
+        returned = self.within(delay_s, lambda: client.returned)
         reported_failure = returned and returned[0]["given_up"]
         self.must(
             not returned,
@@ -128,7 +162,6 @@ class Labels(Stage):
             expected=sent,
             got=got,
         )
-        self.must_finish_correctly(client)
 
     @starts_lane()
     @situation("the printer fails once", requirement=4)
@@ -207,9 +240,12 @@ class Labels(Stage):
 
     def submit(self, *towns: str) -> Child:
         """Start a client that submits one label for each town."""
+        return self._submit_texts([self._address(town) for town in towns])
+
+    def _submit_texts(self, texts: list[str]) -> Child:
         self.story()
         self._shown_since = len(self.wire.shown)
-        self.sent = [self._address(town) for town in towns]
+        self.sent = texts
         self.submitted.update(self.sent)
         self.wire.note(f"check: calls send_labels with {self.sent}")
         for text in self.sent:

@@ -29,6 +29,7 @@ GOOD = Job(b"good-job", ("good-job",))
 SHORT_MS = 30
 # The cases that do not test the length of a delay use these. They increase, and leave time to kill a worker.
 SHORT_DELAYS_MS = (250, 260)
+EXAMPLE_DELAYS_MS = (200, 800)
 TOLERANCE_MS = 20
 MAX_JITTER = 1.5  # A worker may lengthen a delay by up to this factor.
 FLAKY = b"flaky"  # The body of a job that eventually succeeds starts with this, and ends with its number of failures.
@@ -56,6 +57,10 @@ def run_retrying(given: Any, tell: Tell, rabbit_url: str, queue: str, delays_ms:
     given.retrying_worker(rabbit_url, queue, delays_ms, handle)
 
 
+def _flaky_job(name: str, failures: int) -> Job:
+    return Job(f"{name} failures={failures}".encode(), (name,))
+
+
 class Retries(QueueConsumer):
     """Send jobs that always fail, and follow their copies through the queues."""
 
@@ -68,9 +73,6 @@ class Retries(QueueConsumer):
         self.headers = {"trace": f"t-{draw(16**6):06x}", "tenant": draw(1, 100)}
         self.properties = {"type": "welcome", "app_id": "shop", "priority": 3, "timestamp": draw(10**9)}
         self.properties |= {"content_type": "text/csv", "correlation_id": "c-7", "reply_to": "receipts"}
-        # The delays differ from the exercise's example.
-        longest = draw(550, 650)
-        self._switch_queue("mails", draw(300, 400), longest, longest)
 
     def start_with_short_delays(self) -> None:
         """Start a worker on a new queue, whose jobs reach the dead-letter queue quickly."""
@@ -79,8 +81,51 @@ class Retries(QueueConsumer):
 
     # ---------------------------------------------------------------- test cases
 
+    @situation("a job succeeds on the first attempt", requirement=1)
+    def job_succeeds(self) -> None:
+        self._switch_queue("calls", *EXAMPLE_DELAYS_MS)
+        self.story(str(GOOD))
+        self.publish(GOOD)
+        self.next_worker()
+        self.until(lambda: self._attempts(GOOD), what=f"the worker to call handle() for {GOOD}")
+        self.must(
+            self.happens(lambda: self.settled(GOOD)),
+            misconception={"auto_ack": not (self.source.in_hand(self.queue) or self.last_sent("retry"))},
+            sentence=f"{GOOD} succeeded, but the worker did not acknowledge it",
+        )
+        self.must(
+            not any(map(self.source.waiting, [*self._declared_queues(), self.queue, self.dead])),
+            misconception="",
+            sentence=f"{GOOD} succeeded, but a copy of it is still queued",
+            expected="no queued copy",
+        )
+
+    @situation("a job fails once and then succeeds", requirement=2)
+    def job_fails_once(self) -> None:
+        job = _flaky_job("flaky-call", failures=1)
+        self.story(str(job))
+        self.inputs.tell("delays in ms", self.delays_ms)
+        self.publish(job)
+        self.must(
+            self.happens(lambda: self._attempts(job) > 1),
+            misconception="",
+            sentence=f"{job} was not retried after its first failure",
+            expected=f"a retry after {self.delays_ms[0]} ms",
+        )
+        self._must_wait_long_enough(job)
+        self.must(
+            self.happens(lambda: self.settled(job, times=2)),
+            misconception={"never_acks": self.source.in_hand(self.queue)},
+            sentence=f"the worker left {job} unacknowledged while it was waiting for its retry",
+            requirement=6,
+        )
+        self._own_queues()  # This tests their names.
+
     @situation("a job fails on every attempt", requirement=3)
     def job_always_fails(self) -> None:
+        self.kill(self.worker, None, why="the next worker gets other delays")
+        longest = self.run.random.randrange(550, 650)
+        self._switch_queue("mails", self.run.random.randrange(300, 400), longest, longest)
         job = self.next_job()
         allowed = len(self.delays_ms) + 1
         self.inputs.tell("delays in ms", self.delays_ms)
@@ -128,22 +173,10 @@ class Retries(QueueConsumer):
         self.must(count == allowed, misconception={"off_by_one": count < allowed}, sentence=what)
         self._must_not_wait_too_long(job)
 
-    @situation("a job succeeds on the first attempt", requirement=1)
-    def job_succeeds(self) -> None:
-        self.story(str(GOOD))
-        self.publish(GOOD)
-        self.wait_for(GOOD)
-        self.must(
-            not self._copies(),
-            misconception="",
-            sentence=f"{GOOD} succeeded, but a copy of it is still queued",
-            expected="no queued copy",
-        )
-        self._must_stop_after_success()
-
-    def _must_stop_after_success(self) -> None:
+    @situation("two jobs succeed after different numbers of retries", requirement=1)
+    def jobs_recover(self) -> None:
         """Send jobs together that succeed on their second and on their last attempt."""
-        failures = {Job(b"%b-%d" % (FLAKY, count), (f"flaky-{count}",)): count for count in (1, len(self.delays_ms))}
+        failures = {_flaky_job(f"flaky-{count}", count): count for count in (1, len(self.delays_ms))}
         self.story(*map(str, failures))
         for job in failures:
             self.source.publish(self.queue, job.body)  # They have no message ID by which to tell them apart.
@@ -167,6 +200,94 @@ class Retries(QueueConsumer):
                 sentence=f"{job} succeeds on attempt {count + 1}, but it had {attempts} attempts or is still queued",
                 expected="the job is acknowledged after its successful attempt, and no copy remains",
             )
+
+    @situation("a different worker process makes the next attempt", requirement=4)
+    def killed_between_attempts(self) -> None:
+        self.kill(self.worker, None, why="the next worker gets other delays")
+        self.start_with_short_delays()
+        job = self.next_job()
+        left = len(self.delays_ms)
+
+        def has_settled(but: int = 0) -> bool:
+            return self.settled(job, times=max(1, self.delivered(job) - but))
+
+        # On a busy machine, a retry can overtake the confirm for which the worker is waiting, and must not be held.
+        held = self.wire.stop_at(lambda event: event.kind == "deliver" and has_settled(but=1))
+        self.publish(job)
+        self.wait_for(job)
+        # An acknowledgement takes effect when the broker receives it, or at the commit if it is in a transaction.
+        is_waiting = self.after_traffic(
+            lambda: has_settled() and not self.source.in_hand(self.queue) and self._copies()
+        )
+        self.happens(lambda: held.reached or is_waiting())
+        self.kill(self.worker, held, why=f"{job} is waiting for its next attempt")
+        self.next_worker()
+
+        def attempts() -> int:
+            return self.delivered(job, to=self.worker)
+
+        ended = self._wait_for_dead_letter(unless=lambda: attempts() > left)
+        what = f"after the worker was replaced, {job}"
+        expected = f"{left} more attempts"
+        self.must(
+            ended,
+            misconception="",
+            sentence=f"{what} never reached {self.dead}",
+            expected=expected,
+            got=attempts(),
+        )
+        self.must(
+            attempts() <= left,
+            misconception="counts_in_memory",
+            sentence=f"{what} got too many attempts",
+            expected=expected,
+            got=f"at least {attempts()}",
+        )
+        self.must(
+            self.happens(lambda: self._attempts(job) > left),
+            misconception="",
+            sentence=f"{what} got too few attempts",
+            expected=expected,
+            got=self._attempts(job) - 1,
+        )
+        self.source.take(self.dead)
+
+    @situation("other jobs arrive while one is waiting for its retry", requirement=6)
+    def jobs_arrive_during_delay(self) -> None:
+        self.kill(self.worker, None, why="the next worker gets other delays")
+        self._switch_queue("orders", SHORT_MS, LONG_MS)
+        slow = self.draw()
+        quick = self.draw()
+        self.story(str(slow), str(quick))
+        self.publish(slow)
+        self.next_worker()
+        self.must(
+            self._reaches_attempts(2),
+            misconception="",
+            sentence=f"{slow} was not retried after its first failure",
+            requirement=2,
+        )
+        self.wire.note(f"check: {slow} must now wait for {LONG_MS} ms; publishes {quick}")
+        self.publish(quick)
+        self.must(
+            self._reaches_attempts(3),
+            misconception="sleeps_in_the_consumer",
+            sentence=f"{quick} was not processed while {slow} was waiting for its retry",
+        )
+        again = self.happens(lambda: self.delivered(quick) == 2)
+        both = any(self.source.waiting(queue) > 1 for queue in self._own_queues())
+        self.must(
+            again,
+            misconception={"one_queue_for_all_delays": both},
+            sentence=f"{quick} was not retried after {SHORT_MS} ms while {slow} was waiting for {LONG_MS} ms",
+            got="both jobs are in one queue" if both else "",
+        )
+        settled = self.happens(lambda: self.settled(slow, quick, times=2))
+        self.must(
+            settled,
+            misconception="",
+            sentence=f"the worker left {slow} or {quick} unacknowledged during a delay of {LONG_MS} ms",
+        )
 
     @situation("the worker is killed while it moves a job to another queue", requirement=8)
     def killed_during_move(self) -> None:
@@ -215,53 +336,6 @@ class Retries(QueueConsumer):
         )
 
     @starts_lane(setup=start_with_short_delays)
-    @situation("a different worker process makes the next attempt", requirement=4)
-    def killed_between_attempts(self) -> None:
-        job = self.next_job()
-        left = len(self.delays_ms)
-
-        def has_settled(but: int = 0) -> bool:
-            return self.settled(job, times=max(1, self.delivered(job) - but))
-
-        # On a busy machine, a retry can overtake the confirm for which the worker is waiting, and must not be held.
-        held = self.wire.stop_at(lambda event: event.kind == "deliver" and has_settled(but=1))
-        self.publish(job)
-        self.wait_for(job)
-        # An acknowledgement takes effect when the broker receives it, or at the commit if it is in a transaction.
-        is_waiting = self.after_traffic(lambda: has_settled() and not self.source.in_hand(self.queue))
-        self.happens(lambda: held.reached or is_waiting())
-        self.kill(self.worker, held, why=f"{job} is waiting for its next attempt")
-        self.next_worker()
-
-        def attempts() -> int:
-            return self.delivered(job, to=self.worker)
-
-        ended = self._wait_for_dead_letter(unless=lambda: attempts() > left)
-        what = f"after the worker was replaced, {job}"
-        expected = f"{left} more attempts"
-        self.must(
-            ended,
-            misconception="",
-            sentence=f"{what} never reached {self.dead}",
-            expected=expected,
-            got=attempts(),
-        )
-        self.must(
-            attempts() <= left,
-            misconception="counts_in_memory",
-            sentence=f"{what} got too many attempts",
-            expected=expected,
-            got=f"at least {attempts()}",
-        )
-        self.must(
-            self.happens(lambda: self._attempts(job) > left),
-            misconception="",
-            sentence=f"{what} got too few attempts",
-            expected=expected,
-            got=self._attempts(job) - 1,
-        )
-        self.source.take(self.dead)
-
     @situation("a delay queue is deleted while a job is being published to it", requirement=8)
     def delay_queue_deleted(self) -> None:
         """Delete the delay queues while the copy of a failed job is in flight."""
@@ -283,46 +357,10 @@ class Retries(QueueConsumer):
             at=self.settlement(job),
         )
         self._must_get_all_attempts(job, after="its delay queue was deleted", if_too_few=2)
-        self.kill(self.worker, None, why="the next worker gets other delays")
-
-    @situation("other jobs arrive while one is waiting for its retry", requirement=6)
-    def jobs_arrive_during_delay(self) -> None:
-        self._switch_queue("orders", SHORT_MS, LONG_MS)
-        slow = self.draw()
-        quick = self.draw()
-        self.story(str(slow), str(quick))
-        self.publish(slow)
-        self.next_worker()
-        self.must(
-            self._reaches_attempts(2),
-            misconception="",
-            sentence=f"{slow} was not retried after its first failure",
-            requirement=2,
-        )
-        self.wire.note(f"check: {slow} must now wait for {LONG_MS} ms; publishes {quick}")
-        self.publish(quick)
-        self.must(
-            self._reaches_attempts(3),
-            misconception="sleeps_in_the_consumer",
-            sentence=f"{quick} was not processed while {slow} was waiting for its retry",
-        )
-        again = self.happens(lambda: self.delivered(quick) == 2)
-        both = any(self.source.waiting(queue) > 1 for queue in self._own_queues())
-        self.must(
-            again,
-            misconception={"one_queue_for_all_delays": both},
-            sentence=f"{quick} was not retried after {SHORT_MS} ms while {slow} was waiting for {LONG_MS} ms",
-            got="both jobs are in one queue" if both else "",
-        )
-        settled = self.happens(lambda: self.settled(slow, quick, times=2))
-        self.must(
-            settled,
-            misconception="",
-            sentence=f"the worker left {slow} or {quick} unacknowledged during a delay of {LONG_MS} ms",
-        )
 
     @situation("the broker restarts while jobs are waiting for a retry", requirement=8)
     def broker_restarts_during_delay(self) -> None:
+        self.jobs_arrive_during_delay()
         self.kill(self.worker, None, why="two jobs are waiting for their next attempt")
         with self.source.down():
             pass
@@ -347,6 +385,28 @@ class Retries(QueueConsumer):
             misconception="",
             sentence="one of your queues has a length limit, at which the broker removes its oldest message",
             evidence=[str(event) for event in limited[:1]],
+        )
+
+    @situation("a job with headers and properties is dead-lettered", requirement=5)
+    def properties_are_preserved(self) -> None:
+        self._switch_queue("notices", SHORT_MS, 2 * SHORT_MS, 2 * SHORT_MS)
+        job = self.next_job()
+        self.source.publish(self.queue, job.body, headers=self.headers, message_id=str(job), **self.properties)
+        self.next_worker()
+        letter = self.until(
+            self.after_traffic(lambda: self.source.take(self.dead)), what=f"{job} to reach {self.dead}", requirement=3
+        )
+        assert letter
+        properties, _ = letter
+        given = self.headers | self.properties | {"message_id": str(job)}
+        everything = (properties.headers or {}) | vars(properties)
+        kept = {name: everything.get(name) for name in given}
+        self.must(
+            kept == given,
+            misconception="drops_headers",
+            sentence="the dead-lettered message does not have all of the original headers and properties",
+            expected=given,
+            got=kept,
         )
 
     @production_case("a message with an expiration is dead-lettered")
@@ -408,10 +468,13 @@ class Retries(QueueConsumer):
         take = functools.partial(self.source.take, self.dead)
         return self.after_traffic(lambda: any(body == job.body for _, body in iter(take, None)))
 
+    def _declared_queues(self) -> set[str]:
+        events = self.wire.events[self._queue_start_index :]
+        return {word for event in events if event.name == "Queue.Declare" for word in event.words[:1]}
+
     def _own_queues(self) -> list[str]:
         """Return the additional queues that the workers have declared."""
-        declared = self.wire.events[self._queue_start_index :]
-        own = {word for event in declared if event.name == "Queue.Declare" for word in event.words[:1]}
+        own = self._declared_queues()
         foreign = [name for name in own if not f"{name}.".startswith(f"{self.queue}.")]
         self.must(
             not foreign,
@@ -479,21 +542,10 @@ class Retries(QueueConsumer):
     def _must_be_dead_lettered_intact(self, job: Job) -> None:
         properties, body = self.source.take(self.dead) or (pika.BasicProperties(), b"")
         self._is_dead_letter_persistent = properties.delivery_mode == pika.DeliveryMode.Persistent.value
-        given = self.headers | self.properties | {"message_id": str(job)}
-        everything = (properties.headers or {}) | vars(properties)
-        kept = {name: everything.get(name) for name in given}
-        self.must(
-            kept == given,
-            misconception="drops_headers",
-            sentence="the dead-lettered message does not have all of the original headers and properties",
-            expected=given,
-            got=kept,
-        )
         self.must(
             (body, properties.expiration) == (job.body, None),
             misconception="",
             sentence="the dead-lettered message must have the original body and no expiration",
             expected=job.body,
             got=(body, properties.expiration),
-            requirement=3 if body == job.body else 5,
         )
