@@ -78,7 +78,7 @@ def test_the_second_sitting_starts_again_after_the_clean_up(nats):
 @pytest.mark.long
 def test_the_slow_order_is_delivered_twice_without_in_progress(nats):
     nats.run_cleanly("sitting-2-setup", "stream", "dedupe", "again-run", "consumer-info", "hood")
-    assert "order 3, delivery 2" in run_edited(nats, "hood", "await order_3.in_progress()", "pass").text
+    assert "order 3, delivery 2" in run_edited(nats, "hood", "await message.in_progress()", "pass").text
 
 
 @on_nats
