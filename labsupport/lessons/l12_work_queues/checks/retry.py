@@ -65,7 +65,6 @@ class Retries(QueueConsumer):
     """Send jobs that always fail, and follow their copies through the queues."""
 
     passed = "failed jobs were retried after each delay and then dead-lettered, and no job was lost"
-    _is_dead_letter_persistent = True
 
     def begin(self) -> None:
         super().begin()
@@ -360,6 +359,9 @@ class Retries(QueueConsumer):
 
     @situation("the broker restarts while jobs are waiting for a retry", requirement=8)
     def broker_restarts_during_delay(self) -> None:
+        job = self.next_job()
+        self.publish(job)
+        dead_letter = self._take_dead_letter(job)
         self.jobs_arrive_during_delay()
         self.kill(self.worker, None, why="two jobs are waiting for their next attempt")
         with self.source.down():
@@ -371,7 +373,7 @@ class Retries(QueueConsumer):
             sentence=f"{left} of the 2 jobs that were waiting for a retry survived the broker restart",
         )
         self.must(
-            self._is_dead_letter_persistent,
+            dead_letter.delivery_mode == pika.DeliveryMode.Persistent.value,
             misconception="forgets_persistence",
             sentence="the message in the dead-letter queue was not persistent, so a broker restart would delete it",
         )
@@ -393,11 +395,7 @@ class Retries(QueueConsumer):
         job = self.next_job()
         self.source.publish(self.queue, job.body, headers=self.headers, message_id=str(job), **self.properties)
         self.next_worker()
-        letter = self.until(
-            self.after_traffic(lambda: self.source.take(self.dead)), what=f"{job} to reach {self.dead}", requirement=3
-        )
-        assert letter
-        properties, _ = letter
+        properties = self._take_dead_letter(job)
         given = self.headers | self.properties | {"message_id": str(job)}
         everything = (properties.headers or {}) | vars(properties)
         kept = {name: everything.get(name) for name in given}
@@ -462,6 +460,15 @@ class Retries(QueueConsumer):
         """Wait until the dead-letter queue holds a message or `unless` is true. Return False on timeout."""
         has_letter = self.after_traffic(lambda: self.source.waiting(self.dead))
         return bool(self.happens(lambda: unless() or has_letter()))
+
+    def _take_dead_letter(self, job: Job) -> pika.BasicProperties:
+        """Wait for the next message in the dead-letter queue, and return its properties."""
+        letter = self.until(
+            self.after_traffic(lambda: self.source.take(self.dead)), what=f"{job} to reach {self.dead}", requirement=3
+        )
+        assert letter
+        properties, _ = letter
+        return properties
 
     def _dead_letter_of(self, job: Job) -> Callable[[], object]:
         """Return a condition that takes messages from the dead-letter queue, and holds once `job` is among them."""
@@ -541,7 +548,6 @@ class Retries(QueueConsumer):
 
     def _must_be_dead_lettered_intact(self, job: Job) -> None:
         properties, body = self.source.take(self.dead) or (pika.BasicProperties(), b"")
-        self._is_dead_letter_persistent = properties.delivery_mode == pika.DeliveryMode.Persistent.value
         self.must(
             (body, properties.expiration) == (job.body, None),
             misconception="",
