@@ -3,16 +3,17 @@ import redis
 
 def application(rabbit_url, store_url, read):
     """Return a Celery application whose task "book" records each invoice exactly once."""
+    app = celery.Celery("ledger", broker=rabbit_url)
+    # A retry is a new message, which the broker must confirm before the original is acknowledged.
+    app.conf.broker_transport_options = {"confirm_publish": True}
+    store = redis.Redis.from_url(store_url)
+
     # Redis does not roll back, so the write that can reject the amount comes first.
     add_once = """
         if redis.call('HEXISTS', KEYS[1], ARGV[1]) == 0 then
             redis.call('INCRBY', KEYS[2], ARGV[2])
             redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
         end"""
-    app = celery.Celery("ledger", broker=rabbit_url)
-    # A retry is a new message, which the broker must confirm before the original is acknowledged.
-    app.conf.broker_transport_options = {"confirm_publish": True}
-    store = redis.Redis.from_url(store_url)
 
     @app.task(
         name="book",

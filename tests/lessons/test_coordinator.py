@@ -12,6 +12,7 @@ from labsupport.lessons.l13_task_frameworks.checks.coordinator import Coordinati
 from labsupport.node.faults import Partition
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
+LEAVE_CASE = "workers ask for tasks after the job has finished"
 LOSSY_CASE = "messages are lost, and workers die and start again"
 
 
@@ -26,17 +27,23 @@ def released_solution() -> dict[str, type]:
 
 
 def test_the_coordinators_leave_messages_are_not_counted_as_requests(released_solution):
-    world = Coordinating.replay(released_solution, LOSSY_CASE, seed=320989)
+    class Dismissing(Coordinating):
+        def run_job(self, *arguments, **options):
+            super().run_job(*arguments, **options)
+            self.must_dismiss()
+
+    world = Dismissing.replay(released_solution, LOSSY_CASE, seed=320989)
     assert world.violation is None
 
 
 def test_a_worker_whose_requests_are_all_lost_may_keep_asking(released_solution):
     trial = Coordinating(released_solution, "w1 is unreachable", seed=1)
     trial.run_job([0.5, 0.5, 0.5], Partition([["w1"]], 0.0, None))
+    trial.must_dismiss()
     assert trial.world.violation is None
 
 
 def test_a_coordinator_that_ignores_a_restarted_worker_is_rejected():
     answer = runpy.run_path(str(TESTS / "wrong_answers" / "13.2" / "unnamed-leave_only_once.py"))
-    world = Coordinating.replay({"Coordinator": answer["Coordinator"]}, "three workers run without faults", seed=1)
+    world = Coordinating.replay({"Coordinator": answer["Coordinator"]}, LEAVE_CASE, seed=1)
     assert "w1 kept asking for a task" in world.violation.sentence

@@ -1,6 +1,7 @@
 """Lesson 13, Task frameworks: an idempotent Celery task, a MapReduce coordinator and an inverted index in Spark."""
 
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Task frameworks: Celery, MapReduce and Spark",
@@ -13,7 +14,7 @@ LESSON = Lesson(
             takes=("application",),
             checked_by="labsupport.lessons.l13_task_frameworks.checks.booking:Invoices",
             requirements=(
-                Requirement(1, "a task named `book` takes the invoice ID"),
+                Requirement(1, "a task named `book` takes the invoice ID, and records its amount"),
                 Requirement(
                     2,
                     "no invoice is lost in a crash",
@@ -28,12 +29,58 @@ LESSON = Lesson(
                 ),
                 Requirement(4, "`total` stays correct with concurrent workers", ["reads_then_writes"]),
                 Requirement(5, "retry within three seconds of a child process's crash", ["waits_for_minutes"]),
+                Requirement(6, "an invoice gets at least three attempts", ["gives_up_too_soon"]),
                 Requirement(
                     6,
-                    "an invoice that always crashes gets three to ten attempts",
-                    ["gives_up_too_soon", "tries_for_ever"],
+                    "an invoice that always crashes gets at most ten attempts",
+                    ["tries_for_ever"],
+                    known_as=["the attempts are limited"],
                 ),
             ),
+            stages={
+                "Record an invoice": StagePlan(
+                    "basics",
+                    ["the example's invoices are recorded", "one invoice is processed without faults"],
+                    requirements=[1],
+                    hint='Define book(invoice) under @app.task(name="book"). It calls read, and then updates the '
+                    "ledger with store.hset and store.incrby.",
+                ),
+                "Survive a worker crash": StagePlan(
+                    "idea",
+                    ["the whole worker is killed while it reads an invoice"],
+                    requirements=[2],
+                    hint="Add the task option that makes Celery acknowledge a message only after the task has "
+                    "finished.",
+                ),
+                "Count it once": StagePlan(
+                    "idea",
+                    [
+                        "the whole worker is killed after a write, before its acknowledgement arrives",
+                        "the whole worker is killed between two Redis commands",
+                        "an invoice is sent twice",
+                        "two workers process different invoices concurrently",
+                        "two workers process the same invoice concurrently",
+                    ],
+                    requirements=[3, 4],
+                    hint="Move both writes into one Lua script, as in lesson 12. The script makes them only if "
+                    "HEXISTS does not find the invoice in the hash.",
+                ),
+                "Survive a child crash": StagePlan(
+                    "idea",
+                    ["the child process is killed twice while it reads an invoice"],
+                    requirements=[2, 5, 6],
+                    hint="Two tasks in slow_tasks.py finished although their child process was killed. Use the "
+                    "options of either one.",
+                ),
+                "Limit the attempts": StagePlan(
+                    "hardening",
+                    ["an invoice crashes every process that reads it"],
+                    requirements=[6],
+                    hint="Celery counts retries, but it does not count requeued messages. Use retry_on_worker_lost "
+                    "instead of reject_on_worker_lost, with a short default_retry_delay and a suitable "
+                    "max_retries.",
+                ),
+            },
             misconceptions={
                 "acks_early": "Your task was acknowledged before it ran, which is Celery's default. The broker had "
                 "therefore deleted the message when the worker crashed, and the invoice was lost. Set acks_late=True "
@@ -90,24 +137,74 @@ LESSON = Lesson(
                 Requirement(
                     1,
                     "finish all map tasks, then all reduce tasks, and then reply with the correct counts",
-                    ["reduces_too_early", "takes_a_map_for_a_reduce", "done_when_handed_out"],
+                    ["takes_a_map_for_a_reduce", "done_when_handed_out"],
                 ),
+                Requirement(1, "run one map task for each text", known_as=["the texts are mapped"]),
                 Requirement(
-                    2, "a free worker gets an unassigned or overdue task", ["one_at_a_time", "never_reassigns"]
+                    1,
+                    "after all map tasks, run one reduce task for each partition",
+                    ["reduces_too_early"],
+                    known_as=["the partitions are reduced"],
                 ),
+                Requirement(2, "a free worker gets an unassigned or overdue task", ["never_reassigns"]),
+                Requirement(2, "a free worker gets an unassigned task", ["one_at_a_time"]),
                 Requirement(3, "reassign a task only after two seconds", ["gives_it_to_all"]),
                 Requirement(4, "count each task's result exactly once", ["counts_twice"]),
-                Requirement(5, "send `Leave` only once the job is finished", ["sends_workers_away"]),
+                Requirement(5, "once the job is finished, respond to every `Free` with `Leave`"),
+                Requirement(5, "never send `Leave` before the job is finished", ["sends_workers_away"]),
             ),
             stages={
-                "a job without faults": ("three workers run without faults", "one worker is slower than the others"),
-                "overdue tasks and duplicate results": (
-                    "every message is duplicated",
-                    "a worker crashes during a task",
-                    "a straggler's result arrives after its task was reassigned",
-                    "all workers are slow",
-                    "messages are lost, and workers crash and restart",
-                    "all messages to the workers are lost for 18 seconds",
+                "Map": StagePlan(
+                    "basics",
+                    ["the example's map tasks are assigned"],
+                    requirements=[1, 2, 3, 5],
+                    hint="In on_free, find a task in self.unfinished that has no deadline yet. Record its deadline, "
+                    "send the task to the worker, and return.",
+                ),
+                "Reduce": StagePlan(
+                    "basics",
+                    ["the example's reduce tasks are assigned"],
+                    requirements=[1],
+                    hint="In on_done, store the result and remove its task. After the last map task, call start_step "
+                    "with three lists, of which list i holds dictionary i of every result.",
+                ),
+                "Reply": StagePlan(
+                    "basics",
+                    [
+                        "the example's words are counted",
+                        "three workers run without faults",
+                        "one worker is slower than the others",
+                    ],
+                    requirements=[1],
+                    hint="After the last reduce task, merge the three results into one dictionary, and reply to "
+                    "self.request with Counted.",
+                ),
+                "Survive a crash": StagePlan(
+                    "idea",
+                    ["a worker crashes during a task"],
+                    requirements=[2],
+                    hint="In on_free, also choose a task whose deadline has passed, and give it a new deadline.",
+                ),
+                "Ignore duplicates": StagePlan(
+                    "idea",
+                    [
+                        "every message is duplicated",
+                        "a straggler's result arrives after its task was reassigned",
+                        "all workers are slow",
+                        "messages are lost, and workers crash and restart",
+                    ],
+                    requirements=[4],
+                    hint="In on_done, ignore a result whose task is no longer in self.unfinished.",
+                ),
+                "Finish cleanly": StagePlan(
+                    "hardening",
+                    [
+                        "workers ask for tasks after the job has finished",
+                        "all messages to the workers are lost for 18 seconds",
+                    ],
+                    requirements=[5],
+                    hint="Set a flag when you reply to the client, and test it first in on_free. Until then, keep "
+                    "reassigning overdue tasks, however often they are lost.",
                 ),
             },
             misconceptions={
@@ -139,12 +236,11 @@ LESSON = Lesson(
             hints=(
                 "Reread “The coordinator's protocol”. What does the coordinator do when a result is late, and what "
                 "does it do when that result finally arrives?",
-                "What must you record about each task to decide whether an idle worker can have it? How will you "
+                "How does the table of deadlines show whether an idle worker can have a task? How will you "
                 "recognize a result for a task that has already finished, or for a task from the previous phase?",
-                "Keep the unfinished tasks in a dictionary, under IDs that you never reuse, and record a deadline "
-                "whenever you assign one. Give an idle worker the first task that is unassigned or past its deadline. "
-                "When a result arrives for an unfinished task, store the result and remove the task. When no task is "
-                "left, either start the reduce phase or reply to the client.",
+                "Give an idle worker the first unfinished task that is unassigned or past its deadline, and record a "
+                "new deadline. When a result arrives for an unfinished task, store the result and remove the task. "
+                "When no task is left, either start the reduce phase or reply to the client.",
             ),
         ),
         Exercise(
@@ -154,7 +250,9 @@ LESSON = Lesson(
             takes=("index",),
             checked_by="labsupport.lessons.l13_task_frameworks.checks.index:Indexes",
             requirements=(
-                Requirement(1, "return one pair for each word", ["changes_a_copy"]),
+                Requirement(
+                    1, "return one pair for each word, with a list of pages that contain it", ["changes_a_copy"]
+                ),
                 Requirement(2, "list the `k` pages on which a word occurs most often", ["chooses_too_early"]),
                 Requirement(3, "process the lines in their existing partitions"),
                 Requirement(4, "combine the counts before the shuffle", ["sends_every_word"]),
@@ -163,6 +261,39 @@ LESSON = Lesson(
                 ),
                 Requirement(6, "the driver receives at most 75 kB, and no task reads more", ["collects_everything"]),
             ),
+            stages={
+                "List the pages": StagePlan(
+                    "basics",
+                    ["the example's words are indexed"],
+                    requirements=[1],
+                    hint="Use flatMap to turn each line into (word, page) pairs. For now, groupByKey and "
+                    "mapValues(list) can gather each word's pages.",
+                ),
+                "Rank them": StagePlan(
+                    "idea",
+                    [
+                        "the example's pages are ranked",
+                        "each page is in a single partition",
+                        "a page's lines are spread over several partitions",
+                    ],
+                    requirements=[2],
+                    hint="Count each word's pages, for example with collections.Counter. Sort the (page, count) "
+                    "pairs with key=rank, and keep the first k pages.",
+                ),
+                "Shuffle less": StagePlan(
+                    "idea",
+                    ["long pages repeat a few words many times"],
+                    requirements=[3, 4, 6],
+                    hint="Emit ((word, page), 1), and count with reduceByKey(add). Only then make the word the key.",
+                ),
+                "Handle skew": StagePlan(
+                    "idea",
+                    ["one word occurs on every page"],
+                    requirements=[5],
+                    hint="Wrap each (page, count) in a list. Replace groupByKey with a reduceByKey whose function "
+                    "merges two lists and keeps the best k entries.",
+                ),
+            },
             misconceptions={
                 "changes_a_copy": "Your function ran a Spark job but returned an empty index. This usually means that "
                 "the tasks updated their own copies of a variable, so the driver never saw the changes. Build the "

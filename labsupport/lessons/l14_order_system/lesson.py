@@ -1,6 +1,7 @@
 """Lesson 14, Capstone: a fault-tolerant order system with a transactional outbox."""
 
 from labsupport.checks.exercise import Activity, Exercise, Lesson, Requirement
+from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
     title="Capstone: a fault-tolerant order system",
@@ -18,15 +19,17 @@ LESSON = Lesson(
             checked_by="labsupport.lessons.l14_order_system.checks.outbox:Outbox",
             requirements=(
                 Requirement(1, "charge each order only once", ["charges_again"]),
+                Requirement(1, "charge the customer by writing `orders/<order>`", known_as=["the order is charged"]),
                 Requirement(
                     2,
                     "`pay` returns normally only if the order is paid",
                     ["takes_silence_for_done"],
                     known_as=["`pay` returns once the order is paid"],
                 ),
+                Requirement(3, "store pending events under `outbox/`"),
                 Requirement(
                     3,
-                    "keep pending events under `outbox/`, and eventually remove them",
+                    "eventually remove each event from the outbox",
                     known_as=["each event is eventually removed from the outbox"],
                 ),
                 Requirement(4, "publish each event to `pack` as JSON with `id` and `order`"),
@@ -44,6 +47,51 @@ LESSON = Lesson(
                 ),
                 Requirement(6, "an order that is paid while `relay` runs is packed too", ["strikes_off_unsent"]),
             ),
+            stages={
+                "Pay": StagePlan(
+                    "basics",
+                    ["the example's order is paid"],
+                    requirements=[1, 2, 3],
+                    hint="In pay, use write_new to store the two keys of the example. The value of the outbox key "
+                    "can be the event, as a JSON string.",
+                ),
+                "Relay": StagePlan(
+                    "basics",
+                    ["the example's event is relayed", "two orders are paid without faults"],
+                    requirements=[3, 4, 5],
+                    hint="In relay, open a channel as publish_event does. Publish each pending event, and delete its "
+                    "key.",
+                ),
+                "Survive failed payments": StagePlan(
+                    "idea",
+                    [
+                        "the API service crashes during a payment, and the customer does not retry",
+                        "the connection to etcd breaks during a payment, and the customer retries",
+                    ],
+                    requirements=[1, 5],
+                    hint="Write both keys in a single write_new call, and let its exceptions propagate.",
+                ),
+                "Lose no event": StagePlan(
+                    "idea",
+                    [
+                        "new orders are paid while the relay is publishing",
+                        "the connection to the broker breaks while an event is in flight",
+                    ],
+                    requirements=[5, 6],
+                    hint="Turn on publisher confirms, and delete each key only after its own event has been published.",
+                ),
+                "Survive restarts": StagePlan(
+                    "idea",
+                    [
+                        "the broker restarts while it holds an event",
+                        "the leading scheduler crashes at each step of the relay",
+                        "the leading scheduler is paused and resumes after a failover",
+                        "a series of random faults",
+                    ],
+                    requirements=[5],
+                    hint="Publish persistent messages, and give an event the same ID every time it is sent.",
+                ),
+            },
             misconceptions={
                 "publishes_after_the_commit": "Your pay function saved the order and then published the event itself. "
                 "This is a dual write, and a crash between the two steps leaves a paid order that is never packed. "
@@ -82,7 +130,7 @@ LESSON = Lesson(
                 "Consider a crash after each line of your code. Is the event still stored in etcd or in RabbitMQ? If "
                 "it is sent again, or if the customer retries, does it have the same ID?",
                 "In pay, write the order key and an outbox key in one transaction that succeeds only for a new order. "
-                "In relay, read the outbox and open a channel with publisher confirms. Publish each event as a "
+                "In relay, open a channel with publisher confirms. Publish each event as a "
                 "persistent message with a stable ID, and delete its key after the publish has returned.",
             ),
         ),

@@ -101,6 +101,8 @@ RULES = INVARIANTS
 class Shop(Stage):
     """The running order system, with methods to place orders, inject faults and audit the results."""
 
+    supervised: tuple[str, ...] = (API, *SCHEDULERS, "packer")  # `supervise` keeps these processes running.
+
     def begin(self) -> None:
         nodes = self._open.enter_context(self.run.lend(Etcd))
         self.store = next(node for node in nodes.nodes if nodes.size == 1 or node is not nodes.leader()).url
@@ -138,7 +140,7 @@ class Shop(Stage):
 
     def supervise(self) -> None:
         """Start every process that is not running, unless an error in the learner's code terminated it."""
-        for who in (API, *SCHEDULERS, "packer"):
+        for who in self.supervised:
             child = self.processes.get(who)
             if child and (child.failure or (not child.running and child.broke_down)):
                 raise ChildEnded(child, "an order to be packed")
@@ -303,14 +305,15 @@ class Shop(Stage):
                 monitor.update()
             waited_s = time.monotonic() - began
             worked = self._rounds() - rounds
+            schedulers = [child for who, child in self.processes.items() if who in SCHEDULERS]
             # A busy machine, on which the relay runs less often, gets three times as long.
-            if waited_s > TIMEOUT_S and (worked > MIN_RELAY_CALLS or waited_s > 3 * TIMEOUT_S):
+            if waited_s > TIMEOUT_S and (worked > MIN_RELAY_CALLS or not schedulers or waited_s > 3 * TIMEOUT_S):
                 stalled_s = max(max(monitor.starved_s, waited_s - monitor.usable_s) for monitor in monitors)
                 if stalled_s > waited_s / 2:
                     self.run.unknown(
                         f"a process stalled for {stalled_s:.0f} s; the machine may be too busy, so run the check again"
                     )
-                told = [event["what"] for who in SCHEDULERS for event in self.processes[who].heard("outage")]
+                told = [event["what"] for child in schedulers for event in child.heard("outage")]
                 ended = told[-1:] if len(told) >= worked else []  # Every call to the relay raised an exception.
                 sentence = (
                     f"the check timed out after {waited_s:.0f} s and {worked} relay calls while waiting for {what}"

@@ -28,6 +28,7 @@ LOAD_TIMEOUT_S = 60.0  # Importing Celery may take this long on a busy machine.
 MIN_ATTEMPTS = 3
 MAX_RETRY_DELAY_S = 3.0
 MAX_ATTEMPTS = 10  # The exercise allows this many attempts for an invoice that crashes its process.
+EXAMPLE = {"A": 30, "B": 12}
 UNUSUAL_AMOUNTS = (0, -250, 10**12 + 1)
 # A task that hands its invoice to a thread is acknowledged well within this time, despite `acks_late`.
 EARLY_ACK_S = 1.0
@@ -74,14 +75,18 @@ class Invoices(QueueConsumer):
 
     # ---------------------------------------------------------------- test cases
 
-    @situation("one invoice is processed without faults", requirement=2)
-    def no_faults(self) -> None:
+    @situation("the example's invoices are recorded", requirement=1)
+    def example(self) -> None:
         self.next_worker()
-        job = self.next_job()
-        self.publish(job)
-        self.until(lambda: self.has(job), what=f"{job} to be recorded")
-        self.wait_for(job)
-        self.must_be_right(misconception="", what="the ledger is wrong after a single invoice", requirement=3)
+        for name, amount in EXAMPLE.items():
+            self.jobs.append(self._invoice(name, amount))
+            self.story(name)
+            self._book_without_faults(self.jobs[-1])
+
+    @situation("one invoice is processed without faults", requirement=1)
+    def no_faults(self) -> None:
+        self._old_invoice = self.next_job()
+        self._book_without_faults(self._old_invoice)
 
     @situation("the whole worker is killed while it reads an invoice", requirement=2)
     def worker_killed_while_reading(self) -> None:
@@ -99,6 +104,39 @@ class Invoices(QueueConsumer):
         )
         self.next_worker()
         self.until(lambda: self.has(job), what=f"{job} to be recorded by the next worker")
+
+    @situation("the whole worker is killed after a write, before its acknowledgement arrives", requirement=3)
+    def worker_killed_before_ack(self) -> None:
+        self.killed_after_its_effect(applied_twice="not_idempotent")
+
+    @situation("the whole worker is killed between two Redis commands", requirement=3)
+    def worker_killed_between_writes(self) -> None:
+        self.killed_between_its_changes(not_atomic="mark_and_effect_in_two_steps")
+
+    @situation("an invoice is sent twice", requirement=3)
+    def invoice_duplicated(self) -> None:
+        old = self._old_invoice
+        # If the deduplication record expires, that also explains a double booking, so no misconception is proved.
+        redis = self.store.client
+        expires = self.has_expired_keys or any(redis.ttl(key) > 0 for key in redis.scan_iter(f"*{old}*"))
+        self.job_is_duplicated(
+            old,
+            misconception="" if expires else "knows_the_task_only",
+            what="a recorded invoice was sent again an hour later in a new task",
+        )
+        varied = [self._invoice(f"{old}-{amount}", amount) for amount in UNUSUAL_AMOUNTS]
+        varied.append(self._invoice(str(old)[:-1], int(old.marks[1])))
+        self.jobs += varied
+        self.process(*varied)
+        self.must_be_right(misconception="", what="some invoices had unusual or equal amounts")
+
+    @situation("two workers process different invoices concurrently", requirement=4)
+    def race_on_different_invoices(self) -> None:
+        self.race_second_worker(misconception="reads_then_writes", same_job=False)
+
+    @situation("two workers process the same invoice concurrently", requirement=3)
+    def race_on_same_invoice(self) -> None:
+        self.race_second_worker(misconception="checks_then_acts", same_job=True)
 
     @situation("the child process is killed twice while it reads an invoice", requirement=2)
     def child_killed_while_reading(self) -> None:
@@ -124,6 +162,7 @@ class Invoices(QueueConsumer):
             self._must_have_retried_in_time(job, held.event.at - killed_at)
         held.release()
         self.until(lambda: self.has(job), what=f"{job} to be recorded")
+        self._must_become_right(what=f"the ledger is wrong after {job} was retried", requirement=3)
 
     @situation("an invoice crashes every process that reads it", requirement=6)
     def invoice_crashes_every_child(self) -> None:
@@ -145,42 +184,12 @@ class Invoices(QueueConsumer):
             misconception=names,
             sentence=f"{job} was attempted {readings} times although it crashed its process every time",
             expected=f"at most {MAX_ATTEMPTS} attempts",
+            requirement="the attempts are limited",
         )
         (valid,) = self.more()
         self.publish(valid)
         self.until(lambda: self.has(valid), what=f"{valid} to be recorded after the failing invoice", requirement=2)
-
-    @situation("the whole worker is killed after a write, before its acknowledgement arrives", requirement=3)
-    def worker_killed_before_ack(self) -> None:
-        self.killed_after_its_effect(applied_twice="not_idempotent")
-
-    @situation("the whole worker is killed between two Redis commands", requirement=3)
-    def worker_killed_between_writes(self) -> None:
-        self.killed_between_its_changes(not_atomic="mark_and_effect_in_two_steps")
-
-    @situation("an invoice is sent twice", requirement=3)
-    def invoice_duplicated(self) -> None:
-        # If the deduplication record expires, that also explains a double booking, so no misconception is proved.
-        redis = self.store.client
-        expires = self.has_expired_keys or any(redis.ttl(key) > 0 for key in redis.scan_iter(f"*{self.jobs[0]}*"))
-        self.job_is_duplicated(
-            self.jobs[0],
-            misconception="" if expires else "knows_the_task_only",
-            what="a recorded invoice was sent again an hour later in a new task",
-        )
-        varied = [self._invoice(f"{self.jobs[0]}-{amount}", amount) for amount in UNUSUAL_AMOUNTS]
-        varied.append(self._invoice(str(self.jobs[0])[:-1], int(self.jobs[0].marks[1])))
-        self.jobs += varied
-        self.process(*varied)
-        self.must_be_right(misconception="", what="some invoices had unusual or equal amounts")
-
-    @situation("two workers process different invoices concurrently", requirement=4)
-    def race_on_different_invoices(self) -> None:
-        self.race_second_worker(misconception="reads_then_writes", same_job=False)
-
-    @situation("two workers process the same invoice concurrently", requirement=3)
-    def race_on_same_invoice(self) -> None:
-        self.race_second_worker(misconception="checks_then_acts", same_job=True)
+        self._must_become_right(what=f"the ledger is wrong after {job} was given up", requirement=3)
 
     @production_case("the connection to Redis breaks while an invoice is recorded")
     def ledger_connection_breaks(self) -> None:
@@ -207,6 +216,17 @@ class Invoices(QueueConsumer):
         self.must_be_right(misconception="", what="the ledger is wrong after a broken connection")
 
     # ---------------------------------------------------------------- helpers
+
+    def _book_without_faults(self, job: Job) -> None:
+        self.publish(job)
+        self.until(lambda: self.has(job), what=f"book({str(job)!r}) to record its amount in `amounts`")
+        self.wait_for(job)
+        self._must_become_right(what=f"the ledger is wrong after book({str(job)!r})", requirement=1)
+
+    def _must_become_right(self, what: str, requirement: int) -> None:
+        """Require a correct ledger, after waiting for a task that may still be between two writes."""
+        self.happens(self.after_traffic(lambda: not self.fault()))
+        self.must_be_right(misconception="", what=what, requirement=requirement)
 
     def publish_and_hold_read(self) -> tuple[Job, Stop]:
         """Publish a new invoice, and hold back the request with which the task reads it."""

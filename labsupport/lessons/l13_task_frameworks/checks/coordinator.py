@@ -5,15 +5,18 @@ If a job does not end with the correct counts, the messages that the coordinator
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 from collections import Counter
+from collections.abc import Callable
 from typing import Any
 
-from labsupport.checks.run import Misconception, situation
+from labsupport.checks.run import Cited, Named, situation
 from labsupport.checks.trial import Trial
-from labsupport.lessons.l13_task_frameworks.map_reduce import PARTS, Count, Worker
+from labsupport.lessons.l13_task_frameworks.map_reduce import PARTS, Count, Task, Worker, reduce_words
 from labsupport.node.contract import Node
 from labsupport.node.faults import Crash, Link, Partition, Planned
+from labsupport.node.runner import Context
 from labsupport.node.trace import Event
 from labsupport.sim.evidence import About, Deadline, Last
 
@@ -25,6 +28,7 @@ MIN_REASSIGN_S = 1.99  # The exercise allows a task to be reassigned after two s
 MAX_IGNORED_REQUESTS = (
     7  # An idle worker sends ten requests per second. More ignored ones than this mean it gets no Leave.
 )
+EXAMPLE = ["a rose is a rose", "is it a rose"]
 WORDS = ["ant", "bee", "cod", "dog", "eel", "fox", "gnu", "hen"]
 EVIDENCE_LABELS = ("task", "done", "leave", "counted", "count")  # Verdicts omit the many Free messages.
 
@@ -45,6 +49,15 @@ def client(texts: list[str]) -> type[Node]:
             ctx.note("got", counts=answer.counts, at_s=ctx.now())
 
     return Client
+
+
+class ObservedWorker(Worker):
+    """A worker that notes each task that it starts, as opposed to those that it ignores while it is busy."""
+
+    async def on_task(self, message: Task, sender: str, ctx: Context) -> None:
+        if not self.busy:
+            ctx.note("started", step=message.step, data=message.data)
+        await super().on_task(message, sender, ctx)
 
 
 class Coordinating(Trial):
@@ -148,20 +161,83 @@ class Coordinating(Trial):
     def long_outage(self) -> None:
         """Each map task is assigned about nine times before a worker receives it."""
         self.run_job([0.5, 0.5, 0.5], Partition([["coordinator"]], SUBMIT_AT_S, 18.0, one_way=True), texts=3)
+        self.must_dismiss()
+
+    @situation("the example's map tasks are assigned", requirement="the texts are mapped")
+    def example_is_mapped(self) -> None:
+        def missing() -> list[str]:
+            return [f"the text {text!r}" for text in EXAMPLE if text not in self.started("map")]
+
+        self.run_example_until("map", missing)
+
+    @situation("the example's reduce tasks are assigned", requirement="the partitions are reduced")
+    def example_is_reduced(self) -> None:
+        def missing() -> list[str]:
+            totals: list[tuple[str, int]] = []
+            for data in self.started("reduce"):
+                with contextlib.suppress(TypeError):  # The worker reports malformed data itself.
+                    totals += reduce_words(data).items()
+            wanted = Counter(" ".join(EXAMPLE).split())
+            return [f"all the counts of {word!r}" for word, count in wanted.items() if (word, count) not in totals]
+
+        self.run_example_until("reduce", missing)
+
+    @situation("the example's words are counted", requirement=1)
+    def example_is_counted(self) -> None:
+        self.run_job([0.5, 0.5, 0.5], texts=EXAMPLE)
+
+    @situation("workers ask for tasks after the job has finished", requirement=5)
+    def workers_are_dismissed(self) -> None:
+        self.run_job([0.5, 0.5, 0.5], texts=2)
+        self.must_dismiss()
+        self.run_job([0.5, 0.5, 3.6], texts=3, link=Link(delay_ms=5.0, duplicate=1.0))
+        self.must_dismiss()
+        self.run_job([0.4, 0.6, 2.5], Crash("w2", 0.6, None), link=Link(delay_ms=5.0, loss=0.2))
+        self.must_dismiss()
 
     # -------------------------------------------------------------------------------------------- running a job
 
-    def run_job(self, speeds: list[float], *plan: Planned, texts: int = 6, **more: Any) -> None:
+    def run_example_until(self, step: str, missing: Callable[[], list[str]]) -> None:
+        """Run the example until the tasks of `step` have started, because the answer may not handle their results yet.
+
+        `missing` describes the inputs for which no task has started.
+        """
+        self.texts = EXAMPLE
+        nodes = {"coordinator": self.kind, "w1": ObservedWorker, "w2": ObservedWorker, "w3": ObservedWorker}
+        self.play(nodes, 0.0, clients={"client": client(EXAMPLE)})
+        while missing() and self.world.now_s < MAX_JOB_S:
+            self.go_on(self.world.now_s + Worker.takes_s / 2)
+        self.must_not_reassign_early()
+        if inputs := missing():
+            self.reject(
+                misconception={
+                    "reduces_too_early": step == "reduce" and self.proved_before() == "reduces_too_early",
+                    "sends_workers_away": self.messages("leave") and not self.messages("counted"),
+                },
+                sentence=f"no idle worker received a {step} task with {inputs[0]}",
+                expected=EXAMPLE if step == "map" else "one task per partition, such as [{'a': 2}, {'a': 1}]",
+                got=self.started(step) or f"no {step} task",
+                about=["coordinator", Deadline()],
+                requirement="",
+            )
+
+    def started(self, step: str) -> list[Any]:
+        """Return the data of each task of `step` that an `ObservedWorker` has started."""
+        return [note["data"] for note in self.world.trace.notes("started") if note["step"] == step]
+
+    def run_job(self, speeds: list[float], *plan: Planned, texts: int | list[str] = 6, **more: Any) -> None:
         """Run one job, and reject the answer unless the job ends correctly.
 
         Args:
             speeds: Each worker's time per task, in seconds.
             plan, more: See `Trial.play`.
-            texts: The number of texts in the job.
+            texts: The job's texts, or the number of texts to generate.
         """
-        # With few texts there are few distinct words, so a partition may be empty.
-        drawn = [" ".join(self.random.choices(WORDS[:texts], k=8)) for _ in range(texts - 1)]
-        self.texts = [drawn[0], *drawn]  # The first text occurs twice.
+        if isinstance(texts, int):
+            # With few texts there are few distinct words, so a partition may be empty.
+            drawn = [" ".join(self.random.choices(WORDS[:texts], k=8)) for _ in range(texts - 1)]
+            texts = [drawn[0], *drawn]  # The first text occurs twice.
+        self.texts = texts
         wanted = dict(sorted(Counter(" ".join(self.texts).split()).items()))
         workers = [type("Worker", (Worker,), {"takes_s": takes_s}) for takes_s in speeds]
         nodes = {"coordinator": self.kind} | {f"w{place}": kind for place, kind in enumerate(workers, 1)}
@@ -170,7 +246,7 @@ class Coordinating(Trial):
             self.go_on(self.world.now_s + 1.0)
         if not results:
             self.reject(
-                misconception=self.diagnose_timeout(),
+                misconception=self.diagnose_timeout(has_faults=bool(plan or more)),
                 sentence=f"the client had no reply after {JOB_TIMEOUT_S:g} s",
                 expected=wanted,
                 got="no reply",
@@ -190,22 +266,21 @@ class Coordinating(Trial):
                 expected=wanted,
                 got=got,
                 about=Last("send", "coordinator", peer="client"),
-                requirement=4 if too_often else 1,
+                requirement=1,
             )
         self.must_not_reassign_early()
         self.must_not_dismiss_early()
-        self.must_dismiss([name for name in nodes if name != "coordinator"])
-
-    def must_dismiss(self, workers: list[str]) -> None:
-        """Require that the coordinator sends Leave to the workers that ask for a task after the job has finished."""
-        over_s = self.world.now_s
+        self.over_s = self.world.now_s
         # A restarted worker has forgotten any earlier Leave, so it asks again.
         self.world.crash("w1")
         self.world.restart("w1")
-        self.go_on(over_s + 1.0)
+        self.go_on(self.over_s + 1.0)
 
+    def must_dismiss(self) -> None:
+        """Require that the coordinator sent Leave to the workers that asked for a task after the last job."""
+        over_s = self.over_s
         events = [event for event in self.world.trace.of_kind("send", "lose") if event.at_s > over_s]
-        for worker in workers:
+        for worker in ("w1", "w2", "w3"):
             requests = sum(event.kind == "send" and event.node == worker for event in events)
             # A lost Free or Leave makes the worker ask once more, which is not the coordinator's fault.
             lost = sum(event.kind == "lose" and worker in (event.node, event.peer) for event in events)
@@ -269,11 +344,13 @@ class Coordinating(Trial):
         events = [event for event in self.world.trace.of_kind("send", "deliver") if event.label in labels]
         return [event for event in events if (event.kind == "deliver") == (event.label == "done")]
 
-    def diagnose_timeout(self) -> str:
+    def diagnose_timeout(self, has_faults: bool) -> str:
         """Return the misconception, if any, that explains why the job never finished."""
         reduced = {number for step, number in map(task_key, self.messages("done")) if step == "reduce"}
         if self.messages("leave") and len(reduced) < PARTS:  # Otherwise only the reply is missing.
             return "sends_workers_away"
+        if not has_faults:
+            return ""
         given = Counter(task_key(event) for event in self.messages("task") if event.at_s < JOB_TIMEOUT_S / 2)
         done = {event.fields["id"] for event in self.messages("done")}
         lost = [number for (_, number), times in given.items() if times == 1 and number not in done]
@@ -301,7 +378,7 @@ class Coordinating(Trial):
         return "done_when_handed_out" if over and set(given.values()) - answers.keys() else ""
 
     def reject(
-        self, misconception: Misconception, sentence: str, expected: object, got: object, about: About, requirement: int
+        self, misconception: Named, sentence: str, expected: object, got: object, about: About, requirement: Cited
     ) -> None:
         """Fail the answer, and omit the workers' frequent `Free` messages from the evidence."""
         self.must(

@@ -30,8 +30,11 @@ from labsupport.services.spark import LOGGING, SESSION, Spark, java_settings, la
 if TYPE_CHECKING:
     from pyspark import SparkContext
 
-TOP_K = (3, 4)  # The index keeps this many pages per word, for the first and the second dataset.
-PARTS = (4, 8)  # The two datasets have this many partitions.
+EXAMPLE_LINES = [("p1", "a rose"), ("p2", "a rose"), ("p2", "rose")]
+EXAMPLE_WORDS = ["a", "rose"]
+EXAMPLE, MIXED, SKEWED = range(3)  # These are the numbers of the datasets.
+TOP_K = (1, 3, 4)  # The index of each dataset keeps this many pages per word.
+PARTS = (1, 4, 8)  # Each dataset has this many partitions.
 RARE = ["ant", "bee", "cat", "other"]
 COMMON = ["and", "but", "not", "or", "so"]
 SPREAD = "hub"
@@ -116,7 +119,7 @@ def run_index(given: Any, tell: Tell, java: str, cases: list[list[list[str]]]) -
     here = pathlib.Path.cwd()
     try:
         with relay.from_descendants(tell._recorder, here):
-            results = build_indexes(given, start_context(java, here), cases)
+            results = build_indexes(given, tell, start_context(java, here), cases)
     except (Py4JJavaError, PythonException) as error:
         tell.send(task_failure(error))  # The check uses the first failure that a child reports.
         raise
@@ -125,7 +128,7 @@ def run_index(given: Any, tell: Tell, java: str, cases: list[list[list[str]]]) -
     return [vars(result) for result in results]
 
 
-def build_indexes(given: Any, context: SparkContext, cases: list[list[list[str]]]) -> list[IndexResult]:
+def build_indexes(given: Any, tell: Tell, context: SparkContext, cases: list[list[list[str]]]) -> list[IndexResult]:
     """Index each dataset, and stop Spark so that it completes its event log."""
     from pyspark import RDD
 
@@ -136,6 +139,8 @@ def build_indexes(given: Any, context: SparkContext, cases: list[list[list[str]]
         has_run = bool(context.statusTracker().getJobIdsForGroup(str(number)))
         entries = json.loads(json.dumps(index.collect(), default=repr)) if isinstance(index, RDD) else None
         results.append(IndexResult(type(index).__name__, has_run, entries))
+        if number == EXAMPLE:  # The example counts even if the answer raises an exception on a later dataset.
+            tell("example", result=vars(results[EXAMPLE]))
     context.stop()
     return results
 
@@ -182,8 +187,16 @@ def _action_name(stage_name: str) -> str:
     return "the check's own collect" if file == __file__ else f"{action} at {display_name(file)}:{line}"
 
 
+def _lists_example_pages(entry: object) -> bool:
+    """Return whether an entry pairs a word with some of the example's pages, each of which contains both words."""
+    match entry:
+        case [str(), [_, *_] as pages]:
+            return all(page in ("p1", "p2") for page in pages)
+    return False
+
+
 class Indexes(Stage):
-    """Generate two datasets, index them once, and examine the results in the test cases."""
+    """Index the example and two generated datasets once, and examine the results in the test cases."""
 
     passed = "the index was correct, and only combined counts and top pages were shuffled"
     lists_processes = True  # Spark looks its Python workers up in /proc.
@@ -191,23 +204,29 @@ class Indexes(Stage):
     def begin(self) -> None:
         draw = self.run.random
         pages = [(f"page-{number:04}", f"{EVERYWHERE} {draw.choice(RARE)}") for number in range(6000)]
-        self.cases = [[line for part in range(PARTS[0]) for line in self.part(part)], pages]
+        self.cases = [EXAMPLE_LINES, [line for part in range(PARTS[MIXED]) for line in self.part(part)], pages]
+        self.transfers: list[WireEvent | None] = []
         Spark.fetch()
         for lines, parts, top_k in zip(self.cases, PARTS, TOP_K, strict=True):
-            self.wire.show(
-                f"check: calls index with {len(lines):,} lines in {parts} partitions, to keep {top_k} pages per word"
-            )
+            partitions = "one partition" if parts == 1 else f"{parts} partitions"
+            self.wire.show(f"check: calls index with {len(lines):,} lines in {partitions}, and k={top_k}")
         self.child = self.launch("Spark", run_index, java=Spark.find_java().path, cases=self.cases)
 
     @functools.cached_property
-    def results(self) -> list[IndexResult]:
-        """Wait for the child process, and return the result for each dataset."""
+    def example(self) -> IndexResult:
+        """Wait for the result of the example, which has no metrics yet."""
         try:
-            reported = self.child.result(SPARK_TIMEOUT_S, what="Spark to build the index")
+            reported = self.child.expect("example", SPARK_TIMEOUT_S, what="Spark to build the index")
         except ChildEnded:
             if (failure := self.child.failure) and failure.kind == ServiceError.__name__:
                 self.run.unknown(failure.message)
             raise
+        return IndexResult(**reported["result"])
+
+    @functools.cached_property
+    def results(self) -> list[IndexResult]:
+        """Wait for the child process, and return the result for each dataset."""
+        reported = self.child.result(SPARK_TIMEOUT_S, what="Spark to build the index")
         results = [IndexResult(**fields) for fields in reported]
         self.transfers = list(map(self._show_largest_transfer, results))
         return results
@@ -235,9 +254,9 @@ class Indexes(Stage):
             ("page-all", " ".join([SPREAD, SPREAD, ALONE, VARIANT])),
         ]
 
-    @situation("each page is in a single partition", requirement=1)
-    def pages_in_one_partition(self) -> None:
-        result = self.results[0]
+    @situation("the example's words are indexed", requirement=1)
+    def example_is_indexed(self) -> None:
+        result = self.example
         self.must(
             result.entries is not None,
             misconception="",
@@ -251,13 +270,28 @@ class Indexes(Stage):
             sentence="index() ran a Spark job but returned an empty RDD",
             expected="one entry per word",
         )
-        self.must_be_right(0, RARE)
+        words = [entry[0] for entry in result.entries if _lists_example_pages(entry)]
+        self.must(
+            len(words) == len(result.entries) and sorted(words) == EXAMPLE_WORDS,
+            misconception="",
+            sentence="the example's index does not have exactly one pair (word, list of pages) for each word",
+            expected="two pairs, such as ('a', ['p1']) and ('rose', ['p2'])",
+            got=[tuple(entry) if isinstance(entry, list) else entry for entry in result.entries],
+        )
+
+    @situation("the example's pages are ranked", requirement=2)
+    def example_is_ranked(self) -> None:
+        self.must_be_right(EXAMPLE, EXAMPLE_WORDS)
+
+    @situation("each page is in a single partition", requirement=1)
+    def pages_in_one_partition(self) -> None:
+        self.must_be_right(MIXED, RARE)
 
     @situation("a page's lines are spread over several partitions", requirement=2)
     def pages_across_partitions(self) -> None:
-        self.must_be_right(0, [SPREAD], misconception="chooses_too_early")
-        self.must_be_right(0, [ALONE, VARIANT, *COMMON])
-        extra = len(self.results[0].entries) - len([*RARE, SPREAD, ALONE, VARIANT, *COMMON])
+        self.must_be_right(MIXED, [SPREAD], misconception="chooses_too_early")
+        self.must_be_right(MIXED, [ALONE, VARIANT, *COMMON])
+        extra = len(self.results[MIXED].entries) - len([*RARE, SPREAD, ALONE, VARIANT, *COMMON])
         self.must(
             not extra,
             misconception="",
@@ -268,12 +302,12 @@ class Indexes(Stage):
 
     @situation("long pages repeat a few words many times", requirement=3)
     def repeated_words(self) -> None:
-        result = self.results[0]
+        result = self.results[MIXED]
         self.must(
-            result.input_tasks >= PARTS[0],
+            result.input_tasks >= PARTS[MIXED],
             misconception="",
-            sentence=f"the input has {PARTS[0]} partitions, but it was processed by fewer tasks",
-            expected=f"{PARTS[0]} tasks",
+            sentence=f"the input has {PARTS[MIXED]} partitions, but it was processed by fewer tasks",
+            expected=f"{PARTS[MIXED]} tasks",
             got=result.input_tasks,
         )
         context = "to index 12 distinct words,"
@@ -281,20 +315,20 @@ class Indexes(Stage):
             result.driver_bytes,
             misconception="collects_everything",
             what=f"{context} the driver received",
-            at=self.transfers[0],
+            at=self.transfers[MIXED],
         )
         self.must_be_small(result.shuffle_bytes, misconception="sends_every_word", what=f"{context} Spark shuffled")
 
     @situation("one word occurs on every page", requirement=5)
     def skewed_word(self) -> None:
-        self.must_be_right(1, [EVERYWHERE, *RARE])
-        result = self.results[1]
+        self.must_be_right(SKEWED, [EVERYWHERE, *RARE])
+        result = self.results[SKEWED]
         context = "with a word that occurs on 6,000 pages,"
         self.must_be_small(
             result.driver_bytes,
             misconception="collects_everything",
             what=f"{context} the driver received",
-            at=self.transfers[1],
+            at=self.transfers[SKEWED],
         )
         self.must_be_small(
             result.max_task_bytes, misconception="one_process_gets_a_common_word", what=f"{context} one task read"
@@ -304,7 +338,8 @@ class Indexes(Stage):
 
     def must_be_right(self, number: int, words: list[str], misconception: str = "") -> None:
         """Require the correct top pages for these words in the index of dataset `number`."""
-        entries = self.results[number].entries
+        result = self.example if number == EXAMPLE else self.results[number]
+        entries = result.entries or []
         for word in words:
             counts = Counter({page: 0 for page, _ in self.cases[number]})
             for page, text in self.cases[number]:
@@ -337,7 +372,9 @@ class Indexes(Stage):
         )
 
     def facts(self) -> list[str]:
-        datasets = zip(("long and short pages", "6,000 short pages"), self.results, strict=True)
+        if not self.transfers:  # A failure on the example does not wait for the other datasets.
+            return []
+        datasets = zip(("long and short pages", "6,000 short pages"), self.results[MIXED:], strict=True)
         return [
             f"{name}: {result.shuffle_bytes:,} bytes shuffled, at most {result.max_task_bytes:,} per task"
             for name, result in datasets

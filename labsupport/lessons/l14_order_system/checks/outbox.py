@@ -25,6 +25,7 @@ VIOLATIONS = {
     shop.PACKED_ONCE: "was packed more than once",
 }
 REQUIREMENTS = {shop.CHARGED_ONCE: 1, shop.TOLD: 2, shop.PAID: 5, shop.PACKED_ONCE: 5}
+EXAMPLE_ORDER = "order-1"
 BLOCKED_S = 2.0  # A second request for an order that takes longer than this is probably waiting for the first.
 
 
@@ -32,6 +33,35 @@ class Outbox(shop.Shop):
     """Place orders, and inject a fault at each step of their processing."""
 
     passed = "every paid order was charged once and packed once despite crashes, retries and broken connections"
+    supervised: tuple[str, ...] = (shop.API,)  # A case's first wait starts the other processes that it needs.
+
+    def before_each(self) -> None:
+        self.supervised = shop.Shop.supervised
+
+    @situation("the example's order is paid", requirement="the order is charged")
+    def example_is_paid(self) -> None:
+        self.supervised = (shop.API,)  # The schedulers would call `relay`, which may still be a stub.
+        self.order = EXAMPLE_ORDER
+        self.story(self.order)
+        self.until(self.request_payment().done, what="`pay` to return", requirement=shop.PAY_RETURNS)
+        self.must(
+            self.charges(self.order),
+            misconception="",
+            sentence=f"`pay` returned without writing the key `orders/{self.order}`",
+        )
+        # A dual write leaves no pending event. A later case shows the crash that it does not survive.
+        api = self.processes[shop.API]
+        api.sync()
+        self.must(
+            self._outbox() or self.said(api, "publish"),
+            misconception="",
+            sentence=f"`pay` stored no event for {self.order} under the prefix `outbox/`",
+            requirement=3,
+        )
+
+    @situation("the example's event is relayed", requirement=4)
+    def example_is_relayed(self) -> None:
+        self.must_hold("although no fault was injected", if_unpacked=4)
 
     @situation("two orders are paid without faults", requirement=5)
     def no_faults(self) -> None:

@@ -1,0 +1,14 @@
+from operator import add
+
+def rank(candidate):
+    """Return the sort key of a (page, count) pair, with which the best page comes first."""
+    page, count = candidate
+    return -count, page
+
+def index(lines, k):
+    """Return an RDD of (word, pages) with the k pages on which each word occurs most often."""
+    def occurrences(line):
+        page, text = line
+        return [(word, page) for word in text.split()]
+
+    return lines.flatMap(occurrences).groupByKey().mapValues(list)
