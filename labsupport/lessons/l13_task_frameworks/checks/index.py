@@ -139,7 +139,7 @@ def build_indexes(given: Any, tell: Tell, context: SparkContext, cases: list[lis
         has_run = bool(context.statusTracker().getJobIdsForGroup(str(number)))
         entries = json.loads(json.dumps(index.collect(), default=repr)) if isinstance(index, RDD) else None
         results.append(IndexResult(type(index).__name__, has_run, entries))
-        if number == EXAMPLE:  # The example counts even if the answer raises an exception on a later dataset.
+        if number == EXAMPLE:
             tell("example", result=vars(results[EXAMPLE]))
     context.stop()
     return results
@@ -214,19 +214,23 @@ class Indexes(Stage):
 
     @functools.cached_property
     def example(self) -> IndexResult:
-        """Wait for the result of the example, which has no metrics yet."""
+        """Return the result of the example, even if the answer raised an exception on a later dataset."""
         try:
-            reported = self.child.expect("example", SPARK_TIMEOUT_S, what="Spark to build the index")
+            return self.results[EXAMPLE]
         except ChildEnded:
-            if (failure := self.child.failure) and failure.kind == ServiceError.__name__:
-                self.run.unknown(failure.message)
+            if reported := self.child.heard("example"):
+                return IndexResult(**reported[0]["result"])
             raise
-        return IndexResult(**reported["result"])
 
     @functools.cached_property
     def results(self) -> list[IndexResult]:
         """Wait for the child process, and return the result for each dataset."""
-        reported = self.child.result(SPARK_TIMEOUT_S, what="Spark to build the index")
+        try:
+            reported = self.child.result(SPARK_TIMEOUT_S, what="Spark to build the index")
+        except ChildEnded:
+            if (failure := self.child.failure) and failure.kind == ServiceError.__name__:
+                self.run.unknown(failure.message)
+            raise
         results = [IndexResult(**fields) for fields in reported]
         self.transfers = list(map(self._show_largest_transfer, results))
         return results
@@ -372,7 +376,7 @@ class Indexes(Stage):
         )
 
     def facts(self) -> list[str]:
-        if not self.transfers:  # A failure on the example does not wait for the other datasets.
+        if not self.transfers:  # The answer raised an exception, so there are no metrics.
             return []
         datasets = zip(("long and short pages", "6,000 short pages"), self.results[MIXED:], strict=True)
         return [
