@@ -2,6 +2,7 @@
 
 import pika
 
+
 def retrying_worker(rabbit_url, queue, delays_ms, handle):
     """Process messages forever, retrying each failed one after the given delays."""
     connection = pika.BlockingConnection(pika.URLParameters(rabbit_url))
@@ -28,8 +29,7 @@ def retrying_worker(rabbit_url, queue, delays_ms, handle):
                 target = f"{queue}.dead"
                 properties.delivery_mode = None
             properties.headers = {**(properties.headers or {}), "retries": retries + 1}
-            channel.basic_publish(
-                exchange="", routing_key=target, body=body, properties=properties, mandatory=True)
+            channel.basic_publish(exchange="", routing_key=target, body=body, properties=properties, mandatory=True)
         channel.basic_ack(method.delivery_tag)
 
     channel.basic_consume(queue, on_message)
