@@ -590,7 +590,7 @@ class Stage:
         if actor.failure and "Timeout" in actor.failure.kind and timer.starved_s > 1:
             last = actor.failure.lines[-1]
             self.run.unknown(f"your code timed out ({last}) while the machine was busy, so run the check again")
-        raise ChildEnded(actor, "its next step")
+        raise ChildEnded(actor, "it to continue")
 
     # ---------------------------------------------------------------- holding messages
 

@@ -262,8 +262,7 @@ LESSON = Lesson(
             ),
             misconceptions={
                 "sends_once": "Your node did not resend a value after the message that carried it was lost. The "
-                "neighbor has no other way to learn about that value. Keep track of unacknowledged values, and resend "
-                "them on a timer until the neighbor acknowledges them.",
+                "neighbor has no other way to learn about that value. Resend values on a timer.",
                 "no_dedupe": "Your node treated a value that it already had as new. Values often arrive more than "
                 "once, through retries or different neighbors, so storing or forwarding every arrival multiplies the "
                 "duplicates. Store and forward a value only the first time you receive it.",

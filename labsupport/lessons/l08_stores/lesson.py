@@ -95,9 +95,8 @@ LESSON = Lesson(
                 ),
                 "writes_without_its_lock": (
                     "Your code wrote the document after its lock had expired and another process had acquired it. "
-                    "One of the two updates is then lost. Store a unique value, such as a UUID, in the lock, and "
-                    "write only if the lock still has that value. A process ID or host name alone is not unique "
-                    "enough."
+                    "One of the two updates is then lost. Use one script that writes only if the lock still has your "
+                    "token. The token must be unique, as a UUID is, and not only a process ID or a host name."
                 ),
                 "checks_then_writes": (
                     "Your code checked the lock and wrote the document in separate commands. The lock can expire "

@@ -120,7 +120,7 @@ LESSON = Lesson(
                 "basic_qos, and do so before you start consuming.",
                 "not_idempotent": "Your worker counted the same job twice. Duplicates are unavoidable, because the "
                 "broker redelivers unacknowledged jobs and producers retry unconfirmed ones. Add to the total only if "
-                "the job ID is not yet in the ledger.",
+                "the job ID is not yet in the ledger, in one atomic operation.",
                 "remembers_in_memory": "Your worker detected duplicates within one process, but its replacement "
                 "counted a redelivered job again. IDs that are kept in memory are lost in a crash and are invisible "
                 "to other workers. Record the processed IDs in Redis.",

@@ -36,7 +36,7 @@ class Broadcaster(Node):
     def on_timer(self, name, ctx):
         """Resend the values that a neighbor may lack."""
         # Stage 2: Send the values to each neighbor, and set the timer again.
-        # Stage 3: Leave out the values that it has acknowledged.
+        # Stage 3: Leave out acknowledged values, and send nothing if none remain.
 
     def on_gossip_ok(self, message, sender, ctx):
         """Record that the sender has these values."""

@@ -35,7 +35,7 @@ class Broadcaster(Node):
 
     def on_timer(self, name, ctx):
         """Resend the values that a neighbor may lack."""
-        # Stage 3: Leave out the values that it has acknowledged.
+        # Stage 3: Leave out acknowledged values, and send nothing if none remain.
         for neighbor in self.neighbors:
             ctx.send(neighbor, Gossip(self.values))
         ctx.set_timer("retry", 0.3)

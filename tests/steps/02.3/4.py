@@ -31,7 +31,7 @@ class Teller:
 
     def deposit(self, account, amount, attempts=5, timeout_s=0.5):
         """Return ("done", balance), ("refused", None) or ("unknown", None)."""
-        # Stage 5: Retry the request if it fails.
+        # Stage 5: Catch grpc.RpcError, and retry the request.
         self.number += 1
         request = DepositRequest(
             client=self.client, number=self.number, account=account, amount=amount

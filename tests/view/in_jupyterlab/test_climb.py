@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
@@ -16,6 +17,7 @@ from tests.view.walk import Learner
 EXERCISE = catalogue.find("12.1")
 
 
+@pytest.mark.long
 def test_each_card_shows_the_finished_stages_and_the_next_failure(new_context, tmp_path):
     skip_if_a_program_is_missing("12")
     sources = [*climbing.steps(EXERCISE)[:-1], catalogue.solution_of(EXERCISE)]

@@ -17,6 +17,7 @@ MAX_SUM = 10**12
 BACKLOG = 24
 JOBS_BETWEEN_DUPLICATES = 30
 MALFORMED = (
+    b"not JSON",
     b"sum of \xbd and 2",
     b'{"id": "job-torn", "a": 1}',
     b'{"a": 4, "b": 6}',
