@@ -22,7 +22,7 @@ from labsupport.grading.collect import Notebook
 from labsupport.grading.execution.orders import Code, Judgment, Order, Runner
 from labsupport.grading.journal import verdict_key
 from labsupport.grading.verdicts import Job, Verdicts
-from labsupport.node.verdict import Outcome, Verdict
+from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.publish import starters
 
 CRASHED = "this answer crashed every grading process that ran it; please review it manually"
@@ -82,7 +82,8 @@ class Judge:
                 judgment = dataclasses.replace(judgment, verdict=starters.as_begun(judgment.verdict))
             if answers[job].too_new and judgment.verdict.outcome is not Outcome.PASS:
                 judgment = dataclasses.replace(judgment, review=answers[job].too_new)
-            if judgment.verdict.outcome is Outcome.FAIL and not self.is_remote and self._references([job.exercise]):
+            may_be_ours = judgment.verdict.outcome is Outcome.FAIL and judgment.verdict.cause is not Cause.UNFINISHED
+            if may_be_ours and not self.is_remote and self._references([job.exercise]):
                 unconfirmed[job] = judgment
             else:
                 self._store(job, judgment)

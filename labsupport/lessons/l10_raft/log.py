@@ -11,7 +11,16 @@ from labsupport.errors import LearnerError
 
 
 class Entry(NamedTuple):
-    """A log entry: the term in which a leader created it, and a command for the state machine."""
+    """One entry of a `Log`.
+
+    Args:
+        term: The term in which a leader created it.
+        command: The command for the state machine, or None if there is nothing to apply.
+
+    >>> from labsupport.lessons.l10_raft.raft import Entry, Log
+    >>> Log([Entry(term=1), Entry(term=3)])[-1].term
+    3
+    """
 
     term: int
     command: Any = None

@@ -207,7 +207,12 @@ class WriteKey:
 
 @message(wire_type="write_ok")
 class KeyWritten:
-    pass
+    """The response to a successful `WriteKey`. It has no fields.
+
+    >>> from labsupport.lessons.l10_raft.raft import KeyWritten
+    >>> KeyWritten()
+    KeyWritten()
+    """
 
 
 @message(wire_type="cas")

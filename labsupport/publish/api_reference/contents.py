@@ -47,7 +47,7 @@ LESSON_LIBRARIES = {
     "labsupport.lessons.l09_leader_election.frozen": "Leaders",
     "labsupport.lessons.l10_raft.raft": (
         "Raft WithoutElections WithoutReplication WithoutPersistence WithoutSnapshots WithoutClients Log "
-        "RequestVoteResponse ReadKey WriteKey CompareAndSet Peek"
+        "Entry RequestVoteResponse ReadKey WriteKey KeyWritten CompareAndSet Peek"
     ),
     "labsupport.lessons.l10_raft.yours": "your_raft",
     "labsupport.lessons.l10_raft.figure_8": "Hasty Scribe SameEntries STAGES",
