@@ -78,6 +78,7 @@ def as_begun(verdict: Verdict) -> Verdict:
 
 def _definitions(source: str, names: Sequence[str]) -> list[str]:
     """Return the definitions of `names`, and of the classes and functions that these use, in a comparable form."""
+    source = "\n".join(line.rstrip() for line in source.split("\n"))  # IPython empties blank lines, also in strings.
     try:
         nodes = ast.parse(source).body
     except statements.UNREADABLE:

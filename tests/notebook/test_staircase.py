@@ -5,6 +5,7 @@ import json
 import random
 
 import pytest
+from IPython.core.inputtransformer2 import TransformerManager
 
 from labsupport.checks.staircase import WEIGHTS, StagePlan, Staircase
 from labsupport.grading import records
@@ -20,6 +21,7 @@ from tests.notebook.test_slips import preamble
 from tests.releases.stored import all_notebooks
 
 PINGER = catalogue.find("00.2")
+as_run = TransformerManager().transform_cell
 
 
 @pytest.fixture(autouse=True)
@@ -105,4 +107,9 @@ def test_the_starter_of_every_release_counts_as_untouched():
         found, _ = read(given)
         pristine = Pristine.of(catalogue.lesson(path.name[:2]))
         assert [answer.exercise for answer in pristine.assemble(found) if answer.is_begun] == [], path
-        assert all(starters.is_released(cell.source) for cell in found if "exercise" in cell.tags), path
+        assert all(starters.is_released(as_run(cell.source)) for cell in found if "exercise" in cell.tags), path
+
+
+@pytest.mark.second
+def test_no_starter_counts_as_begun_once_a_kernel_has_run_it():
+    assert [one.id for one in climbing.EXERCISES if starters.is_begun(one, [as_run(climbing.steps(one)[0])])] == []
