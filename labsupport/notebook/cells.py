@@ -214,7 +214,7 @@ def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
 
     def judged(only: Sequence[str] | None, search: Search | None = None) -> Verdict:
         verdict = _judge(attempt, answer, code, only, search)
-        if verdict.outcome is Outcome.NOT_STARTED and starters.is_begun(exercise, code.sources.values()):
+        if verdict.outcome is Outcome.NOT_STARTED and starters.is_begun(exercise, code.as_typed()):
             verdict = starters.as_begun(verdict)
         again = verdict.again.replace(Attempt(exercise).arguments, attempt.arguments, 1)
         verdict = dataclasses.replace(verdict, again=again, replay=attempt.call)

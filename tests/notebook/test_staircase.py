@@ -3,6 +3,8 @@
 import dataclasses
 import json
 import random
+import subprocess
+import sys
 
 import pytest
 from IPython.core.inputtransformer2 import TransformerManager
@@ -18,7 +20,7 @@ from labsupport.publish import conversion, starters
 from tests import climbing
 from tests.notebook.test_production_and_stages import EXERCISE as SIZE
 from tests.notebook.test_slips import preamble
-from tests.releases.stored import all_notebooks
+from tests.releases.stored import all_notebooks, files_of
 
 PINGER = catalogue.find("00.2")
 as_run = TransformerManager().transform_cell
@@ -107,9 +109,19 @@ def test_the_starter_of_every_release_counts_as_untouched():
         found, _ = read(given)
         pristine = Pristine.of(catalogue.lesson(path.name[:2]))
         assert [answer.exercise for answer in pristine.assemble(found) if answer.is_begun] == [], path
-        assert all(starters.is_released(as_run(cell.source)) for cell in found if "exercise" in cell.tags), path
+        assert all(starters.is_released(cell.source) for cell in found if "exercise" in cell.tags), path
 
 
 @pytest.mark.second
 def test_no_starter_counts_as_begun_once_a_kernel_has_run_it():
     assert [one.id for one in climbing.EXERCISES if starters.is_begun(one, [as_run(climbing.steps(one)[0])])] == []
+
+
+@pytest.mark.second
+def test_an_old_starter_with_indented_blank_lines_is_not_started_in_ipython(tmp_path, monkeypatch):
+    monkeypatch.setenv("IPYTHONDIR", str(tmp_path))
+    old = json.loads((files_of("57ba8c3f") / "20_replication.ipynb").read_bytes())["cells"]
+    starter = next(conversion.learners_source(cell) for cell in old if cell["id"] == "x-20-1")
+    script = "import IPython, sys\nfor cell in sys.argv[1:]: IPython.InteractiveShell.instance().run_cell(cell, True)"
+    typed = [preamble("20.1"), starter, "from labsupport import check", catalogue.find("20.1").call]
+    assert "NOT STARTED 20.1" in subprocess.check_output([sys.executable, "-c", script, *typed], text=True)

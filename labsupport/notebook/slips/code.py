@@ -16,6 +16,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.child.failures import display_name
 from labsupport.copying.packing import EVERYWHERE, INSTALLED
 from labsupport.node.text import cut
+from labsupport.processes.notebook_kernel import ipython_shell
 
 N = TypeVar("N", bound=ast.AST)
 Function = ast.FunctionDef | ast.AsyncFunctionDef
@@ -93,6 +94,13 @@ class Code:
                 namespace.update(value.__globals__)
                 pending += map(value.__globals__.get, value.__code__.co_names)
         return cls(sources, namespace, roots)
+
+    def as_typed(self) -> list[str]:
+        """Return the sources as the notebook has them. IPython changes their white space before it runs them."""
+        history = getattr(ipython_shell(), "history_manager", None)
+        cells = zip(history.input_hist_parsed, history.input_hist_raw, strict=False) if history else ()
+        typed = {parsed.strip(): raw for parsed, raw in cells}
+        return [typed.get(source.strip(), source) for source in self.sources.values()]
 
     @functools.cached_property
     def definitions(self) -> set[str]:
