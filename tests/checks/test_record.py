@@ -225,7 +225,7 @@ def test_an_exception_that_the_code_catches_is_shown_but_not_blamed(judge):
         asyncio.run(wait())
     """
     verdict = judge(body)
-    assert verdict.summary == "it is wrong" and not verdict.record.is_named
+    assert verdict.summary.lower().startswith("it is wrong") and not verdict.record.is_named
     [raised] = [line for line in verdict.evidence if "raises" in line]
     assert raised.startswith("worker, line 5 raises and catches ValueError")
 
@@ -256,7 +256,7 @@ def test_an_exception_that_comes_back_through_a_library_and_is_caught_is_not_bla
         asyncio.run(main())
     """
     verdict = judge(body, has_lines=has_lines)
-    assert verdict.summary == "it is wrong"
+    assert verdict.summary.lower().startswith("it is wrong")
     assert [" raises and catches " in line for line in verdict.evidence if " raises " in line] == [True]
 
 

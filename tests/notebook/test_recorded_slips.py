@@ -43,7 +43,7 @@ def caught(statement):
         ("return 'stop' != job['body']", "`job['body']` is bytes"),
         ("return store.get('lock') == f'{token}'", "`store.get('lock')` is bytes"),
         (caught("json.loads(str(body))"), "always raised `JSONDecodeError"),
-        (caught("body + token"), "always raised `TypeError"),
+        (caught("return body + token"), "always raised `TypeError"),
         ("return body.decode() == token", ""),
         ("return body == token or body == token.encode()", ""),
         ("return job.get('body') == token.encode()", ""),
@@ -55,4 +55,5 @@ def test_the_card_names_the_line_of_the_mistake_and_no_other(line, explanation, 
     answer = Answer.from_file(EXERCISE.takes, tmp_path / "mine.py")
     summary = slips.explain(EXERCISE, run_check(EXERCISE, answer, seed=1), answer).summary
     assert "result is wrong" in summary and explanation in summary
-    assert ("line 7" in summary) == summary.startswith("First fix") == bool(explanation), summary
+    assert ("line 7" in summary) == bool(explanation), summary
+    assert summary.startswith("First fix") == ("bytes" in explanation)  # A caught exception may be intended.

@@ -44,10 +44,9 @@ def _swallowed(verdict: Verdict, place: Place, events: list[CaseEvent]) -> Itera
     is_mistake = error.nature is Nature.MISTAKE or (is_first_case and error.kind in REFUSALS)
     if is_mistake and (is_first_case or not verdict.misconception):
         text = f"In this test case, this line always raised `{error.kind}: {error.message}`, and your code caught it."
-        is_cause = is_first_case and error.kind not in ABSENCES
-        if is_cause:
+        if is_first_case and error.kind not in ABSENCES:
             text += " The input was valid, so check the types of the values on this line."
-        yield Slip(place.function.file, place.line, place.code, text, is_certain=False, is_cause=is_cause)
+        yield Slip(place.function.file, place.line, place.code, text, is_certain=False)
 
 
 def _mixed_comparisons(code: Code, place: Place, events: list[CaseEvent]) -> Iterator[Slip]:
