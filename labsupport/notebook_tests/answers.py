@@ -65,7 +65,7 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
     for path, source in _project_files(folder, lesson).items():
         mentions_answer = re.search(rf"\b(?:{'|'.join(names)})\b|import \*", source)
         if mentions_answer or not projects.is_project(lesson, path.name, source):
-            is_untouched = starters.is_untouched(source, pristine.answers[exercise.id].source, names)
+            is_untouched = not pristine.is_begun(exercise, source)
             found.candidates.append(_in_file(exercise, str(path), is_untouched))
 
     notebook = folder / f"{lesson.notebook}.ipynb"

@@ -79,14 +79,14 @@ def as_begun(verdict: Verdict) -> Verdict:
 def _definitions(source: str, names: Sequence[str]) -> list[str]:
     """Return the definitions of `names`, and of the classes and functions that these use, in a comparable form."""
     source = "\n".join(line.rstrip() for line in source.split("\n"))  # IPython empties blank lines, also in strings.
+    wanted = set(names)
     try:
         nodes = ast.parse(source).body
+        while True:
+            found = [node for node in nodes if getattr(node, "name", "") in wanted]
+            used = {one.id for node in found for one in ast.walk(node) if isinstance(one, ast.Name)}
+            if used <= wanted:
+                return list(map(ast.dump, found))
+            wanted |= used
     except statements.UNREADABLE:
         return []
-    wanted = set(names)
-    while True:
-        found = [node for node in nodes if getattr(node, "name", "") in wanted]
-        used = {one.id for node in found for one in ast.walk(node) if isinstance(one, ast.Name)}
-        if used <= wanted:
-            return [statements.form(ast.get_source_segment(source, node) or "") for node in found]
-        wanted |= used

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.notebooks import Cell
-from labsupport.node.verdict import Outcome, Verdict
+from labsupport.node.verdict import CLEARED, Outcome, Verdict
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,7 +69,7 @@ def apply_exemption(verdict: Verdict, answer: Assembled) -> Verdict:
 
     Any other verdict is returned unchanged.
     """
-    passed = tuple((title, state) for title, state in verdict.situations if state in ("passed", "not applicable"))
+    passed = tuple((title, state) for title, state in verdict.situations if state in CLEARED)
     failed_only_once = verdict.outcome is Outcome.FAIL and len(passed) == len(verdict.situations) - 1
     if answer.excused and verdict.misconception == answer.excused and failed_only_once:
         return Verdict(verdict.exercise, Outcome.PASS, EXCUSED, seed=verdict.seed, situations=passed)
