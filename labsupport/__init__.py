@@ -62,6 +62,7 @@ _HOME_OF = {
     "RedisCluster": "services",
     "start_all": "services",
     "running_services": "services",
+    "clean_up": "workbench.cleanup",
     "open_session": "services.cassandra",
     "load_thrift": "services.thrift",
     "find_thrift_compiler": "services.thrift",

@@ -76,6 +76,7 @@ from labsupport.view.diagrams.logs import Logs as Logs
 from labsupport.view.panels.by_hand import Sliders as Sliders
 from labsupport.view.panels.panel import Panel as Panel
 from labsupport.view.spacetime.picture import SpaceTime as SpaceTime
+from labsupport.workbench.cleanup import clean_up as clean_up
 from labsupport.workloads.linearizable import Linearizable as Linearizable
 
 _HOME_OF: dict[str, str]

@@ -15,13 +15,13 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from labsupport.checks.child.failures import ChildEnded, Failure
-from labsupport.checks.child.main import StartRequest
-from labsupport.checks.child.process import MAX_OUTPUT_BYTES, Child, launch_process
-from labsupport.checks.child.recording.entries import Detail
 from labsupport.copying.packing import pack
 from labsupport.node.contract import Node
 from labsupport.node.messages import learners
+from labsupport.observe.child.failures import ChildEnded, Failure
+from labsupport.observe.child.main import StartRequest
+from labsupport.observe.child.process import MAX_OUTPUT_BYTES, Child, launch_process
+from labsupport.observe.child.recording.entries import Detail
 
 __all__ = ["Answer", "Child", "ChildEnded"]
 

@@ -22,11 +22,11 @@ from typing import Any, TypeVar
 from greenlet import getcurrent, greenlet
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Tell
-from labsupport.checks.child import node_protocol as protocol
-from labsupport.checks.child.failures import Gone
-from labsupport.checks.child.nodes import NodeServer, connect, side_effects_forbidden
 from labsupport.checks.node_judge import BaseSession, Session
+from labsupport.observe.child import Tell
+from labsupport.observe.child import node_protocol as protocol
+from labsupport.observe.child.failures import Gone
+from labsupport.observe.child.nodes import NodeServer, connect, side_effects_forbidden
 from labsupport.sim import watchdog
 from labsupport.sim.core import Core
 

@@ -25,16 +25,16 @@ from types import FrameType, SimpleNamespace
 from typing import Any, NoReturn
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import node_protocol as protocol
-from labsupport.checks.child import reports
-from labsupport.checks.child.failures import MAX_OUTPUT_BYTES, ChildEnded, Failure, Gone, Stuck
-from labsupport.checks.child.main import load, unload_files, write_files
-from labsupport.checks.child.nodes import NodeServer, side_effects_forbidden
-from labsupport.checks.child.reporting import Tell
 from labsupport.checks.node_judge import HANDLER_S, LOAD_TIMEOUT_S, BaseSession, Perform
 from labsupport.checks.run import Decided
 from labsupport.node.messages import KNOWN
 from labsupport.node.verdict import Outcome
+from labsupport.observe.child import node_protocol as protocol
+from labsupport.observe.child import reports
+from labsupport.observe.child.failures import MAX_OUTPUT_BYTES, ChildEnded, Failure, Gone, Stuck
+from labsupport.observe.child.main import load, unload_files, write_files
+from labsupport.observe.child.nodes import NodeServer, side_effects_forbidden
+from labsupport.observe.child.reporting import Tell
 from labsupport.processes import pyodide
 from labsupport.sim import watchdog
 

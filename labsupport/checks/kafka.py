@@ -24,7 +24,7 @@ from confluent_kafka.admin import AdminClient, OffsetSpec
 
 from labsupport.checks.run import Run
 from labsupport.checks.stage import LOOK_S, PATIENCE_S, SERVERS_S
-from labsupport.checks.wiretap import Wiretap
+from labsupport.observe.wiretap import Wiretap
 from labsupport.services.kafka import Kafka
 from labsupport.services.probes import kafka as wire_kafka
 

@@ -12,7 +12,7 @@ import redis
 from labsupport.checks.consumer import Job, Store
 from labsupport.checks.consumer.base import ALMOST_AN_HOUR_S, MAX_CHECK_S
 from labsupport.checks.run import Run
-from labsupport.checks.wiretap import WireEvent
+from labsupport.observe.wiretap import WireEvent
 from labsupport.services import Redis
 
 HANDSHAKE = ("HELLO", "AUTH", "CLIENT", "SELECT")

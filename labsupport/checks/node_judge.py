@@ -19,11 +19,6 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, TypeVar
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import ChildEnded, Failure
-from labsupport.checks.child import node_protocol as protocol
-from labsupport.checks.child import nodes as child_nodes
-from labsupport.checks.child.failures import Gone, Interrupted
-from labsupport.checks.child.process import MAX_REPORT_BYTES, POLL_INTERVAL_S
 from labsupport.checks.run import Decided
 from labsupport.errors import LabBug, LearnerError
 from labsupport.node.codec import body
@@ -32,6 +27,11 @@ from labsupport.node.letters import letter
 from labsupport.node.messages import Error, Message, RequestFailed
 from labsupport.node.runner import Context
 from labsupport.node.verdict import Outcome
+from labsupport.observe.child import ChildEnded, Failure
+from labsupport.observe.child import node_protocol as protocol
+from labsupport.observe.child import nodes as child_nodes
+from labsupport.observe.child.failures import Gone, Interrupted
+from labsupport.observe.child.process import MAX_REPORT_BYTES, POLL_INTERVAL_S
 from labsupport.sim.bad_luck import BadLuck
 from labsupport.sim.core import Core, Violated
 

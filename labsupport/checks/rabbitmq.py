@@ -15,12 +15,12 @@ import pika
 import pika.exceptions
 from pika.adapters.blocking_connection import BlockingChannel
 
-from labsupport.checks.child import ChildEnded
 from labsupport.checks.consumer import Consumer, Job
 from labsupport.checks.consumer.base import ACKNOWLEDGED, APPLIED_ONCE
 from labsupport.checks.run import Misconception, Run
 from labsupport.checks.stage import Stage
-from labsupport.checks.wiretap import format_payloads, one_line
+from labsupport.observe.child import ChildEnded
+from labsupport.observe.wiretap import format_payloads, one_line
 from labsupport.services import RabbitMQ
 
 # If a malformed message is delivered this many times, the check concludes that the worker requeues it forever.

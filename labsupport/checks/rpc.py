@@ -32,10 +32,10 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from typing import Any, TypeVar
 
-from labsupport.checks.child.failures import ChildEnded
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.stage import Stage
-from labsupport.checks.wiretap import Caption, Stop, WireEvent, Wiretap, one_line
+from labsupport.observe.child.failures import ChildEnded
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.wiretap import Caption, Stop, WireEvent, Wiretap, one_line
 
 T = TypeVar("T")
 LEARNER = "your code"

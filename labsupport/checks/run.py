@@ -14,11 +14,7 @@ from contextlib import AbstractContextManager
 from typing import Any, NoReturn, TypeVar
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.failures import ChildEnded, Failure, Gone, Interrupted, Stuck
-from labsupport.checks.child.process import POLL_INTERVAL_S
-from labsupport.checks.child.recording.entries import Detail
 from labsupport.checks.exercise import Exercise
-from labsupport.checks.record.scene import Scene
 from labsupport.checks.search import Search
 from labsupport.copying.packing import CannotCopy
 from labsupport.errors import DISK_ERRORS, LabError
@@ -27,6 +23,10 @@ from labsupport.node.verdict import Cause, Cited, Outcome, Verdict
 from labsupport.node.verdict import Misconception as Misconception
 from labsupport.node.verdict import Named as Named
 from labsupport.node.verdict import proved as proved
+from labsupport.observe.child.failures import ChildEnded, Failure, Gone, Interrupted, Stuck
+from labsupport.observe.child.process import POLL_INTERVAL_S
+from labsupport.observe.child.recording.entries import Detail
+from labsupport.observe.record.scene import Scene
 from labsupport.processes import cancellation
 
 T = TypeVar("T")
@@ -499,7 +499,7 @@ def _missing_part(error: Failure) -> str:
 
 def _recorded(answer: Answer, run: Run, fields: Mapping[str, Any]) -> dict[str, Any]:
     """Return the fields with which a verdict shows the last test case on real servers."""
-    from labsupport.checks.record import assembly, text  # A simulated check never needs the wiretap's decoders.
+    from labsupport.observe.record import assembly, text  # A simulated check never needs the wiretap's decoders.
 
     children = answer.children if run.scene.children is None else run.scene.children
     findings = (*fields.get("evidence", ()), *run.scene.describe_inputs())

@@ -16,9 +16,9 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import ChildEnded, Tell
-from labsupport.checks.child.nodes import side_effects_forbidden
-from labsupport.checks.child.process import MAX_REPORT_BYTES
+from labsupport.observe.child import ChildEnded, Tell
+from labsupport.observe.child.nodes import side_effects_forbidden
+from labsupport.observe.child.process import MAX_REPORT_BYTES
 from labsupport.sim import watchdog
 from labsupport.sim.evidence import fingerprint
 from labsupport.sim.world import World

@@ -13,9 +13,9 @@ from collections.abc import Callable, Generator
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.failures import Interrupted
-from labsupport.checks.child.process import POLL_INTERVAL_S
 from labsupport.checks.screening import Screening
+from labsupport.observe.child.failures import Interrupted
+from labsupport.observe.child.process import POLL_INTERVAL_S
 
 Runs = list[tuple[str, int]]  # Each run is the title of a test case and a seed.
 CHILD_MEMORY_MB = 200  # The memory to allow for each child process that simulates runs.

@@ -91,13 +91,13 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, ClassVar, NoReturn, TypeVar
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child, ChildEnded
-from labsupport.checks.child.failures import Interrupted
-from labsupport.checks.child.peer import Peer, run_with_peer
 from labsupport.checks.inputs import Inputs
 from labsupport.checks.lanes import play_lanes
 from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, proved
-from labsupport.checks.wiretap import Kind, Stop, WireEvent, Wiretap
+from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.child.failures import Interrupted
+from labsupport.observe.child.peer import Peer, run_with_peer
+from labsupport.observe.wiretap import Kind, Stop, WireEvent, Wiretap
 from labsupport.processes.stalls import MAX_UPDATE_GAP_S
 
 T = TypeVar("T")

@@ -16,10 +16,10 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from labsupport.checks.child.failures import ChildEnded, Gone, Interrupted, Stuck
 from labsupport.checks.lanes import has_spare_memory
 from labsupport.checks.run import Decided, Lend
 from labsupport.node.verdict import Outcome
+from labsupport.observe.child.failures import ChildEnded, Gone, Interrupted, Stuck
 
 if TYPE_CHECKING:
     from labsupport.services import Service

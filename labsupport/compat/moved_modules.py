@@ -5,6 +5,7 @@ Importing an old path returns the very module that lives at the new path, so bot
 """
 
 import importlib
+import importlib.util
 import sys
 from importlib.machinery import ModuleSpec
 from types import ModuleType
@@ -12,9 +13,12 @@ from typing import Any, Optional
 
 # The old and the new path of each module, without the leading "labsupport.".
 NEW_PATH_OF = {
-    "checks.node_child": "checks.child.nodes",
-    "checks.peer": "checks.child.peer",
-    "checks.wire": "checks.wiretap",
+    "checks.child": "observe.child",
+    "checks.node_child": "observe.child.nodes",
+    "checks.peer": "observe.child.peer",
+    "checks.record": "observe.record",
+    "checks.wire": "observe.wiretap",
+    "checks.wiretap": "observe.wiretap",
     "faults": "node.faults",
     "history": "node.history",
     "lessons.l07_key_value.counter": "lessons.l07_key_value.checks.counter",
@@ -53,10 +57,6 @@ NEW_PATH_OF = {
     "services.relay": "services.network.relay",
     "services.up": "services.commands.up",
     "services.wire": "services.probes",
-    "services.wire.http": "services.probes.http",
-    "services.wire.kafka": "services.probes.kafka",
-    "services.wire.nats": "services.probes.nats",
-    "services.wire.resp": "services.probes.resp",
     "view.assignment": "view.charts.assignment",
     "view.by_hand": "view.panels.by_hand",
     "view.cluster_map": "view.panels.cluster_map",
@@ -81,10 +81,10 @@ PREFIX = "labsupport."
 
 
 class _MovedModuleImporter:
-    """An import finder and loader for the paths in `NEW_PATH_OF`."""
+    """An import finder and loader for the paths in `NEW_PATH_OF`, and for the modules in a package that has moved."""
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> Optional[ModuleSpec]:
-        if name.startswith(PREFIX) and name[len(PREFIX) :] in NEW_PATH_OF:
+        if name.startswith(PREFIX) and current_path(name) != name and importlib.util.find_spec(current_path(name)):
             return ModuleSpec(name, self)  # type: ignore[arg-type]
         return None
 
@@ -93,8 +93,7 @@ class _MovedModuleImporter:
 
     def exec_module(self, module: ModuleType) -> None:
         # The import system returns whatever is in sys.modules afterwards, so the empty placeholder is discarded.
-        new_path = NEW_PATH_OF[module.__name__[len(PREFIX) :]]
-        sys.modules[module.__name__] = importlib.import_module(PREFIX + new_path)
+        sys.modules[module.__name__] = importlib.import_module(current_path(module.__name__))
 
 
 def current_path(path: str) -> str:

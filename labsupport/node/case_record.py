@@ -1,6 +1,6 @@
 """Represent what happened in one test case on real servers: the messages, the check's actions and the learner's lines.
 
-A record is only for display. `checks.record` assembles it after the verdict has been decided, and `view.run` shows it.
+A record is only for display. `observe.record` assembles it after the verdict has been decided, and `view.run` shows it.
 """
 
 from __future__ import annotations

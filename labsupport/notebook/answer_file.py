@@ -14,9 +14,9 @@ from typing import Any
 from labsupport import locations
 from labsupport.checks import answer_files
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.main import unload_files
 from labsupport.copying.packing import EVERYWHERE
 from labsupport.errors import LearnerError
+from labsupport.observe.child.main import unload_files
 
 
 class AnswerFile:

@@ -10,9 +10,9 @@ import errno
 import re
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.failures import Failure
 from labsupport.checks.run import RESOURCE_ERRORS
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.observe.child.failures import Failure
 
 IMPORT_ERRORS = {"ImportError", "ModuleNotFoundError", "VersionError"}  # protobuf raises the last one.
 

@@ -15,7 +15,6 @@ from html import escape
 from typing import Any
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.fork_server import WarmForkServer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.in_process import InProcessAnswer
 from labsupport.checks.run import PLAYING, all_cases, case_requirements, load_check, production_cases, run_check
@@ -36,6 +35,7 @@ from labsupport.notebook.run_output import with_output_of_failing_run
 from labsupport.notebook.shown_once import ShownOnce
 from labsupport.notebook.slips import stale_cells
 from labsupport.notebook.slips.code import Code
+from labsupport.observe.child.fork_server import WarmForkServer
 from labsupport.processes import capacity
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER

@@ -8,8 +8,6 @@ import sys
 from typing import Any
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import ChildEnded, Tell
-from labsupport.checks.child.nodes import side_effects_forbidden
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.in_process import InProcessAnswer
 from labsupport.errors import LabError
@@ -17,6 +15,8 @@ from labsupport.lessons import catalogue
 from labsupport.node.trace import Trace
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook.slips.code import Code, name_of
+from labsupport.observe.child import ChildEnded, Tell
+from labsupport.observe.child.nodes import side_effects_forbidden
 from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.sim import evidence

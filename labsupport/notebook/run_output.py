@@ -16,13 +16,13 @@ import weakref
 from typing import Any
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import ChildEnded, Tell
-from labsupport.checks.child.failures import MAX_OUTPUT_BYTES
-from labsupport.checks.child.nodes import side_effects_forbidden
 from labsupport.checks.exercise import Exercise
 from labsupport.node.runner import SECOND, Host
 from labsupport.node.verdict import Verdict
 from labsupport.notebook.attempt import failing_run
+from labsupport.observe.child import ChildEnded, Tell
+from labsupport.observe.child.failures import MAX_OUTPUT_BYTES
+from labsupport.observe.child.nodes import side_effects_forbidden
 from labsupport.sim.core import Core
 
 REPLAY_TIMEOUT_S = 60.0

@@ -26,7 +26,7 @@ MOST_FDS = 64
 class ForkedProcess:
     """A handle for a process that a fork server has started. It imitates `subprocess.Popen`.
 
-    It has only the methods and attributes that `labsupport.checks.child.Child` uses.
+    It has only the methods and attributes that `labsupport.observe.child.Child` uses.
     """
 
     send_signal = OwnedProcess.send_signal

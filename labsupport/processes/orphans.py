@@ -154,7 +154,10 @@ def release(pid: int) -> None:
             _reaper.say(f"r{pid}")
 
 
-def private_directory(name: str, place: Path | None = None) -> Path:
+_reused_directories: dict[tuple[str, Path | None], Path] = {}
+
+
+def private_directory(name: str, place: Path | None = None, *, reuse: bool = False) -> Path:
     """Create a temporary directory that only this user can access, and return its path.
 
     The directory is removed when this Python process ends, even if the process is killed.
@@ -162,6 +165,7 @@ def private_directory(name: str, place: Path | None = None) -> Path:
     Args:
         name: A label that becomes part of the directory's name.
         place: The parent directory. The default is the system's temporary directory.
+        reuse: Whether repeating this call returns the same directory, so that a cell that runs again keeps its files.
 
     Raises:
         SetupError: The disk is full or not writable.
@@ -172,6 +176,10 @@ def private_directory(name: str, place: Path | None = None) -> Path:
     '0o700'
     >>> directory.rmdir()
     """
+    if reuse:
+        if (name, place) not in _reused_directories or not _reused_directories[name, place].is_dir():
+            _reused_directories[name, place] = private_directory(name, place)
+        return _reused_directories[name, place]
     try:
         root = os.path.realpath(place or tempfile.gettempdir())
     except FileNotFoundError as error:

@@ -21,9 +21,9 @@ import psutil
 
 from labsupport import environment
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.fork_server import ForkServer
 from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
+from labsupport.observe.child.fork_server import ForkServer
 
 environment.add("dev")
 from playwright.sync_api import sync_playwright  # noqa: E402

@@ -18,11 +18,11 @@ import psutil
 from labsupport.checks.answer import Answer
 from labsupport.checks.rabbitmq import QueueConsumer
 from labsupport.checks.run import Run
-from labsupport.checks.wiretap import tap
 from labsupport.lessons.l12_work_queues.checks.crash_safe_worker import Sums
 from labsupport.lessons.l13_task_frameworks.checks.booking import Invoices
 from labsupport.lessons.l14_order_system.night import night
 from labsupport.lessons.l14_order_system.shop import Shop
+from labsupport.observe.wiretap import tap
 from labsupport.services import Etcd, RabbitMQ
 from tests.bench.bench_answers import solutions
 

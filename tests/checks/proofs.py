@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from labsupport.checks.record.text import FAILURE
 from labsupport.node.verdict import Verdict
+from labsupport.observe.record.text import FAILURE
 
 
 class Proof(NamedTuple):

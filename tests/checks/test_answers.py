@@ -16,13 +16,13 @@ import pytest
 
 from labsupport.checks import lanes, warm_servers
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.nats import Streams
 from labsupport.checks.run import production_cases
 from labsupport.lessons import catalogue
 from labsupport.lessons.l12_work_queues.checks import labels
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.observe.child import Child
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known

@@ -5,9 +5,9 @@ import time
 import pytest
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.clock import CLOCK
 from labsupport.checks.run import run_check, situation
 from labsupport.checks.stage import Stage
+from labsupport.observe.child.clock import CLOCK
 from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import own
 

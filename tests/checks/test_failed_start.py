@@ -10,13 +10,13 @@ import sys
 import pytest
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import process
-from labsupport.checks.child.fork_server import ForkServer
 from labsupport.checks.run import run_check
 from labsupport.environment import diagnosis
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 from labsupport.notebook.causes import with_cause_in_environment
+from labsupport.observe.child import process
+from labsupport.observe.child.fork_server import ForkServer
 from labsupport.processes import platforms
 from labsupport.processes.owned import OwnedProcess
 from tests.checks.own_exercises import own

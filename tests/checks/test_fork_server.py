@@ -10,8 +10,8 @@ import psutil
 import pytest
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import ChildEnded
-from labsupport.checks.child.fork_server import ForkServer, WarmForkServer
+from labsupport.observe.child import ChildEnded
+from labsupport.observe.child.fork_server import ForkServer, WarmForkServer
 from tests.waiting import until
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="children are forked on Linux only")

@@ -13,11 +13,11 @@ from typing import NamedTuple
 import pytest
 
 from labsupport.checks import lanes
-from labsupport.checks.record import assembly
 from labsupport.checks.run import load_check, situations
 from labsupport.lessons import catalogue
 from labsupport.node.case_record import EventKind
 from labsupport.node.verdict import Outcome
+from labsupport.observe.record import assembly
 from labsupport.processes import orphans
 from labsupport.view.cards import VerdictCard
 from tests import judging

@@ -7,8 +7,8 @@ import nats
 import pytest
 
 from labsupport import services
-from labsupport.checks.child.clock import Clock
 from labsupport.checks.nats import driver
+from labsupport.observe.child.clock import Clock
 
 TIMEOUT_S = 1800
 

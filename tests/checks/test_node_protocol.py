@@ -6,8 +6,8 @@ import typing
 
 import pytest
 
-from labsupport.checks.child import node_protocol as protocol
-from labsupport.checks.child import reports
+from labsupport.observe.child import node_protocol as protocol
+from labsupport.observe.child import reports
 
 FRAME = reports.Frame("answer.py", 3, "on_add", "1 / 0")
 REQUESTS = [

@@ -9,11 +9,11 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from labsupport.checks.child import Child
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.run import Decided
-from labsupport.checks.wiretap import Wiretap
 from labsupport.node.verdict import Outcome
+from labsupport.observe.child import Child
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.wiretap import Wiretap
 from labsupport.processes import platforms, stalls
 from tests.checks.test_clock import play
 from tests.waiting import until

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from labsupport.checks.child.peer import Peer, RaisedThere
+from labsupport.observe.child.peer import Peer, RaisedThere
 
 LIMIT_S = 60
 

@@ -8,15 +8,15 @@ import pytest
 import redis
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import tape
-from labsupport.checks.child.fork_server import ForkServer
-from labsupport.checks.child.recording import entries
-from labsupport.checks.record import assembly, folding, text
 from labsupport.checks.run import run_check, situation
 from labsupport.checks.stage import Stage
 from labsupport.node.case_record import CaseEvent, EventKind
 from labsupport.node.verdict import Outcome
 from labsupport.notebook import slips
+from labsupport.observe.child import tape
+from labsupport.observe.child.fork_server import ForkServer
+from labsupport.observe.child.recording import entries
+from labsupport.observe.record import assembly, folding, text
 from labsupport.services import Redis
 from labsupport.view.cards import VerdictCard
 from labsupport.view.run.viewer import RunViewer
@@ -165,7 +165,7 @@ def test_each_kind_of_output_is_shown_once(judge, has_lines):
 def test_the_output_of_a_process_that_inherits_nothing_is_relayed_with_its_line(judge):
     body = """
         import pathlib, subprocess
-        from labsupport.checks.child.recording import relay
+        from labsupport.observe.child.recording import relay
         folder = pathlib.Path("a folder").absolute()
         folder.mkdir()
         (folder / "task.py").write_text(f"from {relay.__name__} import join\\njoin()\\nprint('from a task')")

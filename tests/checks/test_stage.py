@@ -15,10 +15,10 @@ from labsupport.checks import stage
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check, situation
 from labsupport.checks.stage import Stage
-from labsupport.checks.wiretap.reader import MalformedMessage, UnreadableMessage
-from labsupport.checks.wiretap.resp import RespDecoder
 from labsupport.errors import ServiceError
 from labsupport.node.verdict import Outcome
+from labsupport.observe.wiretap.reader import MalformedMessage, UnreadableMessage
+from labsupport.observe.wiretap.resp import RespDecoder
 from labsupport.processes import platforms
 from labsupport.services import Redis
 from tests.checks.own_exercises import own

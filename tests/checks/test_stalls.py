@@ -15,15 +15,15 @@ import pytest
 from kazoo.exceptions import NoNodeError
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import inflow
 from labsupport.checks.nats.commands import NatsDrivers
-from labsupport.checks.wiretap import Wiretap
 from labsupport.lessons import catalogue
 from labsupport.lessons.l03_thrift.checks import caller
 from labsupport.lessons.l04_nats.checks import workers
 from labsupport.lessons.l05_kafka.checks import consumer
 from labsupport.lessons.l09_leader_election.checks import line
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.observe.child import inflow
+from labsupport.observe.wiretap import Wiretap
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.test_answers import verdict_on

@@ -7,11 +7,11 @@ import contextlib
 import pytest
 
 from labsupport.checks import lanes, warm_servers
-from labsupport.checks.child.failures import Interrupted, Stuck
 from labsupport.checks.run import Decided
 from labsupport.checks.warm_servers import WarmServers
 from labsupport.errors import ServiceError
 from labsupport.node.verdict import Outcome
+from labsupport.observe.child.failures import Interrupted, Stuck
 from labsupport.services import Cassandra, Redis, running_services
 from labsupport.services.cassandra import open_session
 from labsupport.services.lifecycle import notebook_errors

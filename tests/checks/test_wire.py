@@ -17,14 +17,14 @@ import pytest
 from cassandra.protocol import BatchMessage, ExecuteMessage, ProtocolHandler
 from cassandra.query import BatchType
 
-from labsupport.checks.wiretap import ANSWER, JOINS, Wiretap
-from labsupport.checks.wiretap.amqp import AmqpDecoder
-from labsupport.checks.wiretap.cql import CqlDecoder
-from labsupport.checks.wiretap.kafka import KafkaDecoder
-from labsupport.checks.wiretap.narrators.narrator import UNDECODED
-from labsupport.checks.wiretap.narrators.resp import RespNarrator
-from labsupport.checks.wiretap.nats import NatsDecoder
-from labsupport.checks.wiretap.resp import RespDecoder
+from labsupport.observe.wiretap import ANSWER, JOINS, Wiretap
+from labsupport.observe.wiretap.amqp import AmqpDecoder
+from labsupport.observe.wiretap.cql import CqlDecoder
+from labsupport.observe.wiretap.kafka import KafkaDecoder
+from labsupport.observe.wiretap.narrators.narrator import UNDECODED
+from labsupport.observe.wiretap.narrators.resp import RespNarrator
+from labsupport.observe.wiretap.nats import NatsDecoder
+from labsupport.observe.wiretap.resp import RespDecoder
 from tests.waiting import until
 
 WAIT_S = 10
@@ -110,7 +110,7 @@ def test_the_tap_can_reply_to_a_command_without_forwarding_it(line):
 
 def test_a_flood_ends_the_connection_before_it_fills_the_memory_of_the_check(line, monkeypatch):
     tap, store, client = line
-    monkeypatch.setattr("labsupport.checks.wiretap.tap.MAX_RECEIVED_BYTES", 1000)
+    monkeypatch.setattr("labsupport.observe.wiretap.tap.MAX_RECEIVED_BYTES", 1000)
     client.sendall(command("SET", "k", "v" * 500))
     until(lambda: tap.events)
     assert not tap.is_full

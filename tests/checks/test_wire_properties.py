@@ -19,9 +19,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from labsupport.checks.wiretap import DECODERS, Caption, MalformedMessage, WireEvent
-from labsupport.checks.wiretap.narrators import NARRATORS, Transcript
-from labsupport.checks.wiretap.reader import UnreadableMessage
+from labsupport.observe.wiretap import DECODERS, Caption, MalformedMessage, WireEvent
+from labsupport.observe.wiretap.narrators import NARRATORS, Transcript
+from labsupport.observe.wiretap.reader import UnreadableMessage
 
 Turn = tuple[bool, bytes]  # The flag is true if the client sends the bytes.
 CLIENT = True

@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 import pytest
 
 from labsupport import environment, services
-from labsupport.checks.wiretap import Wiretap
-from labsupport.checks.wiretap.narrators.narrator import UNDECODED
+from labsupport.observe.wiretap import Wiretap
+from labsupport.observe.wiretap.narrators.narrator import UNDECODED
 from labsupport.services import etcd_client as etcd
 from labsupport.services.network import ports
 from tests.waiting import until

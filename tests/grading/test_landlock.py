@@ -14,11 +14,11 @@ import types
 import psutil
 import pytest
 
-from labsupport.checks.child import ChildEnded
 from labsupport.grading import grade
 from labsupport.grading.sandbox import confinement, landlock, sandbox, users
 from labsupport.grading.sandbox.limits import ResourceLimits
 from labsupport.lessons import catalogue
+from labsupport.observe.child import ChildEnded
 from labsupport.publish import release
 from tests.grading.classes import RIGHT, graded, outcomes, sandboxed
 from tests.grading.conftest import UNTOLD, graded_corpus, listener_on_a_low_port

@@ -13,12 +13,12 @@ import psutil
 import pytest
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child, ChildEnded
 from labsupport.checks.run import load_check
 from labsupport.grading.assembly import kernel
 from labsupport.grading.sandbox import sandbox, users
 from labsupport.grading.sandbox.limits import ResourceLimits
 from labsupport.lessons import catalogue
+from labsupport.observe.child import Child, ChildEnded
 from labsupport.processes import linux, orphans
 from tests.waiting import until
 

@@ -21,8 +21,8 @@ from pathlib import Path
 import pytest
 
 from labsupport import files
-from labsupport.checks.child import ChildEnded
 from labsupport.grading.sandbox import host_filter, isolation, landlock, sandbox, seccomp, users, watch
+from labsupport.observe.child import ChildEnded
 from labsupport.processes import linux, private_network
 from tests.grading.test_sandbox import ran, started
 from tests.machine import landlock_abi

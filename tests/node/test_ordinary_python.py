@@ -11,7 +11,6 @@ import pytest
 
 from labsupport import World
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.main import load, unload_files
 from labsupport.checks.run import run_check
 from labsupport.checks.trial import all_cases
 from labsupport.copying.packing import CannotCopy
@@ -20,6 +19,7 @@ from labsupport.lessons import catalogue
 from labsupport.node.messages import KNOWN
 from labsupport.node.unseeded import is_unseeded
 from labsupport.node.verdict import Outcome
+from labsupport.observe.child.main import load, unload_files
 from labsupport.sim import state
 from tests.lessons.edited_solution import TESTS
 from tests.node.refactoring import IDIOMS, LAYOUTS, placed, refactored

@@ -9,7 +9,7 @@ import threading
 
 import pytest
 
-from labsupport.checks.child import Tell
+from labsupport.observe.child import Tell
 from labsupport.processes.lines import Lines
 
 

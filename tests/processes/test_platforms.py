@@ -14,9 +14,9 @@ from types import SimpleNamespace
 import pytest
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child, process
-from labsupport.checks.child.failures import Stuck
 from labsupport.lessons import catalogue
+from labsupport.observe.child import Child, process
+from labsupport.observe.child.failures import Stuck
 from labsupport.processes import linux, orphans, platforms, reaper
 from labsupport.processes.owned import OwnedProcess
 from tests.waiting import until

@@ -18,6 +18,7 @@ import sys
 import pytest
 
 from labsupport import formats
+from labsupport.compat.moved_modules import current_path
 from labsupport.publish.api_reference.contents import FOR_AUTHORS
 from labsupport.publish.api_reference.entries import describe
 
@@ -96,12 +97,13 @@ def test_every_command_and_flag_of_a_release_still_exists(release):
 def test_the_interface_for_authors_of_checks_is_recorded_and_still_exists():
     recorded = json.loads(pathlib.Path(__file__).with_name("authors_interface.json").read_text("utf-8"))
     assert missing_names(recorded) == []
+    current = {current_path(name.replace(":", ".")): members for name, members in recorded.items()}
     unrecorded = [
         f"{name}.{member}"
         for module, names in FOR_AUTHORS.items()
         for name in names.split()
         for member in ["", *(member.name for member in describe(module, name).members)]
-        if member not in recorded.get(f"{module}:{name}", {})
+        if member not in current.get(f"{module}.{name}", {})
     ]
     assert unrecorded == [], "add these to authors_interface.json, or to INTERNAL_MEMBERS in api_reference/contents.py"
 

@@ -17,6 +17,13 @@ def test_an_old_path_imports_the_same_module_as_the_new_one(old, new):
     assert module.__spec__.name == f"labsupport.{new}"
 
 
+def test_the_modules_of_a_moved_package_keep_their_old_paths():
+    old = importlib.import_module("labsupport.checks.wiretap.narrators.amqp")
+    assert old is importlib.import_module("labsupport.observe.wiretap.narrators.amqp")
+    with pytest.raises(ImportError):
+        importlib.import_module("labsupport.checks.wiretap.absent")
+
+
 def test_a_moved_module_can_be_imported_from_its_old_package():
     from labsupport.services import probes, wire
 

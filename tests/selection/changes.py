@@ -27,7 +27,8 @@ from tests.selection.sources import ROOT, code_of, files_of, imports_of
 TESTS = ROOT / "tests"
 OF_A_LESSON = re.compile(r"(?:labsupport/lessons/l|solutions/(?:production/)?|lessons/|tests/lessons/claims/)(\d\d)")
 USED_BY_CHECKS = re.compile(
-    r"labsupport/(checkers|checks|cluster|copying|lessons|node|processes|services|sim|workloads|grading/sandbox)/"
+    r"labsupport/(checkers|checks|cluster|copying|lessons|node|observe|processes|services|sim|workloads)/"
+    r"|labsupport/grading/sandbox/"
     r"|lessons/idl/|tests/(judging\.py|checks/(test_answers\.py|default_answers\.txt))"
 )
 # The dependencies and the configuration of pytest can affect any test, so they select the default tier.

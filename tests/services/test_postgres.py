@@ -10,10 +10,10 @@ import psutil
 import pytest
 
 from labsupport import PostgreSQL, environment
-from labsupport.checks.wiretap import Wiretap
 from labsupport.environment import conda_forge, programs
 from labsupport.environment.program_cache import InstallError
 from labsupport.errors import LearnerError, ServiceError
+from labsupport.observe.wiretap import Wiretap
 from labsupport.services.install import pins
 from tests import other_user
 from tests.services.owners import Owner

@@ -10,11 +10,11 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Protocol, TypeVar
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child, ChildEnded
-from labsupport.checks.child.clock import MUCH_LATER_S
 from labsupport.checks.run import Cited, Misconception, Run
 from labsupport.checks.stage import LOOK_S, Stage
-from labsupport.checks.wiretap import Kind, Stop, WireEvent
+from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.child.clock import MUCH_LATER_S
+from labsupport.observe.wiretap import Kind, Stop, WireEvent
 
 T = TypeVar("T")
 

@@ -17,7 +17,7 @@ from labsupport.checks.consumer.base import (
     Job,
 )
 from labsupport.checks.run import Misconception
-from labsupport.checks.wiretap import Stop
+from labsupport.observe.wiretap import Stop
 
 
 class CrashCases(ConsumerStage):

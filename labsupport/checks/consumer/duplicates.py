@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from labsupport.checks.child import Child
 from labsupport.checks.consumer.base import Job
 from labsupport.checks.consumer.store_failures import StoreFailureCases
 from labsupport.checks.run import Misconception
-from labsupport.checks.wiretap import Stop
+from labsupport.observe.child import Child
+from labsupport.observe.wiretap import Stop
 
 # In a race between two workers, the check waits only this long for the second worker, which may be blocked by the first
 # worker's lock.

@@ -6,10 +6,10 @@ import contextlib
 import time
 from collections.abc import Sequence
 
-from labsupport.checks.child import Child, ChildEnded
 from labsupport.checks.consumer.base import MAX_UNACKED, NOT_LOST, PREFETCH_LIMITED, Job
 from labsupport.checks.consumer.duplicates import DuplicateCases
 from labsupport.checks.run import Misconception
+from labsupport.observe.child import Child, ChildEnded
 
 # A worker must exit within this time after SIGTERM. One that polls the broker may take seconds to notice it.
 SHUTDOWN_TIMEOUT_S = 10.0

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from labsupport.checks.consumer.base import APPLIED_ONCE, KEPT_IN_OUTAGE, LOCK_WAIT_S, Job
 from labsupport.checks.consumer.crashes import CrashCases
 from labsupport.checks.run import Misconception
-from labsupport.checks.wiretap import WireEvent
+from labsupport.observe.wiretap import WireEvent
 
 # The store stays full for this many rejections or seconds, which outlasts a usual limit on retries.
 MANY_REJECTIONS = 12

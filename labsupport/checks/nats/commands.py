@@ -10,11 +10,11 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from typing import Any
 
-from labsupport.checks.child import Child, ChildEnded
-from labsupport.checks.child.clock import MUCH_LATER_S
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.run import Misconception
 from labsupport.checks.stage import Stage
+from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.child.clock import MUCH_LATER_S
+from labsupport.observe.child.peer import Peer
 
 IDLE_TIMEOUTS = 24  # This many timeouts in a row exceed a usual limit on empty polls.
 EXIT_S = 0.1  # A function that a timeout has ended returns within this time.

@@ -12,7 +12,7 @@ from labsupport.checks.nats.jetstream import Streams
 from labsupport.checks.nats.server import lent
 from labsupport.checks.run import Misconception
 from labsupport.checks.stage import SERVERS_S, Stage
-from labsupport.checks.wiretap import Stop, WireEvent
+from labsupport.observe.wiretap import Stop, WireEvent
 from labsupport.services.probes import nats as wire_nats
 
 # A check postpones a message's redelivery by this many seconds, so that it does not happen in the current test case.

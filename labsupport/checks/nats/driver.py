@@ -14,10 +14,10 @@ from typing import Any
 
 import nats
 
-from labsupport.checks.child import Tell, learner_frames
-from labsupport.checks.child.clock import CLOCK
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.stage import PATIENCE_S
+from labsupport.observe.child import Tell, learner_frames
+from labsupport.observe.child.clock import CLOCK
+from labsupport.observe.child.peer import Peer
 
 # A jump of the clocks waits for at most this many round trips until the client has no outstanding request.
 MAX_ROUND_TRIPS = 100

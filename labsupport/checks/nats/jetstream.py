@@ -8,7 +8,7 @@ from typing import Any
 
 from labsupport.checks.consumer.base import ALMOST_AN_HOUR_S
 from labsupport.checks.stage import SERVERS_S
-from labsupport.checks.wiretap import WireEvent, Wiretap, format_payloads
+from labsupport.observe.wiretap import WireEvent, Wiretap, format_payloads
 from labsupport.services.probes import nats as wire_nats
 
 

@@ -8,13 +8,13 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-from labsupport.checks.child import Child
 from labsupport.checks.nats.commands import NatsDrivers
 from labsupport.checks.nats.server import lent
 from labsupport.checks.rpc import ShownCall, format_call, shown_call
 from labsupport.checks.run import Misconception
 from labsupport.checks.stage import Stage
-from labsupport.checks.wiretap import WireEvent
+from labsupport.observe.child import Child
+from labsupport.observe.wiretap import WireEvent
 
 
 def decoded(event: WireEvent) -> Any:

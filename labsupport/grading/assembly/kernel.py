@@ -1,6 +1,6 @@
 """Run the cells that an exercise needs, and serialize the objects that those cells define.
 
-`define` is a driver for `labsupport.checks.child`, so all of this runs in the sandbox. The cells run in an IPython
+`define` is a driver for `labsupport.observe.child`, so all of this runs in the sandbox. The cells run in an IPython
 shell in the same process instead of in a Jupyter kernel. Starting and stopping a kernel would take longer than the rest
 of grading an exercise, mostly because of fixed waits in jupyter_client, whereas forking a loaded shell is fast.
 
@@ -22,8 +22,8 @@ from IPython.core.interactiveshell import InteractiveShell
 from traitlets.config import Config
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import learner_frames
-from labsupport.checks.child.reports import Failed, Frame
+from labsupport.observe.child import learner_frames
+from labsupport.observe.child.reports import Failed, Frame
 
 # Each of IPython's own forms has a question mark, an escape character that begins a line, or ``= %`` or ``= !``.
 MAY_BE_IPYTHON = re.compile(r"\?|^\s*[%!,;/]|=\s*[%!]")

@@ -14,7 +14,6 @@ import os
 from collections.abc import Sequence
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.failures import Failure
 from labsupport.copying.packing import CannotCopy
 from labsupport.grading.assembly import python_versions
 from labsupport.grading.execution import unsimulated
@@ -22,6 +21,7 @@ from labsupport.grading.execution.orders import Code
 from labsupport.grading.sandbox.limits import ResourceLimits
 from labsupport.node.case_record import Nature
 from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.observe.child.failures import Failure
 
 MAX_QUOTED_CHARACTERS = 200
 

@@ -14,11 +14,11 @@ import socket
 from typing import IO
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.process import MAX_REPORT_BYTES
 from labsupport.grading import records
 from labsupport.grading.assembly.notebooks import Defect
 from labsupport.grading.intake.contents import FileContents, FileRequest
 from labsupport.grading.sandbox.sandbox import Sandbox, Zygote
+from labsupport.observe.child.process import MAX_REPORT_BYTES
 
 SERVE = "labsupport.grading.intake.reader:serve"  # Only the sandbox imports this driver.
 READ_TIMEOUT_S = 60.0  # This time limit for reading one file is generous, because the machine may be busy.

@@ -19,9 +19,6 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child, ChildEnded
-from labsupport.checks.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
-from labsupport.checks.child.process import MAX_REPORT_BYTES, IsolatedLaunch
 from labsupport.checks.run import DEFAULT_SEED, Decided, Run, run_check
 from labsupport.grading import records
 from labsupport.grading.assembly.attempts import Part
@@ -33,6 +30,9 @@ from labsupport.grading.execution.server_pool import Servers
 from labsupport.grading.sandbox import isolation
 from labsupport.grading.sandbox.sandbox import WARM_FOR_CLASS, Sandbox, Zygote
 from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
+from labsupport.observe.child.process import MAX_REPORT_BYTES, IsolatedLaunch
 from labsupport.processes import garbage
 
 DEFINE = "labsupport.grading.assembly.kernel:define"  # Only the sandbox imports this driver, which loads IPython.

@@ -4,7 +4,7 @@ This module runs in the sandbox, because a small file can exhaust a machine. A z
 parsed JSON takes up to fifty times its size, and some short texts keep Python's or IPython's parser busy for hours.
 In the sandbox, such a file only ends one process and is refused.
 
-`serve` is a driver for `labsupport.checks.child`, and `execution.reading` is its other end.
+`serve` is a driver for `labsupport.observe.child`, and `execution.reading` is its other end.
 """
 
 from __future__ import annotations

@@ -65,7 +65,7 @@ WARM = (
     "uuid",
     "encodings.idna",
     "labsupport.checks.batch",
-    "labsupport.checks.child.nodes",
+    "labsupport.observe.child.nodes",
 )
 # Only some answers import these modules, so loading them in advance pays off only for several notebooks.
 WARM_FOR_CLASS = ("asyncio", "labsupport.notebook.cells", "labsupport.sim.explore")

@@ -26,14 +26,14 @@ import traceback
 from collections.abc import Sequence
 from typing import NoReturn
 
-from labsupport.checks.child import main as child
-from labsupport.checks.child.fork_server import preload
 from labsupport.grading.assembly import kernel
 from labsupport.grading.intake import reader
 from labsupport.grading.sandbox import isolation, memory, protocol, seccomp, semaphores, watch
 from labsupport.grading.sandbox.confinement import Confinement
 from labsupport.grading.sandbox.limits import ResourceLimits
 from labsupport.grading.sandbox.protocol import Launch, Settings, Started
+from labsupport.observe.child import main as child
+from labsupport.observe.child.fork_server import preload
 from labsupport.processes import garbage, platforms
 from labsupport.processes.forked import MOST_FDS, place_descriptors, reap
 

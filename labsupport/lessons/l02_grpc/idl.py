@@ -15,9 +15,9 @@ from typing import Any
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
-from labsupport.checks.child import BESIDE
 from labsupport.checks.rpc import once
 from labsupport.errors import SetupError
+from labsupport.observe.child import BESIDE
 from labsupport.processes import orphans
 
 KINDS = {

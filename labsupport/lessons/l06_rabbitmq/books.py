@@ -11,9 +11,9 @@ import reprlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from labsupport.checks.child import Tell
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
+from labsupport.observe.child import Tell
 
 Sent = tuple[str, str, bool]  # The fields are the key, the message and whether it was confirmed.
 Reported = dict[str, list[str]] | str

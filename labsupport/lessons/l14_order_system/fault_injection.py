@@ -11,11 +11,11 @@ from html import escape
 from typing import Any, SupportsIndex
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import ChildEnded
 from labsupport.checks.run import Decided, Run
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.l14_order_system.shop import FAULTS, FENCED, INVARIANTS, Fault, Invariant, Shop, describe
+from labsupport.observe.child import ChildEnded
 from labsupport.services import Etcd, RabbitMQ
 from labsupport.view.cards import Card, Table
 from labsupport.view.looks import BLUE, GREY, ORANGE, with_notice_if_untrusted

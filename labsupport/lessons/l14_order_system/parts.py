@@ -20,7 +20,7 @@ from labsupport.services import etcd_client as etcd
 if TYPE_CHECKING:
     import grpc
 
-    from labsupport.checks.child import Tell
+    from labsupport.observe.child import Tell
 
 ROUND_S = 0.05  # A scheduler waits this long between two calls to the relay.
 HELD_S = 60.0  # A client must not time out while the check holds back one of its requests.

@@ -19,15 +19,15 @@ from typing import NamedTuple, TypeVar
 
 import grpc
 
-from labsupport.checks.child import Child, ChildEnded
 from labsupport.checks.rabbitmq import Queues
 from labsupport.checks.rpc import beside
 from labsupport.checks.run import Cited
 from labsupport.checks.stage import Stage
-from labsupport.checks.wiretap import Caption, WireEvent
 from labsupport.lessons.l09_leader_election import leases
 from labsupport.lessons.l14_order_system import pieces
 from labsupport.lessons.l14_order_system.parts import ROUND_S, run_api_service, run_packer, run_scheduler
+from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.wiretap import Caption, WireEvent
 from labsupport.processes.stalls import StallMonitor
 from labsupport.services import Etcd
 from labsupport.services import etcd_client as etcd

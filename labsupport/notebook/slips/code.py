@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, TypeVar
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.failures import display_name
 from labsupport.copying.packing import EVERYWHERE, INSTALLED
 from labsupport.node.text import cut
+from labsupport.observe.child.failures import display_name
 from labsupport.processes.notebook_kernel import ipython_shell
 
 N = TypeVar("N", bound=ast.AST)

@@ -9,14 +9,14 @@ import re
 from collections.abc import Iterator
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child import Child
-from labsupport.checks.child.failures import Failure
-from labsupport.checks.child.reports import Frame
 from labsupport.node.case_record import Nature
 from labsupport.node.text import cut
 from labsupport.node.verdict import Verdict
 from labsupport.notebook.slips.code import Code, Slip, is_own
 from labsupport.notebook.slips.statements import missing_await
+from labsupport.observe.child import Child
+from labsupport.observe.child.failures import Failure
+from labsupport.observe.child.reports import Frame
 
 # No fault that a check injects explains these exceptions. An unexpected None may well come from such a fault.
 DEFECT = re.compile(

@@ -8,10 +8,10 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from labsupport.checks.child.recording.snapshots import TYPE
 from labsupport.node.case_record import CaseEvent, EventKind, Nature, Place
 from labsupport.node.verdict import Verdict
 from labsupport.notebook.slips.code import Code, Slip, name_of
+from labsupport.observe.child.recording.snapshots import TYPE
 
 RESULT_TYPES = {"encode": bytes, "bytes": bytes, "decode": str, "str": str}
 REDIS_CLIENTS = ("Redis", "Pipeline")

@@ -14,7 +14,7 @@ TOPICS = {
     "Services": (
         "Cassandra open_session CeleryWorkers DynamoDB Etcd Gearman Kafka Nats PostgreSQL RabbitMQ Redis "
         "RedisCluster Spark ZooKeeper start_all running_services Proxy load_thrift find_thrift_compiler "
-        "serve_in_background"
+        "serve_in_background clean_up"
     ),
     "Views": "SpaceTime drawn Logs Sliders Panel HistoryPicture HashRing Latencies LiveChart Assignment Table",
     "Errors": "LabError LearnerError SetupError ServiceError LabBug",
@@ -98,8 +98,8 @@ FOR_AUTHORS = {
     "labsupport.sim.scripted_faults": "Action generate FaultInjector shrink",
     "labsupport.checks.stage": "Stage starts_lane",
     "labsupport.checks.inputs": "Inputs",
-    "labsupport.checks.child": "Child",
-    "labsupport.checks.wiretap": "Wiretap Stop WireEvent",
+    "labsupport.observe.child": "Child",
+    "labsupport.observe.wiretap": "Wiretap Stop WireEvent",
     "labsupport.checks.rabbitmq": "Queues",
 }
 # An author calls these classes. The course creates the instances of the others.

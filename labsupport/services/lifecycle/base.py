@@ -58,6 +58,7 @@ stop_observers: list[Callable[[Service], None]] = []
 _registry: Registry[Service] = Registry()
 atexit.register(_registry.stop_all)
 service_sources.append(_registry.running)
+_shared: dict[tuple[type, str], Any] = {}
 
 
 def running_services() -> list[Service]:
@@ -72,6 +73,13 @@ def running_services() -> list[Service]:
     False
     """
     return _registry.running()
+
+
+def stop_services() -> None:
+    """Stop all running services, and any shared one that another thread is still starting."""
+    for service in list(_shared.values()):
+        service.stop()
+    _registry.stop_all()
 
 
 class Service:
@@ -223,6 +231,24 @@ class Service:
         return Vitals()
 
     # ---- Starting and stopping
+
+    @classmethod
+    def shared(cls: type[Kind], **options: Any) -> Kind:
+        """Return the notebook's one service with these options, so that a cell that runs again keeps its server.
+
+        Args:
+            options: The constructor's arguments, such as `nodes`.
+
+        >>> from labsupport import Redis
+        >>> server = Redis.shared().start()
+        >>> Redis.shared().start().url == server.url
+        True
+        >>> server.stop()
+        """
+        key = (cls, repr(sorted(options.items())))
+        if key not in _shared:
+            _shared[key] = cls(**options)
+        return _shared[key]
 
     def start(self: Kind, *, external: bool = True) -> Kind:
         """Start the service, wait until it is ready and return it. Do nothing if it is already running.

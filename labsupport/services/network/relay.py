@@ -22,7 +22,7 @@ therefore still connect, unless its packets are dropped (see `packets`). The rel
 link is no longer held.
 
 Subclasses of `Stream` implement client-side faults (`proxy`), partitions between nodes (`partitions`), and the tap with
-which checks observe and hold messages (`labsupport.checks.wiretap`).
+which checks observe and hold messages (`labsupport.observe.wiretap`).
 
 See https://www.rfc-editor.org/rfc/rfc9293, section 3.5.
 """

@@ -13,7 +13,6 @@ from grpc import StatusCode
 from labsupport.checks.rpc import Called
 from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
-from labsupport.checks.wiretap import Stop, WireEvent
 from labsupport.lessons.l02_grpc.checks.grpc_calls import (
     NO_DEADLINE_S,
     PAUSE_KEY,
@@ -27,6 +26,7 @@ from labsupport.lessons.l02_grpc.checks.grpc_calls import (
     stub_of,
 )
 from labsupport.lessons.l02_grpc.idl import idl
+from labsupport.observe.wiretap import Stop, WireEvent
 
 MAX_TIMEOUT_S = 10.0  # The exercise allows no longer timeout for a call to the depot.
 MARGIN_S = 2.0  # A shop may reserve this much time for its own work.

@@ -16,10 +16,10 @@ from grpc import StatusCode
 
 from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
-from labsupport.checks.wiretap import Stop
 from labsupport.lessons.l02_grpc.checks.grpc_calls import Call, GrpcStage, format_message, run_server
 from labsupport.lessons.l02_grpc.checks.teller import TellerStage
 from labsupport.lessons.l02_grpc.idl import idl
+from labsupport.observe.wiretap import Stop
 
 BATCH_ACCOUNT = "many"  # A request for this account stands for as many deposits as its amount specifies.
 LOCKSTEP_ACCOUNT = "lockstep"  # Two requests for this account start together, and take turns after each line.

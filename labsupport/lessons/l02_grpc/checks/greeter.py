@@ -10,9 +10,9 @@ from typing import Any
 from grpc import StatusCode
 
 from labsupport.checks.run import situation
-from labsupport.checks.wiretap import Stop
 from labsupport.lessons.l02_grpc.checks.grpc_calls import Call, GrpcStage, run_server
 from labsupport.lessons.l02_grpc.idl import KINDS, PEOPLE, idl
+from labsupport.observe.wiretap import Stop
 
 GREETINGS = {"cs": "Ahoj", "de": "Hallo", "en": "Hello", "es": "Hola", "fi": "Hei", "fr": "Bonjour", "it": "Ciao"}
 REJECTION_CODES = {StatusCode.NOT_FOUND, StatusCode.INVALID_ARGUMENT}

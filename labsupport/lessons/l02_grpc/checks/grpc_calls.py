@@ -28,11 +28,11 @@ from typing import Any, TypeAlias
 import grpc
 from google.protobuf.message import Message
 
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.rpc import RpcStage, describe_value, one_line, report
 from labsupport.checks.run import Named
-from labsupport.checks.wiretap import WireEvent
 from labsupport.lessons.l02_grpc.idl import Method, handler_of, idl, methods_of
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.wiretap import WireEvent
 
 CALL_NUMBER_KEY = "check-call"  # The metadata key that identifies each of the check's calls to the learner's process.
 TIMEOUT_KEY = "check-limit"  # The metadata key for the start time and timeout of a call made by the learner's code.

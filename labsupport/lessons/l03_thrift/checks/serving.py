@@ -15,7 +15,6 @@ from typing import Any
 from labsupport.checks.rpc import RpcStage, beside
 from labsupport.checks.run import situation
 from labsupport.checks.stage import PATIENCE_S, starts_lane
-from labsupport.checks.wiretap import Caption
 from labsupport.lessons.l03_thrift.checks.caller import CallerStage
 from labsupport.lessons.l03_thrift.checks.thrift_calls import (
     DEFAULT_PAIR,
@@ -26,6 +25,7 @@ from labsupport.lessons.l03_thrift.checks.thrift_calls import (
     definition,
     must_use_pair,
 )
+from labsupport.observe.wiretap import Caption
 
 IDLE_CLIENTS = 40
 

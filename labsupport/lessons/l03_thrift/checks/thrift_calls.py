@@ -11,10 +11,10 @@ from collections.abc import Iterator
 from types import ModuleType
 from typing import Any
 
-from labsupport.checks.child import BESIDE
 from labsupport.checks.rpc import once
 from labsupport.checks.stage import Stage
 from labsupport.errors import SetupError
+from labsupport.observe.child import BESIDE
 from labsupport.services.thrift import load
 
 HOST = "127.0.0.1"

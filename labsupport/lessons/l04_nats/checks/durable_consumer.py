@@ -13,16 +13,16 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
-from labsupport.checks.child import Child, ChildEnded, Tell
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.consumer import Job, Store
 from labsupport.checks.consumer.base import ALMOST_AN_HOUR_S
 from labsupport.checks.nats import StreamConsumer, Streams, obeying
-from labsupport.checks.record.calls import call_in, shown_as
 from labsupport.checks.run import Cited, situation
 from labsupport.checks.stage import PATIENCE_S, starts_lane
-from labsupport.checks.wiretap import WireEvent
 from labsupport.node.text import cut
+from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.record.calls import call_in, shown_as
+from labsupport.observe.wiretap import WireEvent
 
 ACK_WAIT_S = 1.0
 MAX_PRICINGS = 4  # A consumer that has priced an order more often than this will not acknowledge it.

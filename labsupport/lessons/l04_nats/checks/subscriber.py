@@ -13,12 +13,12 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from labsupport.checks.child import Child, ChildEnded, Tell
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.nats import NatsStage, obeying
-from labsupport.checks.record.calls import call_in, shown_as
 from labsupport.checks.run import production_case, situation
-from labsupport.checks.wiretap import Kind, WireEvent, format_payloads
+from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.record.calls import call_in, shown_as
+from labsupport.observe.wiretap import Kind, WireEvent, format_payloads
 
 IDLE_PERIOD_S = 1.3  # This is longer than the default timeout of next_msg in nats-py, which is one second.
 BURST_SIZE = 300

@@ -13,12 +13,12 @@ import json
 import time
 from typing import Any, NamedTuple
 
-from labsupport.checks.child import Child, Tell
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.nats import NatsStage, decoded, is_obeyed, obeying
 from labsupport.checks.rpc import ShownCall
 from labsupport.checks.run import situation
-from labsupport.checks.wiretap import WireEvent
+from labsupport.observe.child import Child, Tell
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.wiretap import WireEvent
 
 DEFAULT_TIMEOUT_S = 0.5  # A request of nats-py times out after this long by default.
 SHORT_TIMEOUT_S = 0.7  # This timeout for ask() expires soon, but later than the default of nats-py.

@@ -13,12 +13,12 @@ from typing import Any
 
 import confluent_kafka
 
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.kafka import Topic
 from labsupport.checks.rpc import LEARNER, Called, RpcStage
 from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
-from labsupport.checks.wiretap import JOINS, Stop, WireEvent, format_payloads
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.wiretap import JOINS, Stop, WireEvent, format_payloads
 
 EXAMPLE = ("job A", "job B")
 CLIENT = "its client"

@@ -9,12 +9,12 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.kafka import LogRecord, Topic
 from labsupport.checks.rpc import LEARNER, RpcStage, obey
 from labsupport.checks.run import production_case, situation
-from labsupport.checks.wiretap import ANSWER, JOINS, one_line
-from labsupport.checks.wiretap.kafka import count_records
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.wiretap import ANSWER, JOINS, one_line
+from labsupport.observe.wiretap.kafka import count_records
 
 EXAMPLE = [("ann", "+10"), ("bob", "+7"), ("ann", "-5")]
 PARTITIONS = 3

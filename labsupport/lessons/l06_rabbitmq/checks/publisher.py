@@ -9,10 +9,10 @@ import contextlib
 import functools
 from typing import Any
 
-from labsupport.checks.child import Child, ChildEnded, Tell
 from labsupport.checks.rabbitmq import EXPIRY_ARGUMENTS, QueueStage
 from labsupport.checks.run import situation
-from labsupport.checks.wiretap import Stop, WireEvent
+from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.wiretap import Stop, WireEvent
 
 FULL_QUEUE = "archive"  # This queue has reached its length limit.
 FULL_QUEUE_KEY = "done"  # This is the binding key of the full queue.

@@ -13,10 +13,10 @@ from typing import Any
 import pika
 import pika.exceptions
 
-from labsupport.checks.child import Child, Tell
 from labsupport.checks.rabbitmq import EXPIRY_ARGUMENTS, QueueStage
 from labsupport.checks.run import situation
-from labsupport.checks.wiretap import WireEvent, format_payloads
+from labsupport.observe.child import Child, Tell
+from labsupport.observe.wiretap import WireEvent, format_payloads
 
 REGIONS = ("eu", "us", "asia")
 KINDS = ("payment", "login", "fire")

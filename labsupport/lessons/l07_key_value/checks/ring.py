@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from labsupport.checks.child import Tell
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
+from labsupport.observe.child import Tell
 
 REPLICAS = 5
 KEYS = [f"user-{number}" for number in range(1000)]

@@ -9,9 +9,9 @@ import random
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
-from labsupport.checks.child import Tell
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
+from labsupport.observe.child import Tell
 
 Clock = dict[str, int]
 Version = tuple[Clock, str]

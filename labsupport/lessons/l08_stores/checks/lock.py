@@ -21,12 +21,12 @@ from typing import Any
 
 import redis
 
-from labsupport.checks.child import Child, ChildEnded, Tell
-from labsupport.checks.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.checks.ledger import HANDSHAKE
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage, starts_lane
-from labsupport.checks.wiretap import Stop, WireEvent
+from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
+from labsupport.observe.wiretap import Stop, WireEvent
 from labsupport.services import Redis
 
 TTL_MS = 60_000

@@ -8,10 +8,10 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
-from labsupport.checks.child import ChildEnded
 from labsupport.checks.run import Cited, production_case, situation
 from labsupport.checks.stage import Stage
 from labsupport.lessons.l08_stores.checks.mirror_drivers import MAX_PAUSE_S, PREFIX, run_mirror, run_without_etcd
+from labsupport.observe.child import ChildEnded
 from labsupport.services import Etcd, Proxy
 from labsupport.services import etcd_client as etcd
 from labsupport.services.network import ports

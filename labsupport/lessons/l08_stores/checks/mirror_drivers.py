@@ -8,9 +8,9 @@ import threading
 import time
 from typing import Any
 
-from labsupport.checks.child import Tell
-from labsupport.checks.child.clock import CLOCK
-from labsupport.checks.child.peer import Peer
+from labsupport.observe.child import Tell
+from labsupport.observe.child.clock import CLOCK
+from labsupport.observe.child.peer import Peer
 
 PREFIX = "stock/"
 REPORT_INTERVAL_S = 0.01

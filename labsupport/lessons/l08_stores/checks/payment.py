@@ -17,11 +17,11 @@ import boto3
 from botocore.config import Config
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, ReadTimeoutError
 
-from labsupport.checks.child import Child, Tell
-from labsupport.checks.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.checks.run import Cited, situation
 from labsupport.checks.stage import SERVERS_S, Stage
-from labsupport.checks.wiretap import WireEvent
+from labsupport.observe.child import Child, Tell
+from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
+from labsupport.observe.wiretap import WireEvent
 from labsupport.services import DynamoDB
 
 Move = tuple[str, str, str, int]  # These are the arguments of `move`: the transfer's ID, source, target and amount.

@@ -15,14 +15,14 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from labsupport.checks.child import Child, Tell
-from labsupport.checks.child.clock import CLOCK, MUCH_LATER_S
-from labsupport.checks.child.peer import Peer
 from labsupport.checks.rpc import obey
 from labsupport.checks.run import situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.checks.warm_servers import keep_schema
-from labsupport.checks.wiretap import WireEvent
+from labsupport.observe.child import Child, Tell
+from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.wiretap import WireEvent
 from labsupport.services.cassandra import WITHOUT_METADATA, Cassandra, connect
 
 RETRY_WAIT_S = 1.0  # After a timeout, the check waits this long for a retry before it breaks the connection.

@@ -14,13 +14,13 @@ import itertools
 import time
 from typing import Any
 
-from labsupport.checks.child import Child, ChildEnded, Tell
-from labsupport.checks.child.peer import Peer
-from labsupport.checks.record.calls import shown_as
 from labsupport.checks.run import production_case, situation
 from labsupport.checks.stage import Stage, starts_lane
-from labsupport.checks.wiretap import Stop, WireEvent
 from labsupport.lessons.l09_leader_election import leases
+from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.child.peer import Peer
+from labsupport.observe.record.calls import shown_as
+from labsupport.observe.wiretap import Stop, WireEvent
 from labsupport.services import Etcd
 from labsupport.services import etcd_client as etcd
 

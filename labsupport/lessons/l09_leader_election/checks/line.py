@@ -17,12 +17,12 @@ from typing import Any
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 
-from labsupport.checks.child import Child, Tell
-from labsupport.checks.record.calls import call_in, shown_as
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage, starts_lane
-from labsupport.checks.wiretap import WireEvent
-from labsupport.checks.wiretap.zookeeper import NO_NODE
+from labsupport.observe.child import Child, Tell
+from labsupport.observe.record.calls import call_in, shown_as
+from labsupport.observe.wiretap import WireEvent
+from labsupport.observe.wiretap.zookeeper import NO_NODE
 from labsupport.services import Proxy, ZooKeeper
 
 QUEUE_PATH = "/line"

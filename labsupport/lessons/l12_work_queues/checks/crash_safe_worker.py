@@ -6,12 +6,12 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-from labsupport.checks.child import Child
 from labsupport.checks.consumer import Job
 from labsupport.checks.consumer.base import NOT_LOST
 from labsupport.checks.ledger import Ledger, preload_client
 from labsupport.checks.rabbitmq import QueueConsumer
 from labsupport.checks.run import production_case, situation
+from labsupport.observe.child import Child
 
 MAX_SUM = 10**12
 BACKLOG = 24

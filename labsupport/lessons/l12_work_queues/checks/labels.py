@@ -12,10 +12,10 @@ import os
 import signal
 from typing import Any
 
-from labsupport.checks.child import Child, Tell
-from labsupport.checks.record.calls import shown_as
 from labsupport.checks.run import Misconception, situation
 from labsupport.checks.stage import Stage, starts_lane
+from labsupport.observe.child import Child, Tell
+from labsupport.observe.record.calls import shown_as
 from labsupport.services import Gearman
 
 MAX_ATTEMPTS = 3

@@ -16,13 +16,13 @@ from typing import Any
 
 import pika
 
-from labsupport.checks.child import Child, ChildEnded, Tell
 from labsupport.checks.consumer import Job
 from labsupport.checks.rabbitmq import QueueConsumer
-from labsupport.checks.record.calls import shown_as
 from labsupport.checks.run import production_case, situation
 from labsupport.checks.stage import starts_lane
-from labsupport.checks.wiretap import WireEvent
+from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.record.calls import shown_as
+from labsupport.observe.wiretap import WireEvent
 
 LONG_MS = 600_000  # This delay is longer than the whole check.
 GOOD = Job(b"good-job", ("good-job",))

@@ -14,13 +14,13 @@ import time
 import uuid
 
 from labsupport import environment
-from labsupport.checks.child import Child
 from labsupport.checks.consumer import RECOVERY_SILENCE_S, Job
 from labsupport.checks.ledger import Ledger, preload_client
 from labsupport.checks.rabbitmq import QueueConsumer
 from labsupport.checks.run import production_case, situation
-from labsupport.checks.wiretap import Stop, WireEvent
 from labsupport.lessons.l13_task_frameworks.checks.celery_worker import run_celery
+from labsupport.observe.child import Child
+from labsupport.observe.wiretap import Stop, WireEvent
 from labsupport.processes import reaper
 from labsupport.services.celery import pool_processes
 

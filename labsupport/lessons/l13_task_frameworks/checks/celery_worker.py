@@ -14,7 +14,7 @@ from collections.abc import Callable
 from importlib.machinery import ModuleSpec
 from typing import Any
 
-from labsupport.checks.child.main import pass_breakpoints
+from labsupport.observe.child.main import pass_breakpoints
 from labsupport.processes import platforms
 
 POOL_START_TIMEOUT_S = 600  # The check stops waiting first, and then reports a busy machine.

@@ -16,14 +16,14 @@ import traceback
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from labsupport.checks.child import ChildEnded, Tell, reports
-from labsupport.checks.child.failures import display_name
-from labsupport.checks.child.recording import relay
-from labsupport.checks.child.reporting import learner_frames, user_frames
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
-from labsupport.checks.wiretap.events import Caption, WireEvent
 from labsupport.errors import ServiceError
+from labsupport.observe.child import ChildEnded, Tell, reports
+from labsupport.observe.child.failures import display_name
+from labsupport.observe.child.recording import relay
+from labsupport.observe.child.reporting import learner_frames, user_frames
+from labsupport.observe.wiretap.events import Caption, WireEvent
 from labsupport.processes import orphans
 from labsupport.services.spark import LOGGING, SESSION, Spark, java_settings, launch_driver, variables
 

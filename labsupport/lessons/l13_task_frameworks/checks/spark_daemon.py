@@ -7,8 +7,8 @@ import importlib
 import sys
 from typing import Any
 
-from labsupport.checks.child.main import pass_breakpoints
-from labsupport.checks.child.recording import relay
+from labsupport.observe.child.main import pass_breakpoints
+from labsupport.observe.child.recording import relay
 
 
 def main() -> None:

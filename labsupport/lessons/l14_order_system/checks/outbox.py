@@ -10,11 +10,11 @@ import itertools
 import json
 from collections.abc import Mapping
 
-from labsupport.checks.child import Child
 from labsupport.checks.run import Misconception, situation
 from labsupport.checks.stage import starts_lane
-from labsupport.checks.wiretap import WireEvent
 from labsupport.lessons.l14_order_system import shop
+from labsupport.observe.child import Child
+from labsupport.observe.wiretap import WireEvent
 
 # A verdict uses these phrases to say what happened to an order that violates an invariant.
 VIOLATIONS = {

@@ -17,10 +17,10 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
-from labsupport.checks.child import Child, ChildEnded, Tell
 from labsupport.checks.run import Cited, situation
 from labsupport.checks.stage import SERVERS_S, Stage
-from labsupport.checks.wiretap import Stop, WireEvent
+from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.wiretap import Stop, WireEvent
 from labsupport.services.postgres import PostgreSQL
 
 SERVERS = ("bank", "depot")

@@ -16,10 +16,10 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from labsupport.checks.child import ChildEnded
 from labsupport.checks.rabbitmq import QueueStage
 from labsupport.checks.run import production_case, situation
 from labsupport.lessons.l16_overload.checks.traced_services import QUEUE, Handled, run_api, run_packer, run_relay
+from labsupport.observe.child import ChildEnded
 from labsupport.view.diagrams.waterfall import Span
 
 TRACEPARENT = re.compile(r"00-(?P<trace_id>[0-9a-f]{32})-(?P<span_id>[0-9a-f]{16})-(?P<flags>[0-9a-f]{2})")

@@ -21,8 +21,8 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
-from labsupport.checks.child import Tell
 from labsupport.lessons.l16_overload.telemetry import plain_span
+from labsupport.observe.child import Tell
 from labsupport.view.diagrams.waterfall import Span
 
 QUEUE = "pack"

@@ -14,9 +14,9 @@ from collections.abc import Callable
 from typing import Any
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.child.main import load
 from labsupport.node.contract import Node, handlers_of
 from labsupport.node.messages import message
+from labsupport.observe.child.main import load
 
 SMALL_THRESHOLD = 5
 MAX_STORED_COMMANDS = 2 * SMALL_THRESHOLD

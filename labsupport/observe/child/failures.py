@@ -1,0 +1,98 @@
+"""Define the exceptions and records that describe why a child process failed, or why waiting for it stopped."""
+
+from __future__ import annotations
+
+import dataclasses
+import operator
+import pathlib
+from collections.abc import Sequence
+from typing import Any, Protocol
+
+from labsupport.observe.child.reporting import MAX_FRAMES
+from labsupport.observe.child.reports import Frame
+
+MAX_OUTPUT_BYTES = 10_000  # A verdict shows at most this many bytes of the child processes' output.
+MAX_LINE_LENGTH = 1_000  # Longer lines of a traceback are truncated.
+# Parsing a child's report can raise these errors, because the learner's code can write anything to the pipe.
+MALFORMED_REPORT_ERRORS = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
+
+
+@dataclasses.dataclass(frozen=True)
+class Failure:
+    """An exception that the learner's code raised in a child process.
+
+    Attributes:
+        kind: The name of the exception's class.
+        message: The exception's text.
+        frames: The traceback entries that are in the learner's code.
+    """
+
+    kind: str
+    message: str
+    frames: tuple[Frame, ...] = ()
+
+    @classmethod
+    def of(cls, kind: str, message: str, frames: Sequence[Sequence[Any]]) -> Failure:
+        """Validate and truncate the fields of a failure that a child has reported.
+
+        The learner's code can forge the report, so it is treated as plain text. A file that it names is never opened.
+
+        Raises:
+            ValueError, TypeError: The fields have the wrong types.
+        """
+        # `operator.index` rejects an infinite line number with TypeError, whereas `int` would raise OverflowError.
+        validated = [
+            Frame(str(file), operator.index(line), str(function), str(source)[:MAX_LINE_LENGTH])
+            for file, line, function, source in frames
+        ]
+        return cls(str(kind)[:MAX_LINE_LENGTH], str(message)[:MAX_OUTPUT_BYTES], tuple(validated[-MAX_FRAMES:]))
+
+    @property
+    def lines(self) -> tuple[str, ...]:
+        """Return the traceback with one line per frame, followed by a line for the exception."""
+        shown = [
+            f"{display_name(file)}, line {line}, in {function}: {text}" for file, line, function, text in self.frames
+        ]
+        return (*shown, f"{self.kind}: {self.message}" if self.message else self.kind)
+
+
+class EndedProcess(Protocol):
+    """The attributes of a child process (`Child`) that explain why the process ended."""
+
+    failure: Failure | None
+    exit_status: int | None
+
+
+class ChildEnded(Exception):
+    """A child process exited or raised an exception while the check was still waiting for it to act."""
+
+    def __init__(self, child: EndedProcess, waiting_for: str) -> None:
+        super().__init__(waiting_for)
+        self.child = child
+        self.waiting_for = waiting_for
+
+
+class Stuck(TimeoutError):
+    """A wait timed out because the child was blocked or in an endless loop, and not because the machine was busy."""
+
+
+class Gone(BaseException):
+    """An exception that aborts a simulation when the child process cannot continue.
+
+    `reason` is the exception to raise afterward.
+
+    It derives from BaseException because the simulator attributes every Exception to one of its nodes.
+    """
+
+    def __init__(self, reason: Exception) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+
+class Interrupted(Exception):
+    """The learner interrupted a running check, for example with the notebook's stop button."""
+
+
+def display_name(file: str) -> str:
+    """Return the file name to show in a traceback. A notebook cell's temporary file is shown as "your cell"."""
+    return "your cell" if "ipykernel_" in file or file.startswith("<") else pathlib.Path(file).name

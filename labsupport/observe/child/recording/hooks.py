@@ -1,0 +1,190 @@
+"""Record a child process's output, its log records and its writes to sockets, without changing any of them."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import itertools
+import logging
+import socket
+import sys
+import threading
+from collections.abc import Callable
+from types import FrameType
+from typing import Any
+
+from labsupport.node.text import masked
+from labsupport.observe.child.recording.entries import MAX_TEXT_LENGTH, Sent, Wrote
+from labsupport.observe.child.recording.recorder import Recorder, Where, text_of
+from labsupport.observe.child.recording.snapshots import MAX_ITEMS, inline, snapshot
+
+PRINTS = "prints"
+LOGS = "logs"
+SILENT = ""  # Another entry already describes the output.
+LEVELS = ("debug", "info", "warning", "error", "critical")
+
+
+class _Thread(threading.local):
+    """What one thread is writing.
+
+    Attributes:
+        verb: How its output is described at present.
+        unfinished: The text since the last newline.
+    """
+
+    verb = PRINTS
+    unfinished = ""
+
+
+_thread = _Thread()
+
+
+def record_output(recorder: Recorder) -> None:
+    """Record what is printed or logged, and the exceptions that libraries log or that end a thread."""
+    for name in ("stdout", "stderr", "__stdout__", "__stderr__"):
+        setattr(sys, name, _Stream(getattr(sys, name), recorder))
+    for name in (*LEVELS, "log"):
+        setattr(logging.Logger, name, _logging_method(recorder, name))
+    print_traceback = threading.excepthook
+
+    def on_thread_error(details: threading.ExceptHookArgs) -> None:
+        is_recorded = details.exc_value is not None and recorder.exception(details.exc_value, has_escaped=True)
+        with _Describing(SILENT if is_recorded else PRINTS):
+            print_traceback(details)
+
+    threading.excepthook = on_thread_error
+
+
+def record_sends(recorder: Recorder) -> None:
+    """Record which line writes which bytes of a connection.
+
+    The wiretap sees a message a little later, when the process may be several lines further.
+    """
+    totals: dict[tuple[int, int], int] = {}
+
+    def announce(connection: socket.socket, buffers: list[Any], frame: FrameType) -> tuple[int, int]:
+        ports = (connection.getsockname()[1], connection.getpeername()[1])
+        start = totals.get(ports, 0)
+        where = recorder.where(frame)
+        if recorder.admits((Sent, where.function, where.line)):
+            recorder.write(Sent(*where, *ports, start, start + _size(buffers)))
+        return ports
+
+    def recording(name: str) -> Callable[..., Any]:
+        original = getattr(socket.socket, name)
+
+        def send(connection: socket.socket, data: Any, *arguments: Any) -> Any:
+            if connection.family != socket.AF_INET:
+                return original(connection, data, *arguments)
+            buffers = list(data) if name == "sendmsg" else [data]
+            ports = recorder.guarded(announce, connection, buffers, sys._getframe(1))
+            count = original(connection, buffers if name == "sendmsg" else data, *arguments)
+            if ports:
+                totals[ports] = totals.get(ports, 0) + (_size(buffers) if count is None else count)
+            return count
+
+        return send
+
+    for name in ("send", "sendall", "sendmsg"):
+        setattr(socket.socket, name, recording(name))
+
+
+def _size(buffers: list[Any]) -> int:
+    return sum(memoryview(buffer).nbytes for buffer in buffers)
+
+
+class _Describing(contextlib.AbstractContextManager[None]):
+    """A context in which this thread's output is described with `verb`."""
+
+    def __init__(self, verb: str) -> None:
+        self._verb = verb
+        self._outer = _thread.verb
+
+    def __enter__(self) -> None:
+        _thread.verb = self._verb
+
+    def __exit__(self, *_: object) -> None:
+        _thread.verb = self._outer
+
+
+def _write(recorder: Recorder, where: Where, verb: str, text: str, is_on_stream: bool) -> None:
+    if recorder.admits((Wrote, where.function, where.line, verb)):
+        recorder.write(Wrote(*where, verb, masked(text[: 4 * MAX_TEXT_LENGTH]), is_on_stream))
+
+
+class _Stream:
+    """A stand-in for standard output or standard error, which records each completed line."""
+
+    def __init__(self, stream: Any, recorder: Recorder) -> None:
+        self._stream = stream
+        self._recorder = recorder
+
+    def write(self, text: str) -> int:
+        self._recorder.guarded(self._record, text, sys._getframe(1))
+        return self._stream.write(text)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
+
+    def _record(self, text: str, frame: FrameType) -> None:
+        finished, newline, rest = (_thread.unfinished + text).rpartition("\n")
+        _thread.unfinished = rest[:MAX_TEXT_LENGTH]
+        if newline:
+            where = self._recorder.where(frame if _thread.verb == PRINTS else None)
+            _write(self._recorder, where, _thread.verb, finished, is_on_stream=True)
+
+
+def _logging_method(recorder: Recorder, name: str) -> Callable[..., None]:
+    """Return a replacement for a method of `Logger`.
+
+    It records the learner's messages at every level, because a notebook's logging configuration does not reach a child.
+    """
+    original = getattr(logging.Logger, name)
+
+    def record(arguments: tuple[Any, ...], exc_info: Any, caller: FrameType) -> str:
+        """Record a call, and return the verb for the output that it may produce."""
+        while caller.f_back and caller.f_code.co_filename == logging.__file__:
+            caller = caller.f_back
+        error = _exception_in(exc_info)
+        if not recorder.is_learners(caller.f_code):
+            return SILENT if error and recorder.exception(error, has_escaped=True) else LOGS
+        if error:
+            recorder.exception(error, has_escaped=False)
+        level = logging.getLevelName(arguments[0]) if name == "log" else name.upper()
+        template, *values = arguments[name == "log" :]
+        values = list(map(_plain, values))
+        text = logging.LogRecord("", 0, "", 0, _plain(template), tuple(values), None).getMessage()
+        _write(recorder, recorder.where(caller), f"{LOGS} {level}", text, is_on_stream=False)
+        return SILENT
+
+    @functools.wraps(original)
+    def log(logger: logging.Logger, *arguments: Any, stacklevel: int = 1, **options: Any) -> None:
+        verb = recorder.guarded(record, arguments, options.get("exc_info"), sys._getframe(1))
+        with _Describing(LOGS if verb is None else verb):
+            original(logger, *arguments, stacklevel=stacklevel + 1, **options)
+
+    return log
+
+
+class _Shown(str):
+    """The text of a value, which both ``%s`` and ``%r`` insert as it is."""
+
+    __repr__ = str.__str__
+
+
+def _plain(value: Any) -> Any:
+    """Return a stand-in for an argument of a logging call, whose formatting runs none of the learner's code."""
+    if value is None or type(value) in (str, bytes, int, float, bool):
+        return value
+    if type(value) is dict:
+        return {_plain(key): _plain(item) for key, item in itertools.islice(value.items(), MAX_ITEMS)}
+    return _Shown(text_of(value) if issubclass(type(value), BaseException) else inline(snapshot("", value)))
+
+
+def _exception_in(exc_info: Any) -> BaseException | None:
+    """Return the exception that the argument `exc_info` of a logging call stands for."""
+    if isinstance(exc_info, tuple):
+        exc_info = getattr(exc_info[1], "exc", exc_info[1])  # Celery wraps the exception of a task.
+    elif exc_info and not isinstance(exc_info, BaseException):
+        exc_info = sys.exc_info()[1]
+    return exc_info if isinstance(exc_info, BaseException) else None

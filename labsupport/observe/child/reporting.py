@@ -1,0 +1,86 @@
+"""Send events and exceptions from a child process to its check."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import site
+import sysconfig
+import threading
+import traceback
+from typing import Any
+
+from labsupport.copying.own_modules import is_compiled_source
+from labsupport.observe.child import reports
+from labsupport.observe.child.recording.recorder import Recorder
+
+# A child process reports at most this many frames from the end of a traceback. Further frames usually just repeat a
+# recursive call.
+MAX_FRAMES = 12
+# The file of a frame in this package or in a library starts with one of these.
+FOREIGN = (
+    str(pathlib.Path(os.path.abspath(__file__)).parents[2]),
+    *{sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")},
+    *site.getsitepackages(),
+    *filter(None, [site.USER_SITE]),
+    "<frozen",
+)
+
+
+class Tell:
+    """A callable with which a child process sends events to the check, as in ``tell("returned", value=3)``.
+
+    It can be called from any thread.
+
+    Args:
+        fd: The file descriptor of the report pipe. This object takes ownership of it.
+    """
+
+    _recorder: Recorder | None = None
+
+    def __init__(self, fd: int) -> None:
+        self._stream = os.fdopen(fd, "w", encoding="utf-8")
+        self._lock = threading.RLock()  # The lock is reentrant because a signal handler can interrupt `send`.
+
+    def send(self, report: reports.Report) -> None:
+        """Write one report."""
+        line = reports.encode(report)
+        with self._lock:
+            self._stream.write(line + "\n")
+            self._stream.flush()
+
+    def __call__(self, event: str, **fields: Any) -> None:
+        self.send(reports.Event(event, fields))
+
+    def failed(self, error: BaseException) -> None:
+        """Send the check an exception that the learner's code raised, such as one that a library would only log."""
+        self._record(error)
+        self.send(reports.Failed(type(error).__name__, str(error), learner_frames(error)))
+
+    def noticed(self, error: BaseException) -> None:
+        """Report an exception that the check tolerates, but that may explain a later failure to the learner."""
+        self._record(error)
+        self(reports.NOTICED, kind=type(error).__name__, message=str(error)[:1000], frames=learner_frames(error))
+
+    def _record(self, error: BaseException) -> None:
+        if self._recorder:
+            self._recorder.guarded(self._recorder.exception, error, True)
+
+
+def learner_frames(error: BaseException) -> list[reports.Frame]:
+    """Return the frames of an exception's traceback that are in the learner's code."""
+    return user_frames(traceback.extract_tb(error.__traceback__))
+
+
+def user_frames(frames: traceback.StackSummary) -> list[reports.Frame]:
+    """Return the last traceback frames in the learner's code.
+
+    Frames in this package or in any library are left out, as is the ``python -c`` command that started the process.
+    """
+    return [
+        reports.Frame(frame.filename, frame.lineno or 0, frame.name, frame.line or "")
+        for frame in frames
+        if not frame.filename.startswith(FOREIGN)
+        and frame.filename != "<string>"
+        and not is_compiled_source(frame.filename)
+    ][-MAX_FRAMES:]

@@ -1,0 +1,57 @@
+"""Collect the sources from which the record of a test case can be assembled later."""
+
+from __future__ import annotations
+
+import dataclasses
+import math
+import time
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from labsupport.observe.child import Child
+    from labsupport.observe.wiretap import WireEvent, Wiretap
+
+
+@dataclasses.dataclass
+class Scene:
+    """The processes and wiretaps of test cases that run one after another.
+
+    Attributes:
+        children: The processes, if they are not all of the answer's.
+        cases: The title of each case so far, with the time at which it began. The first includes the preparations.
+        ended_at: The time at which the last case was decided. What happens later is only the clean-up.
+        about: Messages that mention one of these strings are those that the check was examining.
+        proof: The event that the verdict is about, if the check has named one.
+        expects_exceptions: Whether the last case demands exceptions. Only a mistake that the verdict cites is blamed.
+        inputs: The inputs that were generated for the last case, by name.
+        ended_earlier: The processes that had already ended when the last case began.
+    """
+
+    children: list[Child] | None = None
+    wires: list[Wiretap] = dataclasses.field(default_factory=list)
+    cases: list[tuple[str, float]] = dataclasses.field(default_factory=list)
+    ended_at: float = math.inf
+    about: tuple[str, ...] = ()
+    proof: WireEvent | None = None
+    expects_exceptions: bool = False
+    inputs: dict[str, str] = dataclasses.field(default_factory=dict)
+    ended_earlier: list[Child] = dataclasses.field(default_factory=list)
+
+    def begin(self, title: str) -> None:
+        """Note that a test case begins now."""
+        if self.cases:
+            self.ended_earlier = [child for child in self.children or () if not child.running]
+        self.cases.append((title, time.monotonic() if self.cases else -math.inf))
+        self.ended_at = math.inf
+        self.proof = None
+        self.expects_exceptions = False
+        self.inputs = {}
+
+    def describe_inputs(self) -> list[str]:
+        """Return the line of evidence that tells the last case's generated inputs, if it has any."""
+        described = "; ".join(f"{name}: {value}" for name, value in self.inputs.items())
+        return [f"check: the inputs of this run were {described}"] if described else []
+
+    def end(self) -> None:
+        """Note that the current test case has been decided, unless that has been noted already."""
+        self.ended_at = min(self.ended_at, time.monotonic())

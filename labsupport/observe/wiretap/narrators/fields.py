@@ -1,0 +1,62 @@
+"""Format the values of a message so that they fit on one line."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Any
+
+from labsupport.node.text import cut
+from labsupport.observe.wiretap.events import MAX_TEXT_LENGTH
+from labsupport.observe.wiretap.reader import as_text
+
+MASK = "***"  # This is shown in place of a password.
+MIN_PART_LENGTH = 24  # `fit` does not shorten a value below this length.
+MAX_ITEMS = 8  # A list shows this many items.
+
+
+def word(data: bytes | str) -> str:
+    """Return an argument as text, in quotes if it is empty or contains a space. JSON needs no quotes."""
+    text = as_text(data)
+    return f'"{text}"' if not text or (" " in text and text[0] not in "{[") else text
+
+
+def compact(value: Any) -> str:
+    """Format a JSON value with few characters, as in ``{key: lock, lease: 7}``."""
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{name}: {compact(content)}" for name, content in value.items()) + "}"
+    if isinstance(value, list):
+        return f"[{listed([compact(item) for item in value])}]"
+    return word(value) if isinstance(value, (str, bytes)) else json.dumps(value, default=str)
+
+
+def settings(values: dict[str, Any]) -> list[str]:
+    """Format named values as ``name=value``."""
+    return [f"{name}={compact(value)}" for name, value in values.items()]
+
+
+def listed(items: list[str], separator: str = ", ") -> str:
+    """Join the items. If there are many, replace those in the middle by their number."""
+    if len(items) > MAX_ITEMS:
+        items = [*items[: MAX_ITEMS - 2], f"({len(items) - MAX_ITEMS + 1} more)", items[-1]]
+    return separator.join(items)
+
+
+def format_payloads(payloads: Sequence[bytes | str]) -> str:
+    """Describe the payloads of one or more messages on one line, for a note about their publication."""
+    texts = [word(payload) for payload in payloads]
+    if len(texts) > 3:
+        return f"{len(texts)} messages, from {fit(texts[0], 'to', texts[-1])}"
+    return fit(*texts, separator=", ")
+
+
+def fit(*parts: str, separator: str = " ") -> str:
+    """Join the non-empty parts. If they do not fit on a line, shorten the longest ones so that the others survive."""
+    kept = [part for part in parts[:MAX_TEXT_LENGTH] if part]
+    room = MAX_TEXT_LENGTH - len(separator) * (len(kept) - 1)
+    for position, length in enumerate(sorted(map(len, kept))):
+        share = room // (len(kept) - position)
+        if length > share:
+            return separator.join(cut(part, max(share, MIN_PART_LENGTH)) for part in kept)
+        room -= length
+    return separator.join(kept)

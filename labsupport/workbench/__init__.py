@@ -1,0 +1,1 @@
+"""Let learners run, watch and crash their own code in a notebook."""

@@ -1,0 +1,17 @@
+"""Stop everything that a notebook has started."""
+
+from __future__ import annotations
+
+from labsupport.services.lifecycle.base import stop_services
+
+
+def clean_up() -> None:
+    """Stop the processes and the servers that this notebook has started. Their cells can start them again.
+
+    >>> from labsupport import Redis, clean_up, running_services
+    >>> server = Redis().start()
+    >>> clean_up()
+    >>> running_services()
+    []
+    """
+    stop_services()
