@@ -8,6 +8,7 @@ from labsupport.errors import ServiceError
 from labsupport.grading.execution.server_pool import Servers
 from labsupport.services import Cassandra, Gearman, Redis, start_all
 from labsupport.services.network import ports
+from tests.kernels import lab_variables, started_kernel
 
 
 @pytest.fixture(autouse=True)
@@ -46,3 +47,21 @@ def test_cassandra_needs_its_own_processes_only_for_custom_settings():
 def test_the_grader_lends_local_servers():
     with Servers() as servers, servers.lend(Redis) as server:
         assert server.nodes[0].pid is not None
+
+
+@pytest.mark.second
+def test_a_cell_reports_an_ignored_variable_but_a_check_does_not(tmp_path):
+    with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
+
+        def printed(code):
+            output = kernel.run(code)
+            assert not output.error
+            return output.stdout
+
+        printed("import os\nfrom labsupport import Redis, start_all")
+        assert "ignores LAB_REDIS_URL" in printed("Redis.shared().start(external=False).stop()")
+        assert "needs to control" in printed("start_all(Redis(partitions=True))[0].stop()")
+        assert "needs 3 nodes, and the variable lists 1" in printed("Redis(nodes=3).start().stop()")
+        printed("from labsupport.grading.execution.server_pool import Servers")
+        assert printed("with Servers() as servers, servers.lend(Redis): pass") == ""
+        assert printed("del os.environ['LAB_REDIS_URL']\nRedis().start(external=False).stop()") == ""

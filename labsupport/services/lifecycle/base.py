@@ -38,7 +38,7 @@ from labsupport.services.lifecycle import cluster_state, diagnosis, display, not
 from labsupport.services.lifecycle.diagnosis import PORT_TAKEN as PORT_TAKEN
 from labsupport.services.lifecycle.diagnosis import StartAgain as StartAgain
 from labsupport.services.lifecycle.display import without_password as without_password
-from labsupport.services.lifecycle.external import reachable_nodes
+from labsupport.services.lifecycle.external import is_called_from_cell, reachable_nodes, report_ignored_variable
 from labsupport.services.lifecycle.node import ForeignNode, ServiceNode, Vitals
 from labsupport.services.lifecycle.polling import poll_until
 from labsupport.services.lifecycle.registry import Registry
@@ -130,6 +130,7 @@ class Service:
         self._life = threading.RLock()
         self._phase = "not started"  # The later phases are "starting", "running" and "stopped".
         self._cell, self._run = notebook_errors.this_run()
+        self._is_from_cell = is_called_from_cell()
         self._nodes: list[ServiceNode] = []
         # These are the supporting processes that are not nodes, such as Redis sentinels or Erlang's port mapper.
         self._others: list[ServiceNode] = []
@@ -276,10 +277,13 @@ class Service:
                     cancellation.check()  # A caller that gave up earlier has called `stop` too early to cancel this.
                     if not (frozen.is_frozen() and self.starts_without_extra):
                         self.pin.bring()
-                    external_urls = self.pin.addresses() if external and not self._needs_own_processes() else []
+                    needs_own_processes = not external or self._needs_own_processes()
+                    external_urls = [] if needs_own_processes else self.pin.addresses()
                     if len(external_urls) >= self.size:
                         self._nodes = reachable_nodes(self, external_urls)
                     else:
+                        if self._is_from_cell:
+                            report_ignored_variable(self, self.size, needs_own_processes=needs_own_processes)
                         self.pin.install_program()
                         self.program = self.find_program()
                         self._start_ours()
