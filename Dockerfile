@@ -26,6 +26,9 @@ COPY --chown=learner labsupport labsupport
 COPY --chown=learner lessons/idl lessons/idl
 RUN python3 -m labsupport fetch && .venv/bin/uv cache clean
 
+# docker-compose.yml mounts the host's folder there. A mount of solutions/ would create it in a learners' edition.
+RUN ln -s ../host/solutions solutions
+
 ENV PATH=/home/learner/course/.venv/bin:$PATH LANG=C.UTF-8
 EXPOSE 8888
 CMD ["python3", "-m", "labsupport", "lab", "--no-browser", "--ip", "0.0.0.0", "--port", "8888"]

@@ -21,7 +21,7 @@ services:
     working_dir: /home/learner/course/lessons  # Files that a command creates, such as raft.py, must outlive the container.
     environment:
       PYTHONPATH: /home/learner/course
-      LAB_HOST_FOLDER: /home/learner/host  # `update` works on this folder, and `hint` finds the solutions there.
+      LAB_HOST_FOLDER: /home/learner/host  # `update` works on this folder, and the image links to its solutions/.
       # Git must accept a clone that has another owner, and files with Windows line endings.
       GIT_CONFIG_COUNT: "2"
       GIT_CONFIG_KEY_0: safe.directory

@@ -17,7 +17,7 @@ jobs:
   build:
     # A learner's clone also has this file, so a push publishes nothing until the repository's owner opts in.
     if: vars.PUBLISH_SITE == 'true' || github.event_name == 'workflow_dispatch'
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
@@ -48,7 +48,7 @@ jobs:
 
   deploy:
     needs: build
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions:
       pages: write
       id-token: write

@@ -19,7 +19,7 @@ jobs:
   linux:
     # A learner's fork or private repository also has this file. It runs there only if its owner opts in.
     if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 180
     strategy:
       fail-fast: false
@@ -48,7 +48,7 @@ jobs:
   # Python 3.9 only starts the course, which then continues in a supported one.
   pythons:
     if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
@@ -63,10 +63,22 @@ jobs:
 
       - run: python3 -m labsupport test
 
+  # This job builds the image, and checks the reference solutions of lesson 00 in it.
+  container:
+    if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+
+      - run: LAB_UID="$(id -u)" docker compose build lab
+
+      - run: docker compose run --rm -e LAB_REQUIRED=00 lab python3 -m labsupport pytest solutions
+
   # This job tests what a learner does on a Mac. The grader's sandbox needs Linux.
   macos:
     if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
-    runs-on: macos-latest
+    runs-on: macos-26
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5

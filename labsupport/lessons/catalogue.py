@@ -141,10 +141,7 @@ def notebook_folder(lesson: Lesson) -> Path:
 
 def solved_notebook(lesson: Lesson) -> Path:
     """Return the path of a lesson's solved notebook. Learners do not have that file."""
-    course_folder = notebook_folder(lesson).parent
-    if course_folder == locations.COURSE:  # The container's image has no solutions, but the host's clone may.
-        course_folder = Path(os.environ.get(locations.HOST_FOLDER_VARIABLE) or course_folder)
-    return course_folder / "solutions" / f"{lesson.notebook}.ipynb"
+    return notebook_folder(lesson).parent / "solutions" / f"{lesson.notebook}.ipynb"
 
 
 def solution_of(exercise: Exercise) -> str:

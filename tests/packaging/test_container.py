@@ -14,9 +14,10 @@ import yaml
 
 from labsupport import cli
 from labsupport.environment import ROOT, lab
-from labsupport.publish import release
+from labsupport.publish import edition, release
 from labsupport.services import Cassandra, Etcd, Gearman, RabbitMQ, Spark, thrift
 from labsupport.services.install import java
+from tests import given
 
 DOCKERFILE = (ROOT / "Dockerfile").read_text()
 
@@ -62,18 +63,32 @@ def test_the_dev_container_uses_the_images_user_and_python():
     assert python == f"{arguments_of('WORKDIR')[0]}/.venv/bin/python"
 
 
-def test_hint_in_the_images_layout_finds_the_solutions_of_the_hosts_clone(tmp_path):
-    shutil.copytree(ROOT / "labsupport", tmp_path / "labsupport")
-    shutil.copy(ROOT / "pyproject.toml", tmp_path)
-    (tmp_path / "lessons").mkdir()
+def test_hint_grade_and_pytest_in_the_images_layout_find_the_solutions_of_the_hosts_clone(tmp_path):
+    service = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]["lab"]
+    image = tmp_path / arguments_of("WORKDIR")[0].lstrip("/")
+    host = tmp_path / service["environment"]["LAB_HOST_FOLDER"].lstrip("/")
+    shutil.copytree(ROOT / "labsupport", image / "labsupport")
+    shutil.copytree(given.lessons(), image / "lessons")
+    shutil.copy(ROOT / "pyproject.toml", image)
+    [link] = [line for line in arguments_of("RUN") if line.startswith("ln ")]
+    subprocess.run(link.split(), cwd=image, check=True)
 
-    def hint(host_folder):
-        command = [sys.executable, "-c", "import labsupport; print(labsupport.hint('00.1', solution=True))"]
-        variables = os.environ | {"LAB_HOST_FOLDER": str(host_folder)}
-        return subprocess.check_output(command, cwd=tmp_path, env=variables, text=True)
+    def python(*arguments):
+        variables = os.environ | {"PYTHONPATH": str(image), "LAB_HOST_FOLDER": str(host), "LAB_REQUIRED": "00"}
+        return subprocess.check_output([sys.executable, *arguments], cwd=image / "lessons", env=variables, text=True)
 
-    assert "no worked solutions" in hint(tmp_path)
-    assert "def " in hint(ROOT)
+    hint = "import labsupport; print(labsupport.hint('00.1', solution=True))"
+    assert "no worked solutions" in python("-c", hint)
+    shutil.copytree(ROOT / "solutions", host / "solutions")
+    assert "def " in python("-c", hint)
+    assert "--out" in python("-m", "labsupport", "grade", "--help")
+    assert "1 passed" in python("-m", "labsupport", "pytest", "solutions", "-k", "00.1")
+
+
+def test_every_workflow_names_the_version_of_its_runner():
+    for path in [*ROOT.glob(".github/workflows/*.yml"), edition.WORKFLOW_TEMPLATE]:
+        for job in yaml.safe_load(path.read_text())["jobs"].values():
+            assert re.fullmatch(r"\w+-[\d.]+", job["runs-on"]), path
 
 
 def test_the_images_user_can_have_the_id_of_root():

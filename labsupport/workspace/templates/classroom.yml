@@ -15,7 +15,7 @@ env:
 
 jobs:
   run-autograding-tests:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 100
     steps:
       - uses: actions/checkout@v5
