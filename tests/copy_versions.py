@@ -1,4 +1,4 @@
-"""Copy the servers' versions from their pins into the files of other tools: ``python -m tests.copy_versions``."""
+"""Copy versions from the servers' pins and the lock into other tools' files: ``python -m tests.copy_versions``."""
 
 from __future__ import annotations
 
@@ -6,10 +6,32 @@ import re
 from collections.abc import Iterable
 
 from labsupport import services
-from labsupport.environment import ROOT
+from labsupport.environment import ROOT, requirements
 from labsupport.services.install.pins import Pin
 
 FILES = ("pyproject.toml", "docker-compose.yml")
+MAIN_PACKAGES = ("jupyterlab", "pytest", "testbook", "grpcio", "grpcio-tools", "nats-py", "pika", "redis")
+REQUIREMENTS = """\
+# In this folder, with a virtual environment activated: pip install -r requirements.txt
+# The versions are those of labsupport/environment/base.txt. pyproject.toml explains how to regenerate both files.
+
+# The notebooks, their tests, and the clients of the first systems. Later lessons install theirs at first use.
+{main}
+# The course's own package, labsupport.
+--editable .
+
+# Everything else that these packages and the lessons need.
+{others}"""
+
+
+def requirements_text() -> str:
+    """Return the text of requirements.txt. It has no hashes, because pip then refuses an editable package."""
+    lines: dict[str, str] = {}
+    for entry in requirements.read_lock(requirements.BASE_LOCK):
+        marker = f" ; {entry.marker}" if entry.marker else ""
+        lines[entry.name] = f"{lines.get(entry.name, '')}{entry.name}=={entry.version}{marker}\n"
+    main_lines = [lines.pop(name) for name in MAIN_PACKAGES]
+    return REQUIREMENTS.format(main="".join(main_lines), others="".join(lines.values()))
 
 
 def with_versions(text: str, pins: Iterable[Pin]) -> str:
@@ -25,9 +47,10 @@ def with_versions(text: str, pins: Iterable[Pin]) -> str:
 
 
 def main() -> None:
-    for name in FILES:
+    pins = [kind.pin for kind in services.kinds()]
+    for name in (*FILES, "requirements.txt"):
         before = (ROOT / name).read_text("utf-8")
-        after = with_versions(before, [kind.pin for kind in services.kinds()])
+        after = with_versions(before, pins) if name in FILES else requirements_text()
         if after != before:
             (ROOT / name).write_text(after, "utf-8")
         print(f"{name} is up to date" if after == before else f"wrote {name}")

@@ -41,6 +41,7 @@ def main(words: Sequence[str]) -> int:
     environment.add("dev")  # selection/plugin.py installs what the selected tests need.
     # The suite starts thousands of Pythons, and each would compile the package anew if nothing were kept.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
+    environ[testing.PREPARED_VARIABLE] = "1"
     # Ctrl-C also reaches pytest, which needs time to stop its servers and to report the failures so far.
     handler = signal.signal(signal.SIGINT, lambda number, frame: None)
     try:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import argparse
+from pathlib import Path
+from typing import Any
 
 from labsupport.environment import lab as jupyterlab
 from labsupport.notebook import progress
@@ -16,3 +18,8 @@ def main(arguments: argparse.Namespace) -> int:
     return jupyterlab.main(
         arguments, folder, page or jupyterlab.FIRST_LESSON, greeting, lambda: progress.map_page(folder / "lessons")
     )
+
+
+def extend_server(server: Any, lessons: Path) -> None:
+    """Prepare a plain ``jupyter lab`` for the lessons. Installed copies of jupyter_labsupport.py call this by name."""
+    jupyterlab.extend(server, lessons, lambda: progress.map_page(lessons))

@@ -11,6 +11,7 @@ from pathlib import Path
 from labsupport import locations
 from labsupport.errors import LearnerError
 
+PREPARED_VARIABLE = "LAB_TEST_PREPARED"  # With this, `test` tells tests/conftest.py that it has installed the tools.
 EPILOG = (
     "Without options, it tests that the course works on this machine: the exercises' checks, some whole lessons, "
     "grading and updating. Other arguments go to pytest, such as a file or -k NAME."

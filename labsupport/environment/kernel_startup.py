@@ -2,16 +2,13 @@
 
 IPython runs the file that PYTHONSTARTUP names, and the files in ``etc/ipython/startup`` of its Python environment.
 `lab` uses the variable, which works in any installation. The course's own .venv also gets the file, for the kernels
-that an editor such as VS Code starts.
+that an editor such as VS Code starts; see `venv_hooks`.
 """
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import MutableMapping
 from pathlib import Path
-
-from labsupport.files import locked, write_atomically
 
 SCRIPT = Path(__file__).parent / "jupyter" / "labsupport_startup.py"
 
@@ -22,14 +19,3 @@ def add_to_variables(environment: MutableMapping[str, str]) -> None:
     if Path(own).name != SCRIPT.name:
         environment["LAB_USER_PYTHONSTARTUP"] = own
     environment["PYTHONSTARTUP"] = str(SCRIPT)
-
-
-def add_to_venv(venv: Path) -> None:
-    """Make every kernel of a virtual environment run the script. Do nothing if the environment is read-only."""
-    copy = venv / "etc" / "ipython" / "startup" / SCRIPT.name
-    with contextlib.suppress(OSError):
-        script = SCRIPT.read_bytes()
-        if not copy.exists() or copy.read_bytes() != script:
-            copy.parent.mkdir(parents=True, exist_ok=True)
-            with locked(copy.parent):
-                write_atomically(copy, script)

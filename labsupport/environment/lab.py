@@ -8,7 +8,7 @@ import signal
 import sys
 import sysconfig
 import urllib.parse
-from collections.abc import Callable
+from collections.abc import Callable, MutableMapping
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +21,10 @@ from labsupport.processes import private_network
 FIRST_LESSON = "00_start_here.ipynb"
 HOST = "127.0.0.1"
 CONFIGURATION = Path(__file__).parent / "jupyter"
+DISABLED_EXTENSIONS = (
+    "notebook_shim",  # It would load the server extensions that the user once enabled for the classic Notebook.
+    "jupyter_labsupport",  # It would repeat what `main` does.
+)
 
 
 def main(
@@ -46,7 +50,7 @@ def main(
     if is_isolated:
         private_network.require_support()
     prepare(os.environ)
-    for problem in diagnosis.shadowing_files():
+    for problem in _problems(lessons):
         print(f"Warning: {problem}", file=sys.stderr)
 
     from jupyterlab.labapp import LabApp
@@ -69,26 +73,59 @@ def main(
     return 0
 
 
-def prepare(environment) -> None:
-    """Let kernels import labsupport, prefer this environment's kernel to others of its name, ask no question first.
+def extend(server: Any, lessons: Path, course_map: Callable[[], str]) -> None:
+    """Add the course's defaults and its map to a server that the user has started, and keep their configuration."""
+    _add_defaults(os.environ)
+    manager = server.kernel_manager
+    is_configured = any("transport_encryption" in server.config.get(name, {}) for name in manager.section_names())
+    if manager.has_trait("transport_encryption") and not is_configured:
+        manager.transport_encryption = "auto"
+    folder = lessons.relative_to(Path(server.root_dir).resolve())
+    _serve_map(server, course_map, "".join(f"{part}/" for part in folder.parts))
+    for problem in _problems(lessons):
+        server.log.warning(problem)
 
-    JupyterLab asks on its first page whether it may fetch news. Defaults of ours answer that it need not; what a
-    learner has set still comes first (https://jupyterlab.readthedocs.io/en/stable/user/directories.html).
-    """
+
+def prepare(environment: MutableMapping[str, str]) -> None:
+    """Let kernels import labsupport, prefer this environment's kernel to others of its name, and add our defaults."""
     jupyter_settings.drop_foreign_variables(environment)
-    paths = {"JUPYTER_CONFIG_PATH": CONFIGURATION}
     if "JUPYTER_PATH" in environment:  # Its kernels would come before this environment's.
-        paths["JUPYTER_PATH"] = Path(sys.prefix, "share", "jupyter")
-    paths["PATH"] = Path(sysconfig.get_path("scripts"))  # `!pip`, `!python` and `!pytest` are this environment's.
-    environment.setdefault("PATH", os.defpath)
+        _prepend(environment, "JUPYTER_PATH", Path(sys.prefix, "share", "jupyter"))
     if not locations.INSTALLED:
-        paths["PYTHONPATH"] = ROOT
-    for variable, ours in paths.items():
-        before = environment.get(variable)
-        environment[variable] = os.pathsep.join([str(ours), *([before] if before else [])])
-    kernel_startup.add_to_variables(environment)
+        _prepend(environment, "PYTHONPATH", ROOT)
     environment["JUPYTER_PREFER_ENV_PATH"] = "1"
+    _add_defaults(environment)
+
+
+def _add_defaults(environment: MutableMapping[str, str]) -> None:
+    """Set the variables through which JupyterLab finds our settings and extension, and kernels our startup file.
+
+    A learner's own settings still come first (https://jupyterlab.readthedocs.io/en/stable/user/directories.html).
+    """
+    _prepend(environment, "JUPYTER_CONFIG_PATH", CONFIGURATION)
+    _prepend(environment, "JUPYTER_PATH", CONFIGURATION)
+    environment.setdefault("PATH", os.defpath)
+    _prepend(environment, "PATH", Path(sysconfig.get_path("scripts")))  # `!pip` and `!pytest` are this environment's.
+    kernel_startup.add_to_variables(environment)
     environment["PYTHONHASHSEED"] = "0"  # As in a check, so that `replay` iterates over a set in the same order.
+
+
+def _prepend(environment: MutableMapping[str, str], variable: str, folder: Path) -> None:
+    environment[variable] = os.pathsep.join(filter(None, [str(folder), environment.get(variable)]))
+
+
+def _problems(lessons: Path) -> list[str]:
+    """Return the warnings that a learner must see before starting to work."""
+    problems = list(map(str, diagnosis.shadowing_files()))
+    paths = [lessons, *sorted(lessons.glob("*.ipynb"))]
+    if unwritable := [path for path in paths if not os.access(path, os.W_OK)]:
+        cause = "it is read-only, or belongs to another user"
+        remedy = "make it writable, or work in your own copy of the course"
+        if locations.HOST_FOLDER_VARIABLE in os.environ:
+            cause = f"the container's user has the ID {os.getuid()}, and your files have another owner"
+            remedy = "stop the container, and run `LAB_UID=$(id -u) docker compose up --build lab`"
+        problems.append(str(SetupError(f"Your work cannot be saved in {unwritable[0]}.", cause=cause, do=remedy)))
+    return problems
 
 
 def _settings(
@@ -105,14 +142,11 @@ def _settings(
         "ServerApp.use_redirect_file": is_isolated,
         "ServerApp.allow_root": os.geteuid() == 0,
         "ServerApp.answer_yes": True,
-        # This extension would load the server extensions that the user once enabled for the classic Notebook.
-        "ServerApp.jpserver_extensions": "notebook_shim=False",
         # On a machine with several users, nobody else on it can listen to a kernel; without this, each kernel warns.
         "MappingKernelManager.transport_encryption": "auto",
         "ServerApp.log_level": "WARN",
         "LabApp.log_level": "WARN",
         "LabApp.default_url": f"/lab/tree/{page}",
-        "LabApp.extra_labextensions_path": CONFIGURATION / "labextensions",
         # No calls home.
         "LabApp.news_url": None,
         "LabApp.check_for_updates_class": "jupyterlab.handlers.announcements.NeverCheckForUpdate",
@@ -124,16 +158,19 @@ def _settings(
         settings["LabApp.workspaces_dir"] = lessons.parent / ".lab-workspaces"
     elif os.access(sys.prefix, os.W_OK) and "JUPYTERLAB_WORKSPACES_DIR" not in os.environ:
         settings["LabApp.workspaces_dir"] = Path(sys.prefix, "share", "labsupport", "workspaces")
-    return [f"--{name}={value}" for name, value in settings.items()]
+    disabled = [f"--ServerApp.jpserver_extensions={name}=False" for name in DISABLED_EXTENSIONS]
+    return [f"--{name}={value}" for name, value in settings.items()] + disabled
 
 
-def _serve_map(app: Any, course_map: Callable[[], str]) -> None:
+def _serve_map(app: Any, course_map: Callable[[], str], folder: str = "") -> None:
+    """Serve the map. `folder` leads from the server's root to the lessons, and is empty or ends with a slash."""
     from jupyter_server.base.handlers import JupyterHandler
     from tornado.web import authenticated
 
     class MapHandler(JupyterHandler):
         @authenticated
         def get(self) -> None:
+            self.set_header("Lessons-Folder", urllib.parse.quote(folder))
             self.finish(course_map())
 
     app.web_app.add_handlers(".*$", [(f"{app.base_url}course-map", MapHandler)])

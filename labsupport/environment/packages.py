@@ -36,10 +36,10 @@ from labsupport.environment import (
     frozen,
     installing,
     interpreter,
-    kernel_startup,
     pure_wheels,
     requirements,
     uv_settings,
+    venv_hooks,
 )
 from labsupport.environment.failures import VersionConflict, failure, without_links
 from labsupport.environment.requirements import BASE_LOCK, FULL_LOCK, extras, installed_version
@@ -97,7 +97,7 @@ def enter(argv: Sequence[str]) -> None:
     elif is_in_venv():
         if not _is_up_to_date():
             _install_lock()
-        kernel_startup.add_to_venv(VENV)
+        venv_hooks.install(VENV, PACKAGES)
     elif LOCKED_COMMANDS.isdisjoint(argv[:1]) and _is_editable_install():
         _require_dependencies(remedy=f"run `pip install -r requirements.txt` in {ROOT}")
     elif any(installed_version(name) != version for name, version in pins().items()):
@@ -237,11 +237,15 @@ def _is_editable_install() -> bool:
     return False
 
 
+def missing_dependencies() -> list[str]:
+    """Return the names of the course's direct dependencies that the running Python lacks."""
+    names = [requirements.name_of(line) for line in requirements.dependencies() if ";" not in line]
+    return [name for name in names if not any(requirements.distributions(name=name))]
+
+
 def _require_dependencies(remedy: str) -> None:
     """Raise `SetupError` if a course that the user installed lacks one of its direct dependencies."""
-    names = [requirements.name_of(line) for line in requirements.dependencies() if ";" not in line]
-    missing = [name for name in names if not any(requirements.distributions(name=name))]
-    if missing:
+    if missing := missing_dependencies():
         raise SetupError(
             f"The course needs packages that are not installed: {', '.join(missing)}.",
             cause="labsupport was installed or updated without its dependencies, or they were removed",

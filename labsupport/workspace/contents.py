@@ -11,6 +11,7 @@ from importlib import metadata
 from pathlib import Path
 
 from labsupport import locations
+from labsupport.environment.venv_hooks import SERVER_CONFIG, SERVER_CONFIG_FOLDER, SERVER_EXTENSION
 from labsupport.publish import edition, versions
 
 TEMPLATES = Path(__file__).with_name("templates")
@@ -40,6 +41,9 @@ def _wheel(distribution: metadata.Distribution) -> bytes:
     info = f"labsupport-{distribution.version}.dist-info"
     members = versions.files_in(locations.PACKAGE.parent, "labsupport")
     members[PYTEST_PLUGIN] = (locations.PACKAGE.parent / PYTEST_PLUGIN).read_bytes()
+    members[SERVER_EXTENSION.name] = SERVER_EXTENSION.read_bytes()
+    shared_data = f"labsupport-{distribution.version}.data/data"
+    members[f"{shared_data}/{SERVER_CONFIG_FOLDER}/{SERVER_CONFIG.name}"] = SERVER_CONFIG.read_bytes()
     installed_info = versions.files_in(locations.PACKAGE.parent, info)
     members |= {name: data for name, data in installed_info.items() if Path(name).name in WHEEL_METADATA}
 

@@ -82,11 +82,15 @@ def test_kernels_find_the_package(begun):
     assert found == f"{begun.root}/labsupport/__init__.py\n"
 
 
-def test_an_existing_environment_gets_the_current_startup_file_for_its_kernels(begun):
+def test_an_existing_environment_gets_the_current_files_for_its_kernels_and_its_jupyter(begun):
     startup = begun.venv / "etc" / "ipython" / "startup" / kernel_startup.SCRIPT.name
     startup.write_text("# from an earlier release")
+    added = [begun.packages / "jupyter_labsupport.py", *begun.venv.glob("etc/jupyter/jupyter_server_config.d/*")]
+    for path in added:
+        path.unlink()
     answer(begun.run("progress"))
     assert startup.read_text() == kernel_startup.SCRIPT.read_text()
+    assert [path.exists() for path in added] == [True, True]
 
 
 def test_changed_requirements_are_installed_into_the_existing_environment(begun):
@@ -562,8 +566,11 @@ def test_the_lower_bound_of_an_extra_is_its_locked_version_with_which_the_tests_
             assert any((wanted.name, bound.version) in locked for bound in wanted.specifier), wanted
 
 
-def test_requirements_txt_leaves_the_versions_to_pyproject():
-    assert re.findall(r"^[^#\n].*", (ROOT / "requirements.txt").read_text("utf-8"), re.M) == ["--editable .[dev]"]
+def test_requirements_txt_has_exactly_the_versions_of_the_base_lock():
+    listed = {entry[:3] for entry in requirements.read_lock(ROOT / "requirements.txt")}
+    locked = {entry[:3] for entry in requirements.read_lock(requirements.BASE_LOCK)}
+    assert listed == locked, "run: .venv/bin/python -m tests.copy_versions"
+    assert re.findall(r"^-.*", (ROOT / "requirements.txt").read_text("utf-8"), re.M) == ["--editable ."]
 
 
 @pytest.mark.parametrize("path", [requirements.BASE_LOCK, requirements.FULL_LOCK])

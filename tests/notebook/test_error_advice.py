@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from labsupport import statements
-from labsupport.environment import kernel_startup
+from labsupport.environment import kernel_startup, venv_hooks
 from labsupport.notebook import sittings
 from tests.kernels import lab_variables, started_kernel
 
@@ -141,7 +141,7 @@ def test_a_kernel_that_an_editor_starts_in_the_venv_gives_advice_and_has_no_extr
     venv.create(tmp_path / "venv", symlinks=True)
     [packages] = (tmp_path / "venv").glob("lib/*/site-packages")
     (packages / "course.pth").write_text("\n".join([str(ROOT), *site.getsitepackages()]))
-    kernel_startup.add_to_venv(tmp_path / "venv")
+    venv_hooks.install(tmp_path / "venv", packages)
     shutil.copy(NATS, tmp_path)
     environment = {"PATH": os.defpath, "IPYTHONDIR": str(tmp_path / "ipython")}
     with started_kernel(tmp_path, environment, tmp_path / "venv" / "bin" / "python") as kernel:

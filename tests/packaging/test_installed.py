@@ -21,6 +21,7 @@ import tarfile
 import zipfile
 from pathlib import Path
 
+import psutil
 import pytest
 import yaml
 from packaging.requirements import Requirement
@@ -33,6 +34,7 @@ from labsupport.lessons import catalogue
 from labsupport.publish import release
 from labsupport.services.network import ports
 from tests import given
+from tests.environment.test_lab import ask
 from tests.notebook_tests.learner import README_COMMAND, RIGHT_WRONG_AND_NONE, outcomes, save_right_wrong_and_no_answer
 from tests.workspace.editions import edit, sources
 
@@ -42,7 +44,7 @@ SOLVED = sources(ROOT / "solutions" / "00_start_here.ipynb")
 TIMEOUT_S = 900
 WRONG_ANSWER = "class Echoer(Node):\n    def on_echo(self, message, sender, ctx):\n        pass"
 
-# Like tests/conftest.py, this gives the kernel ports that no other test can take while it starts.
+# Like tests/independence.py, this gives the kernel ports that no other test can take while it starts.
 DRAW_PORTS = """
 from jupyter_client.provisioning.local_provisioner import LocalPortCache
 from labsupport.services.network import ports
@@ -264,6 +266,32 @@ def test_lab_creates_the_working_folder_and_later_updates_it(from_wheel, tmp_pat
     assert sources(lesson)["setup"] == sources(given.path(LESSON))["setup"]
 
 
+@pytest.mark.parametrize("folder", ["my work", "another project"])
+def test_plain_jupyter_lab_is_changed_only_if_it_serves_the_lessons(from_wheel, work, tmp_path, folder):
+    (tmp_path / folder).mkdir(exist_ok=True)
+    [port] = ports.draw(1)
+    command = [from_wheel.path / "bin" / "jupyter-lab", "--no-browser", "--allow-root", f"--port={port}", folder]
+    token = os.urandom(12).hex()
+    variables = {"HOME": str(tmp_path), "PATH": os.defpath, "JUPYTER_TOKEN": token}
+    address = f"http://127.0.0.1:{port}/lab?token={token}"
+    with subprocess.Popen(command, cwd=tmp_path, env=variables, stderr=subprocess.PIPE, text=True) as server:
+        try:
+            assert any("is running at" in line for line in server.stderr)
+            widgets = json.loads(ask(address, "/lab/api/settings/@jupyter-widgets/jupyterlab-manager:plugin"))
+            ask(address, "/api/kernels", b"{}")
+            [kernel] = [one for one in psutil.Process(server.pid).children() if "ipykernel_launcher" in one.cmdline()]
+            changes = [
+                widgets["schema"]["properties"]["saveState"]["default"],
+                "labsupport-navigation" in ask(address, "/lab"),
+                *(name in kernel.environ() for name in ("PYTHONSTARTUP", "PYTHONHASHSEED", "GRPC_ENABLE_FORK_SUPPORT")),
+            ]
+        finally:
+            server.terminate()
+            server.communicate(timeout=TIMEOUT_S)
+            ports.give_back([port])
+    assert changes == [folder == work.name] * len(changes)
+
+
 def test_commands_report_a_missing_working_folder_or_missing_solutions(from_wheel, tmp_path):
     for command in ("progress", "update"):
         assert "labsupport init" in from_wheel.run("labsupport", command, cwd=tmp_path, status=2)
@@ -353,9 +381,12 @@ def test_fresh_environment_from_requirements_txt(fresh, repository, tmp_path):
     clone = tmp_path / "my clone"
     subprocess.run(["git", "clone", "-q", repository, clone], check=True)
     pip_install(fresh, "-r", "requirements.txt", cwd=clone)
+    installed = versions_in(fresh)
+    assert installed.keys().isdisjoint({"mypy", "playwright", "hypothesis"})
     assert_lessons_pass(fresh, clone, "00")
     fresh.run("pytest", "tests/test_locations.py", cwd=clone)
     assert not (clone / ".venv").exists()
+    assert installed.items() <= versions_in(fresh).items()
 
 
 @pytest.mark.long

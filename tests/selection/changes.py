@@ -32,7 +32,7 @@ USED_BY_CHECKS = re.compile(
     r"|lessons/idl/|tests/(judging\.py|checks/(test_answers\.py|default_answers\.txt))"
 )
 # The dependencies and the configuration of pytest can affect any test, so they select the default tier.
-USED_BY_ALL = re.compile(r"pyproject\.toml|labsupport/environment/\w+\.txt|tests/conftest\.py")
+USED_BY_ALL = re.compile(r"pyproject\.toml|labsupport/environment/\w+\.txt|tests/(conftest|independence)\.py")
 MANUAL_TESTS = {TESTS / "test_manual.py", TESTS / "test_tidy.py"}
 # These folders have their tests under another name than tests/PACKAGE.
 TESTED_IN = {

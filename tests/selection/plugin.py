@@ -155,7 +155,7 @@ def _group_of(item: pytest.Item) -> str:
 def _shared_by(item: pytest.Item) -> str:
     """Return the file or the folder whose tests share a fixture with this one, or "" if there is none."""
     fixtures = [fixture for found in item._fixtureinfo.name2fixturedefs.values() for fixture in found]
-    # Every test uses the fixtures of tests/conftest.py, so grouping by those would leave all but one worker idle.
+    # Every test uses the fixtures of tests/independence.py, so grouping by those would leave all but one worker idle.
     ours = [fixture for fixture in fixtures if fixture.baseid.startswith("tests/")]
     folders = [fixture.baseid for fixture in ours if fixture.scope in ("package", "session")]
     if folders:

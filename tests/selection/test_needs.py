@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+from labsupport.cli.testing import PREPARED_VARIABLE
 from tests import given
 from tests.workspace.clones import commit, git
 
@@ -32,6 +33,22 @@ def find_unless_hidden(name, path=None, target=None):
     return None if is_hidden else find_spec(name, path, target)
 importlib.machinery.PathFinder.find_spec = find_unless_hidden
 """
+ENDS_AT_INSTALLATION = """
+import os, sys
+from labsupport import environment
+from labsupport.services.commands import prefetch
+
+def install(*names, **options):
+    print("installing", *names, file=sys.stderr, flush=True)
+    os._exit(0)
+
+environment.add = prefetch.bring_all = install
+environment.enter = lambda argv: None
+environment.has = lambda *names: HAS_TOOLS
+if not HAS_TOOLS:
+    os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    sys.modules["hypothesis"] = None
+"""
 FILES = {
     "tests/small/test_plain.py": "def test_nothing(): 'docs/maelstrom.md'",
     "tests/small/test_keeper.py": (
@@ -48,7 +65,8 @@ FILES = {
 def course(tmp_path_factory):
     course = given.copy_course(tmp_path_factory.mktemp("course"), "tests/", "lessons/images/")
     names = [name for name in given.files() if name.startswith("tests/selection/") and "/test_" not in name]
-    files = {name: (given.ROOT / name).read_bytes() for name in (*names, "tests/conftest.py", "tests/suite.py")}
+    names += ["tests/conftest.py", "tests/independence.py", "tests/suite.py"]
+    files = {name: (given.ROOT / name).read_bytes() for name in names}
     git(course, "init")
     git(course, "config", "user.name", "Test")
     git(course, "config", "user.email", "test@example.invalid")
@@ -73,8 +91,17 @@ def course(tmp_path_factory):
 def test_only_the_needs_of_the_selected_tests_are_installed(course, tmp_path, words, expected):
     (tmp_path / "no_extras.py").write_text(NO_EXTRAS)
     (tmp_path / "installed.json").write_text("[]")
-    variables = os.environ | {"PYTHONPATH": f"{course}{os.pathsep}{tmp_path}"}
+    variables = os.environ | {"PYTHONPATH": f"{course}{os.pathsep}{tmp_path}", PREPARED_VARIABLE: "1"}
     command = [sys.executable, "-m", "pytest", "-p", "no_extras", *words]
     done = subprocess.run(command, cwd=course, env=variables, capture_output=True, text=True)
     assert done.returncode == 0 and " 1 passed" in done.stdout, done.stdout + done.stderr
     assert json.loads((tmp_path / "installed.json").read_text()) == expected
+
+
+@pytest.mark.parametrize("has_tools", [False, True])
+def test_bare_pytest_names_the_learners_command_before_it_installs_anything(course, tmp_path, has_tools):
+    (tmp_path / "sitecustomize.py").write_text(f"HAS_TOOLS = {has_tools}{ENDS_AT_INSTALLATION}")
+    variables = os.environ | {"PYTHONPATH": f"{course}{os.pathsep}{tmp_path}"}
+    variables.pop(PREPARED_VARIABLE, None)
+    done = subprocess.run([sys.executable, "-m", "pytest"], cwd=course, env=variables, capture_output=True, text=True)
+    assert done.stderr.endswith("pytest lessons\ninstalling dev\n"), done.stdout + done.stderr

@@ -48,6 +48,29 @@ def test_the_walk_through_lesson_00_in_jupyterlab(page, tmp_path, theme):
         learner.find_earlier_work()
 
 
+@pytest.mark.long
+def test_the_walk_and_the_course_map_in_a_plain_jupyter_lab_at_the_top_of_the_course(page, tmp_path):
+    computer = Computer(tmp_path, {})
+    computer.environment["PYTHONPATH"] = str(computer.course)
+    learner = Learner(page, "plain")
+    options = ["--ip=127.0.0.1", "--allow-root", "-y"]
+    lesson = f"/lab/tree/lessons/{lab.FIRST_LESSON}"
+    with computer.serve("jupyterlab", *options) as address:
+        page.goto(address.replace("/lab?", f"{lesson}?"))
+        learner.work_and_save()
+        page.goto("about:blank")
+    with computer.serve("jupyterlab", *options) as address:
+        page.goto(address.replace("/lab?", f"{lesson}?") + "#cell-id=x-00-1")
+        learner.wait_for_kernel()
+        learner.sees("return", page.get_by_role("heading", name="Exercise 00.1"))
+        learner.find_earlier_work()
+        page.get_by_role("button", name="Course map").click()
+        page.get_by_role("dialog").get_by_role("link", name="01.2").click()
+        learner.sees("exercise", page.get_by_role("heading", name="Exercise 01.2"))
+        for cell_id, width in (("x-01-2-text", "4px"), ("title", "0px")):
+            expect(learner.cell(cell_id).locator(".jp-MarkdownOutput")).to_have_css("border-left-width", width)
+
+
 def add_notebook_7(computer: Computer) -> None:
     """Install the release of Jupyter Notebook that belongs to this JupyterLab, outside the shared environment."""
     target = computer.folder / "notebook"

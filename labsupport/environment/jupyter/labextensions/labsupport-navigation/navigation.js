@@ -1,4 +1,4 @@
-// A JupyterLab extension that shows the course map, and scrolls to the exercise that an address names.
+// A JupyterLab extension that shows the course map, marks the exercises, and scrolls to the one that an address names.
 //
 // JupyterLab itself loses an address's fragment while it starts, and if the notebook is open in a hidden tab.
 // This file imports nothing, so it needs no build: its last lines provide what JupyterLab expects of a bundle.
@@ -8,6 +8,15 @@
   const SETTLE_MS = 120_000;
   const POLL_INTERVAL_MS = 100;
   const ARRIVAL_POLLS = 20;
+  // JupyterLab puts a heading's anchor into one of two attributes, depending on its version and settings.
+  const STYLE = `
+    .jp-MarkdownOutput :is(p, li) { max-width: 52em; }
+    .jp-MarkdownOutput p:has(img) { max-width: none; }
+    .jp-MarkdownOutput:has(> [id^="Exercise-"], > [data-jupyter-id^="Exercise-"]) {
+      border-left: 4px solid var(--jp-accent-color1);
+      background: color-mix(in srgb, var(--jp-accent-color1) 7%, transparent);
+      padding-left: 12px;
+    }`;
   const firstAddress = new URL(location.href);
   let hold;
   let keysPressed = 0;
@@ -62,14 +71,14 @@
     dialog.style = "background:var(--jp-layout-color1);border:1px solid var(--jp-border-color1);padding:12px";
     dialog.innerHTML =
       '<button style="float:right" autofocus>Close</button>' +
-      (response?.ok ? await response.text() : "<p>The server did not send the map. Start <code>lab</code> again.</p>");
+      (response?.ok ? await response.text() : "<p>The server did not send the map. Start JupyterLab again.</p>");
     dialog.onclose = () => dialog.remove();
     dialog.onclick = (event) => {
       const link = event.target.closest("a");
       if (link || event.target.matches("dialog, button")) dialog.close();
       if (!link) return;
       event.preventDefault();
-      reveal(app, fileName(link), link.hash);
+      reveal(app, decodeURIComponent(response.headers.get("Lessons-Folder")) + fileName(link), link.hash);
     };
     document.body.append(dialog);
     dialog.showModal();
@@ -80,6 +89,7 @@
   }
 
   function activate(app) {
+    document.head.append(Object.assign(document.createElement("style"), { textContent: STYLE }));
     app.commands.addCommand("labsupport:course-map", { label: "Course map", execute: () => showMap(app) });
     app.commands.commandExecuted.connect((_, { id, args, result }) => {
       if (id === "rendermime:handle-local-link" && EXERCISE.test(args.id)) {
@@ -88,7 +98,8 @@
     });
     if (EXERCISE.test(firstAddress.hash) && firstAddress.pathname.endsWith(".ipynb")) {
       history.replaceState(history.state, "", location.pathname + location.search); // A reload must not jump back.
-      app.restored.then(() => reveal(app, fileName(firstAddress), firstAddress.hash, 0));
+      const path = decodeURIComponent(firstAddress.pathname.replace(/^.*?\/(tree|notebooks)\//, ""));
+      app.restored.then(() => reveal(app, path, firstAddress.hash, 0));
     }
   }
 

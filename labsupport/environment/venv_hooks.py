@@ -1,0 +1,33 @@
+"""Copy the files into .venv through which an editor's kernel and a plain ``jupyter lab`` find the course.
+
+In an environment that pip has filled, the server extension comes from the wheel instead; see pyproject.toml.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from pathlib import Path
+
+from labsupport.environment import kernel_startup
+from labsupport.files import locked, write_atomically
+
+SERVER_EXTENSION = Path(__file__).parent / "jupyter" / "jupyter_labsupport.py"
+SERVER_CONFIG = SERVER_EXTENSION.with_suffix(".json")
+SERVER_CONFIG_FOLDER = "etc/jupyter/jupyter_server_config.d"
+
+
+def install(venv: Path, site_packages: Path) -> None:
+    """Add or renew the files. Do nothing if the environment is read-only."""
+    folders = {
+        kernel_startup.SCRIPT: venv / "etc" / "ipython" / "startup",
+        SERVER_EXTENSION: site_packages,
+        SERVER_CONFIG: venv / SERVER_CONFIG_FOLDER,
+    }
+    with contextlib.suppress(OSError):
+        for source, folder in folders.items():
+            content = source.read_bytes()
+            copy = folder / source.name
+            if not copy.exists() or copy.read_bytes() != content:
+                folder.mkdir(parents=True, exist_ok=True)
+                with locked(folder):
+                    write_atomically(copy, content)
