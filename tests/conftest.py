@@ -35,5 +35,5 @@ def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if not (IS_PREPARED or config.option.file_or_dir or config.option.help or hasattr(config, "workerinput")):
+    if not (IS_PREPARED or config.option.help or config.option.file_or_dir or hasattr(config, "workerinput")):
         print(NOTICE, file=sys.stderr, flush=True)

@@ -44,6 +44,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_cmdline_main(config: pytest.Config) -> Generator[None, int, int]:
     """Run a whole tier in parallel under plain `pytest` too, and keep each group of tests in one process."""
     option = config.option
+    if option.help:  # pytest has stopped parsing its arguments.
+        return (yield)
     if all(Path(name).resolve() in (TESTS, TESTS.parent) for name in option.file_or_dir):
         option.file_or_dir = []  # `pytest tests` means the same as `pytest`.
     if hasattr(config, "workerinput"):

@@ -105,3 +105,4 @@ def test_bare_pytest_names_the_learners_command_before_it_installs_anything(cour
     variables.pop(PREPARED_VARIABLE, None)
     done = subprocess.run([sys.executable, "-m", "pytest"], cwd=course, env=variables, capture_output=True, text=True)
     assert done.stderr.endswith("pytest lessons\ninstalling dev\n"), done.stdout + done.stderr
+    assert b"usage:" in subprocess.check_output([*done.args, "--help"], cwd=course, env=variables)

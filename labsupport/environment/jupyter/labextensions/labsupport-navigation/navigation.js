@@ -12,9 +12,10 @@
   const STYLE = `
     .jp-MarkdownOutput :is(p, li) { max-width: 52em; }
     .jp-MarkdownOutput p:has(img) { max-width: none; }
+    .jp-Cell .jp-MarkdownOutput.jp-RenderedHTMLCommon table { margin-left: 0; }
     .jp-MarkdownOutput:has(> [id^="Exercise-"], > [data-jupyter-id^="Exercise-"]) {
-      border-left: 4px solid var(--jp-accent-color1);
-      background: color-mix(in srgb, var(--jp-accent-color1) 7%, transparent);
+      border-left: 4px solid #8e6bd0; /* Green, red and blue already mean passed, failed and selected. */
+      background: #8e6bd012;
       padding-left: 12px;
     }`;
   const firstAddress = new URL(location.href);
