@@ -14,9 +14,21 @@ function roleOf(state) {
 }
 
 class RunViewer extends HTMLElement {
-  async connectedCallback() {
-    if (this.hasStarted) return;
-    this.hasStarted = true;
+  // A folded viewer is built when it is opened, because a table can hold dozens of them.
+  connectedCallback() {
+    const fold = this.closest("details");
+    const start = () => (this.started ??= this.start());
+    if (!fold || fold.open) start();
+    if (!fold) return;
+    fold.ontoggle = async () => {
+      if (!fold.open) return;
+      await start();
+      // The summary has the focus only if the user opened it. Left there, the arrow keys would go to the notebook.
+      if (document.activeElement === fold.firstElementChild) this.frame?.focus({ preventScroll: true });
+    };
+  }
+
+  async start() {
     try {
       this.run = await unpack(this.dataset.run);
       this.diagramContent = await unpack(this.dataset.diagram);

@@ -19,7 +19,7 @@ from labsupport.view.spacetime.svg import LOOK
 TITLE = "The failing run"
 PASSING_TITLE = "The run"
 SCRIPTS = ("model.js", "timeline.js", "messages.js", "logs.js", "variables.js", "handler.js", "viewer.js")
-WITHOUT_SCRIPTS = "To explore the other steps, trust this notebook or run the check again. The viewer needs JavaScript."
+WITHOUT_SCRIPTS = "To explore the other steps, trust this notebook or run the cell again. The viewer needs JavaScript."
 
 
 class RunViewer(Card):
@@ -35,6 +35,7 @@ class RunViewer(Card):
         self.run = run
         self.debug_arguments = debug_arguments
         self.listing = listing
+        self.title = TITLE if run.sentence else PASSING_TITLE
 
     @classmethod
     def of(cls, verdict: Verdict) -> RunViewer | None:
@@ -49,16 +50,18 @@ class RunViewer(Card):
             return self.listing
         run = self.run
         step = run.steps[run.opening]
-        heading = f"{TITLE}: step {run.earlier + run.opening + 1}, at {step.at_s:.4f} s"
+        heading = f"{self.title}: step {run.earlier + run.opening + 1}, at {step.at_s:.4f} s"
         return "\n  ".join([heading, *(sentence for sentence, _ in step.events)])
 
-    def html(self) -> str:
-        tag, script = _element()
+    def html(self, with_script: bool = True) -> str:
+        """Return the viewer as HTML. Several viewers of one output can omit their script, and share `viewer_script`."""
+        tag, _ = _element()
+        script = viewer_script() if with_script else ""
         return (
             f'<div class="lab-run {NO_MATH}"><{tag} data-run="{self.run.pack()}" '
             f'data-diagram="{pack(diagram.content(self.run))}" '
-            f'data-title="{TITLE if self.run.sentence else PASSING_TITLE}" data-debug="{escape(self.debug_arguments)}">'
-            f"<pre>{escape(self.text())}</pre><p>{WITHOUT_SCRIPTS}</p></{tag}><script>{script}</script></div>"
+            f'data-title="{self.title}" data-debug="{escape(self.debug_arguments)}">'
+            f"<pre>{escape(self.text())}</pre><p>{WITHOUT_SCRIPTS}</p></{tag}>{script}</div>"
         )
 
     def page(self) -> str:
@@ -79,6 +82,12 @@ class NoRecording(Card):
 
     def html(self) -> str:
         return f"<p>{prose(self.text())}</p>"
+
+
+def viewer_script() -> str:
+    """Return the script element that makes all viewers on a page interactive."""
+    _, script = _element()
+    return f"<script>{script}</script>"
 
 
 @functools.cache
