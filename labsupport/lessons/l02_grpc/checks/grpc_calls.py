@@ -32,6 +32,7 @@ from labsupport.checks.rpc import RpcStage, describe_value, one_line, report
 from labsupport.checks.run import Named
 from labsupport.lessons.l02_grpc.idl import Method, handler_of, idl, methods_of
 from labsupport.observe.child.peer import Peer
+from labsupport.observe.grpc_calls import format_message
 from labsupport.observe.wiretap import WireEvent
 
 CALL_NUMBER_KEY = "check-call"  # The metadata key that identifies each of the check's calls to the learner's process.
@@ -223,11 +224,6 @@ class GrpcStage(RpcStage):
         call.aborts.append(code)
         abort = self.passes(f"context.abort({code}, {details!r})", peer="client")
         call.ending = call.ending or abort
-
-
-def format_message(message: Any) -> str:
-    """Format a message's populated fields on one line."""
-    return ", ".join(f"{field.name}={value!r}" for field, value in message.ListFields()) or "an empty message"
 
 
 def channel_to(port: int) -> grpc.Channel:
