@@ -24,6 +24,7 @@ NEW_PATH_OF = {
     "lessons.l07_key_value.counter": "lessons.l07_key_value.checks.counter",
     "lessons.l08_stores.arguments": "services.etcd_arguments",
     "lessons.l08_stores.etcd": "services.etcd_client",
+    "lessons.l09_leader_election.leases": "services.etcd_client",
     "lessons.l19_time.demo": "sim.demo",
     "messages": "node.messages",
     "nemesis": "node.nemesis",

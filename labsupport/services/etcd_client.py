@@ -1,4 +1,4 @@
-"""A small etcd client that reads, writes and watches keys through etcd's JSON gateway.
+"""A small etcd client for keys, watches, leases and transactions, which uses etcd's JSON gateway.
 
 The gateway is described at https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/.
 """
@@ -10,15 +10,19 @@ import contextlib
 import http.client
 import json
 import math
-from collections.abc import Iterator
+import reprlib
+from collections.abc import Iterator, Mapping
 from typing import Any
 
+from labsupport.compat.old_names import old_keywords
 from labsupport.errors import LearnerError
 from labsupport.services.etcd_arguments import host_and_port, require_integer, require_key, require_string
 
 PATIENCE_S = 2.0  # This is the default request timeout.
 # With this header, a member that has lost its leader ends its watches instead of leaving them silent.
 REQUIRE_LEADER = {"Grpc-Metadata-Hasleader": "true"}
+GONE = "lease not found"  # etcd returns this error for an expired or revoked lease.
+LEASE_ADVICE = "pass the ID that grant returned"
 REVISION_ADVICE = "pass a revision that put or delete returned, or the second item of the pair that read returned"
 
 
@@ -68,14 +72,15 @@ def ask(url: str, path: str, patience_s: float | None = None, **body: Any) -> di
         return found
 
 
-def put(url: str, key: str, value: str, patience_s: float | None = None) -> int:
+@old_keywords(patience_s="timeout_s")
+def put(url: str, key: str, value: str, timeout_s: float | None = None) -> int:
     """Write a key and return the store's new revision.
 
     Args:
         url: The address of an etcd node.
         key: The key to create or overwrite.
         value: The new value.
-        patience_s: The timeout in seconds. The default is two seconds.
+        timeout_s: The timeout in seconds. The default is two seconds.
 
     Raises:
         LearnerError: An argument is invalid.
@@ -94,7 +99,34 @@ def put(url: str, key: str, value: str, patience_s: float | None = None) -> int:
     """
     require_key(key)
     require_string(value, "value")
-    return int(ask(url, "kv/put", patience_s, key=coded(key), value=coded(value))["header"]["revision"])
+    return int(ask(url, "kv/put", timeout_s, key=coded(key), value=coded(value))["header"]["revision"])
+
+
+def get(url: str, key: str, timeout_s: float | None = None) -> str | None:
+    """Return the value of a key, or None if the key does not exist.
+
+    Args:
+        url: The address of an etcd node.
+        key: The key to read. The read is linearizable.
+        timeout_s: The timeout in seconds. The default is two seconds.
+
+    Raises:
+        LearnerError: An argument is invalid.
+        OSError: The connection broke, the request timed out, or etcd returned an error.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.services.etcd_client import get, put
+    >>> server = Etcd().start(external=False)
+    >>> print(get(server.url, "schedule"))
+    None
+    >>> revision = put(server.url, "schedule", "backup at 3")
+    >>> get(server.url, "schedule")
+    'backup at 3'
+    >>> server.stop()
+    """
+    require_key(key)
+    found = ask(url, "kv/range", timeout_s, key=coded(key)).get("kvs")
+    return text(found[0].get("value", "")) if found else None
 
 
 def delete(url: str, key: str) -> int:
@@ -239,16 +271,229 @@ def changes(
         raise ConnectionError("the watch connection was closed")
 
 
+def write_new(store: str, keys: dict[str, str]) -> bool:
+    """Write all of the keys in one transaction if none of them exists. Return whether they were written.
+
+    Args:
+        store: The address of an etcd node.
+        keys: A dictionary of the keys to create and their values.
+
+    Raises:
+        LearnerError: An argument is invalid.
+        OSError: The request failed, and the transaction may or may not have been applied.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.services.etcd_client import read, write_new
+    >>> server = Etcd().start(external=False)
+    >>> write_new(server.url, {"seats/1": "ann", "seats/2": "ann"})
+    True
+    >>> write_new(server.url, {"seats/2": "bob", "seats/3": "bob"})  # Seat 2 exists, so neither key is written.
+    False
+    >>> seats, _ = read(server.url, "seats/")
+    >>> seats
+    {'seats/1': 'ann', 'seats/2': 'ann'}
+    >>> server.stop()
+    """
+    if not isinstance(keys, Mapping):
+        raise LearnerError(
+            f"write_new needs a dictionary of keys and values, but it was given {reprlib.repr(keys)}.",
+            do='write the call as write_new(store, {"key": "value"})',
+        )
+    for key, value in keys.items():
+        require_key(key)
+        require_string(value, f"value of the key {key!r}")
+    absent = [{"key": coded(key), "target": "CREATE", "create_revision": 0} for key in keys]
+    writes = [{"request_put": {"key": coded(key), "value": coded(value)}} for key, value in keys.items()]
+    return bool(ask(store, "kv/txn", compare=absent, success=writes).get("succeeded"))
+
+
+def grant(url: str, ttl_s: int) -> int:
+    """Create a lease that expires after `ttl_s` seconds without a keep-alive, and return its ID.
+
+    Args:
+        url: The address of an etcd node.
+        ttl_s: The time to live (TTL) in whole seconds. When the lease expires, etcd deletes the keys attached to it.
+
+    Raises:
+        LearnerError: An argument is invalid.
+        OSError: The connection broke, the request timed out, or etcd returned an error.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.services.etcd_client import create, get, grant
+    >>> server = Etcd().start(external=False)
+    >>> lease = grant(server.url, ttl_s=60)
+    >>> token = create(server.url, "leader", "ann", lease)
+    >>> get(server.url, "leader")  # The key exists for as long as the lease does.
+    'ann'
+    >>> server.stop()
+    """
+    require_integer(ttl_s, "TTL", do="pass a whole number of seconds, such as ttl_s=2")
+    return int(ask(url, "lease/grant", TTL=ttl_s)["ID"])
+
+
+def keep_alive(url: str, lease: int) -> bool:
+    """Renew a lease for another TTL. Return whether it was renewed, which is False if it has expired or was revoked.
+
+    Args:
+        url: The address of an etcd node.
+        lease: The ID that `grant` returned.
+
+    Raises:
+        LearnerError: An argument is invalid.
+        OSError: The request failed, and the lease may or may not have been renewed.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.services.etcd_client import grant, keep_alive, revoke
+    >>> server = Etcd().start(external=False)
+    >>> lease = grant(server.url, ttl_s=60)
+    >>> keep_alive(server.url, lease)
+    True
+    >>> revoke(server.url, lease)
+    >>> keep_alive(server.url, lease)
+    False
+    >>> server.stop()
+    """
+    require_integer(lease, "lease", do=LEASE_ADVICE)
+    return int(ask(url, "lease/keepalive", ID=lease)["result"].get("TTL", 0)) > 0
+
+
+def revoke(url: str, lease: int) -> None:
+    """End a lease and delete the keys attached to it. Do nothing if it has already expired.
+
+    Args:
+        url: The address of an etcd node.
+        lease: The ID that `grant` returned.
+
+    Raises:
+        LearnerError: An argument is invalid.
+        OSError: The request failed, and the lease may or may not have been revoked.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.services.etcd_client import create, get, grant, revoke
+    >>> server = Etcd().start(external=False)
+    >>> lease = grant(server.url, ttl_s=60)
+    >>> token = create(server.url, "leader", "ann", lease)
+    >>> revoke(server.url, lease)
+    >>> print(get(server.url, "leader"))
+    None
+    >>> revoke(server.url, lease)  # It is safe to revoke a lease twice.
+    >>> server.stop()
+    """
+    require_integer(lease, "lease", do=LEASE_ADVICE)
+    try:
+        ask(url, "lease/revoke", ID=lease)
+    except ConnectionError as error:
+        if GONE not in str(error):
+            raise
+
+
+def create(url: str, key: str, value: str, lease: int) -> int | None:
+    """Create a key attached to a lease, unless the key already exists.
+
+    Args:
+        url: The address of an etcd node.
+        key: The key to create. All candidates of an election use the same key.
+        value: The key's value, such as the candidate's name.
+        lease: The ID that `grant` returned. etcd deletes the key when this lease ends.
+
+    Returns:
+        The fencing token, which is the revision at which the key was created. None if the key already exists or the
+        lease has expired.
+
+    Raises:
+        LearnerError: An argument is invalid.
+        OSError: The request failed, and the key may or may not have been created.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.services.etcd_client import create, grant, revoke
+    >>> server = Etcd().start(external=False)
+    >>> ann_lease = grant(server.url, ttl_s=60)
+    >>> bob_lease = grant(server.url, ttl_s=60)
+    >>> create(server.url, "leader", "ann", ann_lease)
+    2
+    >>> print(create(server.url, "leader", "bob", bob_lease))
+    None
+    >>> revoke(server.url, ann_lease)
+    >>> create(server.url, "leader", "bob", bob_lease)  # The next leader gets a higher token.
+    4
+    >>> server.stop()
+    """
+    require_key(key)
+    require_string(value, "value")
+    require_integer(lease, "lease", do=LEASE_ADVICE)
+    new = {"request_put": {"key": coded(key), "value": coded(value), "lease": lease}}
+    try:
+        answer = _write(url, {"key": coded(key), "target": "CREATE", "create_revision": 0}, new)
+    except ConnectionError as error:
+        if GONE not in str(error):
+            raise
+        return None
+    return int(answer["header"]["revision"]) if answer.get("succeeded") else None
+
+
+def put_if_leader(url: str, key: str, value: str, leader_key: str, token: int) -> bool:
+    """Atomically write `key` if `leader_key` still has the fencing token `token`. Return whether it was written.
+
+    Args:
+        url: The address of an etcd node.
+        key: The key to write.
+        value: The new value.
+        leader_key: The key that the leader created with `create`.
+        token: The fencing token that `create` returned.
+
+    Raises:
+        LearnerError: An argument is invalid.
+        OSError: The request failed, and the write may or may not have been applied.
+
+    >>> from labsupport import Etcd
+    >>> from labsupport.services.etcd_client import create, get, grant, put_if_leader, revoke
+    >>> server = Etcd().start(external=False)
+    >>> lease = grant(server.url, ttl_s=60)
+    >>> token = create(server.url, "leader", "ann", lease)
+    >>> put_if_leader(server.url, "schedule", "backup at 3", "leader", token)
+    True
+    >>> revoke(server.url, lease)
+    >>> put_if_leader(server.url, "schedule", "backup at 4", "leader", token)
+    False
+    >>> get(server.url, "schedule")
+    'backup at 3'
+    >>> server.stop()
+    """
+    require_key(key)
+    require_string(value, "value")
+    require_key(leader_key, "leader key")
+    require_integer(token, "fencing token", do="pass the token that create returned")
+    same = {"key": coded(leader_key), "target": "CREATE", "create_revision": token}
+    answer = _write(url, same, {"request_put": {"key": coded(key), "value": coded(value)}})
+    return bool(answer.get("succeeded"))
+
+
+def put_if(url: str, key: str, value: str, place: str, token: int) -> bool:
+    """Call `put_if_leader`. Notebooks of earlier releases use this name."""
+    return put_if_leader(url, key, value, leader_key=place, token=token)
+
+
+def holder(url: str, key: str) -> tuple[str, int]:
+    """Return the value of a key and the ID of its lease, or ("", 0) if the key does not exist."""
+    for found in ask(url, "kv/range", key=coded(key)).get("kvs", ()):
+        return text(found.get("value", "")), int(found.get("lease", 0))
+    return "", 0
+
+
+def _write(url: str, condition: dict[str, Any], change: dict[str, Any]) -> dict[str, Any]:
+    return ask(url, "kv/txn", compare=[condition], success=[change])
+
+
 @contextlib.contextmanager
 def _post(
-    url: str, path: str, body: dict[str, Any], patience_s: float | None = None, headers: dict[str, str] | None = None
+    url: str, path: str, body: dict[str, Any], timeout_s: float | None = None, headers: dict[str, str] | None = None
 ) -> Iterator[tuple[http.client.HTTPConnection, http.client.HTTPResponse]]:
     host, port = host_and_port(url)
-    timeout_s = PATIENCE_S if patience_s is None else patience_s
+    timeout_s = PATIENCE_S if timeout_s is None else timeout_s
     if not isinstance(timeout_s, (int, float)) or timeout_s < 0:
         raise LearnerError(
             f"The timeout must be a non-negative number of seconds, but it is {timeout_s!r}.",
-            do="pass a number such as patience_s=2.0, or omit the argument",
+            do="pass a number such as timeout_s=2.0, or omit the argument",
         )
     connection = http.client.HTTPConnection(host, port, timeout=timeout_s)
     try:

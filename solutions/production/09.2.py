@@ -1,6 +1,6 @@
 import time
 
-from labsupport.lessons.l09_leader_election.leases import (
+from labsupport.services.etcd_client import (
     create, delete, get, grant, keep_alive, put, put_if_leader, revoke)
 
 def lead(url, me, work):

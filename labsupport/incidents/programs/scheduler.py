@@ -9,8 +9,7 @@ import time
 import settings
 
 from labsupport.incidents import backend
-from labsupport.lessons.l09_leader_election.leases import create, delete, get, grant, keep_alive, revoke
-from labsupport.services.etcd_client import read
+from labsupport.services.etcd_client import create, delete, get, grant, keep_alive, read, revoke
 
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", datefmt="%H:%M:%S")
 signal.signal(signal.SIGTERM, lambda number, frame: sys.exit())

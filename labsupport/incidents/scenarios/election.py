@@ -9,7 +9,7 @@ from typing import Any
 
 from labsupport.incidents import backend
 from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario
-from labsupport.lessons.l09_leader_election import leases
+from labsupport.services import etcd_client
 from labsupport.services.etcd import Etcd
 from labsupport.services.lifecycle.polling import poll_until
 
@@ -141,7 +141,7 @@ class Election(Scenario):
         value = choose(self.programs).name if self.cause is NO_LEASE else "ann"
         url = self.server.urls[self._member]
         poll_until(
-            lambda: leases.put(url, key, value),
+            lambda: etcd_client.put(url, key, value),
             what="etcd to accept a write",
             timeout_s=SETUP_TIMEOUT_S,
             check_alive=lambda: None,
@@ -156,7 +156,7 @@ class Election(Scenario):
 
     def submit(self, order: backend.Order, number: int, step: int | None) -> None:
         try:
-            leases.put(self.server.urls[self._member], f"orders/{order['id']}", json.dumps(order))
+            etcd_client.put(self.server.urls[self._member], f"orders/{order['id']}", json.dumps(order))
         except OSError:
             self._member = (self._member + 1) % MEMBERS
             raise

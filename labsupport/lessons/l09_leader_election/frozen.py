@@ -33,10 +33,10 @@ class Leaders:
 
     >>> from labsupport import Etcd
     >>> from labsupport.lessons.l09_leader_election.frozen import Leaders
-    >>> from labsupport.lessons.l09_leader_election.leases import get
+    >>> from labsupport.services.etcd_client import get
     >>> program = '''
     ... import sys
-    ... from labsupport.lessons.l09_leader_election.leases import put
+    ... from labsupport.services.etcd_client import put
     ... url, me = sys.argv[1:]
     ... print(put(url, "leader", me), flush=True)
     ... sys.stdin.readline()

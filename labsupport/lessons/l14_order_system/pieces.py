@@ -19,52 +19,14 @@ import json
 import reprlib
 import time
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 
 from labsupport.errors import LearnerError
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if_leader
-from labsupport.services.etcd_arguments import require_key, require_string
-from labsupport.services.etcd_client import ask, coded
+from labsupport.services.etcd_arguments import require_string
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, write_new
 
 QUEUE = "pack"  # The packer consumes events from this durable queue.
 LEASE_S = 2
-
-
-def write_new(store: str, keys: dict[str, str]) -> bool:
-    """Write all of the keys in one transaction if none of them exists. Return whether they were written.
-
-    Args:
-        store: The address of an etcd node.
-        keys: A dictionary of the keys to create and their values.
-
-    Raises:
-        LearnerError: An argument is invalid.
-        OSError: The request failed, and the transaction may or may not have been applied.
-
-    >>> from labsupport import Etcd
-    >>> from labsupport.services.etcd_client import read
-    >>> from labsupport.lessons.l14_order_system.pieces import write_new
-    >>> server = Etcd().start(external=False)
-    >>> write_new(server.url, {"seats/1": "ann", "seats/2": "ann"})
-    True
-    >>> write_new(server.url, {"seats/2": "bob", "seats/3": "bob"})  # Seat 2 exists, so neither key is written.
-    False
-    >>> seats, _ = read(server.url, "seats/")
-    >>> seats
-    {'seats/1': 'ann', 'seats/2': 'ann'}
-    >>> server.stop()
-    """
-    if not isinstance(keys, Mapping):
-        raise LearnerError(
-            f"write_new needs a dictionary of keys and values, but it was given {reprlib.repr(keys)}.",
-            do='write the call as write_new(store, {"key": "value"})',
-        )
-    for key, value in keys.items():
-        require_key(key)
-        require_string(value, f"value of the key {key!r}")
-    absent = [{"key": coded(key), "target": "CREATE", "create_revision": 0} for key in keys]
-    writes = [{"request_put": {"key": coded(key), "value": coded(value)}} for key, value in keys.items()]
-    return bool(ask(store, "kv/txn", compare=absent, success=writes).get("succeeded"))
 
 
 def lead(store: str, me: str, work: Callable[[], str]) -> None:
@@ -84,7 +46,7 @@ def lead(store: str, me: str, work: Callable[[], str]) -> None:
         OSError: The connection broke, a request timed out, or etcd returned an error.
 
     >>> from labsupport import Etcd
-    >>> from labsupport.lessons.l09_leader_election.leases import get
+    >>> from labsupport.services.etcd_client import get
     >>> from labsupport.lessons.l14_order_system.pieces import lead
     >>> server = Etcd().start(external=False)
     >>> def work():

@@ -23,7 +23,6 @@ from labsupport.checks.rabbitmq import Queues
 from labsupport.checks.rpc import beside
 from labsupport.checks.run import Cited
 from labsupport.checks.stage import Stage
-from labsupport.lessons.l09_leader_election import leases
 from labsupport.lessons.l14_order_system import pieces
 from labsupport.lessons.l14_order_system.parts import ROUND_S, run_api_service, run_packer, run_scheduler
 from labsupport.observe.child import Child, ChildEnded
@@ -106,7 +105,7 @@ class Shop(Stage):
     def begin(self) -> None:
         nodes = self._open.enter_context(self.run.lend(Etcd))
         self.store = next(node for node in nodes.nodes if nodes.size == 1 or node is not nodes.leader()).url
-        self.leader = functools.partial(leases.holder, self.store, "leader")  # Returns the leader and its lease.
+        self.leader = functools.partial(etcd.holder, self.store, "leader")  # Returns the leader and its lease.
         self.queues = self._open.enter_context(Queues.of(self.run))
         self.queues.show = self.wire.show
         self.queues.declare(pieces.QUEUE)
@@ -120,7 +119,7 @@ class Shop(Stage):
         self.supervise()
 
     def round_trip(self) -> None:
-        leases.get(self.store, "leader")
+        etcd.get(self.store, "leader")
 
     def facts(self) -> list[str]:
         charges = self.charges(self.order)
@@ -166,7 +165,7 @@ class Shop(Stage):
         """Revoke the leader's lease, so that another scheduler can take over at once."""
         if lease := self.leader()[1]:
             self.wire.show("check: lets the leader's lease expire")
-            leases.revoke(self.store, lease)
+            etcd.revoke(self.store, lease)
 
     # ---------------------------------------------------------------- orders and faults
 

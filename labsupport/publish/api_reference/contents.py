@@ -42,8 +42,9 @@ PYTEST_PLUGIN = {"labsupport.testing.fault_lab": "FaultLab", "labsupport.testing
 # These are the modules that notebooks import from, each with the names that a notebook may import.
 LESSON_LIBRARIES = {
     "labsupport.lessons.l06_rabbitmq.comparison": "compare_brokers",
-    "labsupport.services.etcd_client": "put delete read changes compact Compacted",
-    "labsupport.lessons.l09_leader_election.leases": "grant keep_alive revoke create get put delete put_if_leader",
+    "labsupport.services.etcd_client": (
+        "put get delete read changes compact Compacted write_new grant keep_alive revoke create put_if_leader"
+    ),
     "labsupport.lessons.l09_leader_election.frozen": "Leaders",
     "labsupport.lessons.l10_raft.raft": (
         "Raft WithoutElections WithoutReplication WithoutPersistence WithoutSnapshots WithoutClients Log "
@@ -55,7 +56,7 @@ LESSON_LIBRARIES = {
     "labsupport.lessons.l11_paxos_zab.nodes": "Propose Chosen Member QuorumNode",
     "labsupport.lessons.l13_task_frameworks.map_reduce": "Count Counted Free Task Done Leave Worker",
     "labsupport.lessons.l14_order_system.fault_injection": "run_with_faults",
-    "labsupport.lessons.l14_order_system.pieces": "write_new lead pack",
+    "labsupport.lessons.l14_order_system.pieces": "lead pack",
     "labsupport.lessons.l14_order_system.shop": "API_CRASHES",
     "labsupport.lessons.l15_transactions.process": "run_in_process",
     "labsupport.lessons.l16_overload.prices": "GetPrice PriceQuery Price UNAVAILABLE NOT_FOUND",

@@ -16,7 +16,6 @@ from typing import Any
 
 from labsupport.checks.run import production_case, situation
 from labsupport.checks.stage import Stage, starts_lane
-from labsupport.lessons.l09_leader_election import leases
 from labsupport.observe.child import Child, ChildEnded, Tell
 from labsupport.observe.child.peer import Peer
 from labsupport.observe.record.calls import shown_as
@@ -84,7 +83,7 @@ class LeaseLeaderCheck(Stage):
         self.tapped_url = self.wire.relay(self.url, "ann")
         self.work_times: list[float] = []  # These are the times at which Ann called work().
         for key in ("leader", "schedule"):
-            leases.delete(self.url, key)
+            etcd.delete(self.url, key)
         self.keep_open(self.excusing_stalls(MAX_STALL_S, ping=self.revision))
 
     def before_each(self) -> None:
@@ -399,7 +398,7 @@ class LeaseLeaderCheck(Stage):
 
         self.happens(has_continued, by=ann)
         written = self.schedules_since(revision)
-        used_expired_lease = any(event.name == "kv/txn" and event.concerns([leases.GONE]) for event in self.events[-4:])
+        used_expired_lease = any(event.name == "kv/txn" and event.concerns([etcd.GONE]) for event in self.events[-4:])
         campaigned = any(
             event.name in ("kv/range", "watch") or "create_revision=0" in event.words
             for event in self.events[self.deposed_at :]
@@ -436,7 +435,7 @@ class LeaseLeaderCheck(Stage):
 
     def leader_and_lease(self) -> tuple[str, int]:
         """Return the value of the key "leader" and the ID of its lease."""
-        return leases.holder(self.url, "leader")
+        return etcd.holder(self.url, "leader")
 
     def leader_name(self) -> str:
         leader, _ = self.leader_and_lease()
@@ -462,8 +461,8 @@ class LeaseLeaderCheck(Stage):
         self.deposed_at = len(self.events)  # This is the index of the first event after Ann lost her leadership.
         if self.leader_name():
             self.revoke_all_leases()
-        leases.create(self.url, "leader", "bob", leases.grant(self.url, BOB_TTL_S))
-        leases.put(self.url, "schedule", BOB_SCHEDULE)
+        etcd.create(self.url, "leader", "bob", etcd.grant(self.url, BOB_TTL_S))
+        etcd.put(self.url, "schedule", BOB_SCHEDULE)
         self.wire.show("check: bob has become the leader, and has written the schedule")
         ann.resume()
 
@@ -471,7 +470,7 @@ class LeaseLeaderCheck(Stage):
         """Revoke every lease, which deletes the attached keys just as expiry would."""
         for lease in etcd.ask(self.url, "lease/leases").get("leases", ()):
             self.wire.show(f"check: lets the lease {lease['ID']} expire, which deletes its keys")
-            leases.revoke(self.url, int(lease["ID"]))
+            etcd.revoke(self.url, int(lease["ID"]))
 
     def leader_is_stable(self, polls: int) -> bool:
         """Return whether the leader stays the same for this many polls, which take longer on a busy machine.
@@ -495,4 +494,4 @@ class LeaseLeaderCheck(Stage):
     def schedule(self) -> str | None:
         """Return the current schedule. Sleep first to limit the polling rate, as each request opens a connection."""
         time.sleep(POLL_INTERVAL_S)
-        return leases.get(self.url, "schedule")
+        return etcd.get(self.url, "schedule")
