@@ -77,6 +77,9 @@ from labsupport.view.panels.by_hand import Sliders as Sliders
 from labsupport.view.panels.panel import Panel as Panel
 from labsupport.view.spacetime.picture import SpaceTime as SpaceTime
 from labsupport.workbench.cleanup import clean_up as clean_up
+from labsupport.workbench.crashes import crash_at_every_message as crash_at_every_message
+from labsupport.workbench.process import spawn as spawn
+from labsupport.workbench.watch import watch_messages as watch_messages
 from labsupport.workloads.linearizable import Linearizable as Linearizable
 
 _HOME_OF: dict[str, str]

@@ -98,6 +98,7 @@ from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import Interrupted
 from labsupport.observe.child.peer import Peer, run_with_peer
 from labsupport.observe.wiretap import Kind, Stop, WireEvent, Wiretap
+from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
 from labsupport.processes.stalls import MAX_UPDATE_GAP_S
 
 T = TypeVar("T")
@@ -117,7 +118,6 @@ GRACE_PERIOD_S = 0.5
 # If a server takes at least this long to respond, a timeout is blamed on the server and not on the learner's code.
 SLOW_SERVER_S = 1.0
 DRAIN_TIMEOUT_S = 10.0  # After a child process exits, the check waits this long to read its remaining reports.
-MAX_FAULT_POINTS = 24  # `Stage.each_message` stops here, because a design that polls has no last message.
 
 
 def starts_lane(setup: Step = lambda stage: None) -> Callable[[Step], Step]:
@@ -646,7 +646,7 @@ class Stage:
         """
         self.reached("a message is held back", False)
         for position in range(1, self._normal_counts[kind] + 1):
-            stop = self.wire.stop_at(_nth(position, functools.partial(self._is_match, kind, behind)))
+            stop = self.wire.stop_at(functools.partial(self._is_match, kind, behind), position)
             child = call()
             self.inputs.tell("fault point", f"{kind} {position} of the call")
             self.until(functools.partial(self.is_held, stop, child), what="the call to finish", by=child)
@@ -678,7 +678,7 @@ class Stage:
             what: Describes `is_done` in the verdict of a timeout, as in `until`.
         """
         for position in range(1, MAX_FAULT_POINTS + 1):
-            stop = self.wire.stop_at(_nth(position, lambda event: event.kind != "other" and wanted(event)))
+            stop = self.wire.stop_at(lambda event: event.kind != "other" and wanted(event), position)
             child = start()
             self.inputs.tell("fault point", f"message {position} of the unit of work")
             self.until(functools.partial(_is_held_or, is_done, stop, child), what=what, by=child)
@@ -708,12 +708,6 @@ class Stage:
         if held:
             held.cut()
         self.settles(lambda: self.wire.is_over(self._names[actor]), what="the killed process's connections to close")
-
-
-def _nth(position: int, wanted: Callable[[WireEvent], object]) -> Callable[[WireEvent], bool]:
-    """Return a predicate that selects only the match of `wanted` with this position, counted from 1."""
-    counter = itertools.count(1)
-    return lambda event: bool(wanted(event)) and next(counter) == position
 
 
 def _is_held_or(is_done: Callable[[Child], object], stop: Stop, child: Child) -> object:

@@ -15,7 +15,7 @@ import linecache
 import os
 import pickle
 import sys
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from types import ModuleType
 from typing import Any
 
@@ -33,7 +33,14 @@ class CannotCopy(LearnerError):
     """The learner's code uses an object that the course cannot copy. The code itself may be right."""
 
 
-def pack(name: str, value: Any, made_of: Iterable[Any] = (), *, do: str = INSIDE) -> bytes:
+def pack(
+    name: str,
+    value: Any,
+    made_of: Iterable[Any] = (),
+    *,
+    do: str = INSIDE,
+    substitute: Callable[[Any], Any] | None = None,
+) -> bytes:
     """Serialize `value` for `unpack`, together with `sys.path` and the source code of the notebook's cells.
 
     Args:
@@ -42,6 +49,7 @@ def pack(name: str, value: Any, made_of: Iterable[Any] = (), *, do: str = INSIDE
         made_of: The node and message classes in the value. If there are any, the learner's modules are pickled by
             value. That applies to all of them, because importing one would define the others' classes a second time.
         do: The advice that the error gives if the value cannot be serialized.
+        substitute: Returns what a `CopyingUnpickler` should load in place of an object, or None to keep the object.
 
     Raises:
         CannotCopy: The value refers to an object that cannot be sent to another process.
@@ -52,7 +60,9 @@ def pack(name: str, value: Any, made_of: Iterable[Any] = (), *, do: str = INSIDE
     # IPython stores each cell's source in `linecache` for tracebacks. Unlike a file, a cell has no modification time.
     cells = {file: entry for file, entry in linecache.cache.items() if len(entry) == 4 and entry[1] is None}
     try:
-        return pickle.dumps((path, cells)) + code_pickler.dumps(value, with_modules=bool(list(made_of)))
+        return pickle.dumps((path, cells)) + code_pickler.dumps(
+            value, with_modules=bool(list(made_of)), persistent_id=substitute
+        )
     except pickle.PicklingError as error:
         raise CannotCopy(
             f"{name} {NOT_SENT}: {error}",
@@ -69,6 +79,9 @@ class CopyingUnpickler(pickle.Unpickler):
 
     By default, cloudpickle reuses and overwrites a class that already exists in this process.
     """
+
+    def persistent_load(self, substitute: Any) -> Any:
+        return substitute
 
     def find_class(self, module: str, name: str) -> Any:
         found = super().find_class(module, name)

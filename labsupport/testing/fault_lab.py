@@ -11,6 +11,7 @@ import re
 import sys
 import tempfile
 import time
+import warnings
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TypeVar
@@ -18,12 +19,16 @@ from typing import TypeVar
 from labsupport import services
 from labsupport.environment import frozen
 from labsupport.errors import LearnerError
+from labsupport.observe.crash_points import Crashes, Sweep
+from labsupport.observe.rerouting import rerouted
+from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
 from labsupport.services import fault_log
 from labsupport.services.lifecycle import client_errors
 from labsupport.services.lifecycle.base import Service, running_services, stop_observers
 from labsupport.services.network import ports
 from labsupport.services.network.proxy import Proxy
 from labsupport.testing import fault_report
+from labsupport.testing.command_life import CommandLife
 from labsupport.testing.program import POLL_INTERVAL_S, TIMEOUT_S, Program
 
 __tracebackhide__ = True  # pytest then reports a failure at the test's own line.
@@ -51,7 +56,7 @@ class FaultLab:
         self._log_folder = log_folder
         self._python_path = python_path
         self._programs: list[Program] = []
-        self._stopped_servers: Sections = {}
+        self._saved_sections: Sections = {}
         self._proxies: list[Proxy] = []
         self._faults: list[fault_log.LoggedFault] = []
         self._began = time.monotonic()
@@ -99,6 +104,42 @@ class FaultLab:
         self._programs.append(program)
         program._wait_until_ready(timeout_s)
         return program
+
+    def crash_at_every_message(
+        self,
+        *command: object,
+        setup: Callable[[], object],
+        result: Callable[[], object],
+        env: Mapping[str, object] | None = None,
+        cwd: str | Path = ".",
+        done: Callable[[], object] | None = None,
+        idle_s: float | None = None,
+        max_crashes: int = MAX_FAULT_POINTS,
+        restart: bool = True,
+    ) -> Crashes:
+        """Kill a command at each of its requests and replies in turn, start it again, and return the results.
+
+        The command must get the addresses of servers from `start` in its arguments or its environment, where they are
+        replaced with those of a wiretap. A failing test shows the table of results. Crash points that were left out
+        cause a `RuntimeWarning`.
+
+        Args:
+            command, env, cwd: The program, as for `run`.
+            setup, result, done, idle_s, max_crashes, restart: As for the notebooks' `crash_at_every_message`.
+        """
+        arguments = _arguments(command, self._root / cwd)
+        variables = {**(env or {}), **self._environment(env or {})}
+
+        def start(routes: Mapping[int, int]) -> CommandLife:
+            program = self.run([rerouted(word, routes) for word in arguments], env=rerouted(variables, routes), cwd=cwd)
+            self._programs.remove(program)  # The report shows the table, and not dozens of logs.
+            return CommandLife(program)
+
+        crashes = Sweep("the program", start, setup, result, done, idle_s, max_crashes, restart).run()
+        self._saved_sections[object()] = ("Captured crash points", f"{crashes}\n(logs: {self._log_folder})")
+        for sentence in crashes.left_out:
+            warnings.warn(sentence, RuntimeWarning, stacklevel=2)
+        return crashes
 
     def start(self, server: Server) -> Server:
         """Start a server such as `Kafka()`, and return it once it is ready. `LAB_*_URL` variables are ignored.
@@ -184,7 +225,7 @@ class FaultLab:
         return {name: _as_string(value) for name, value in variables.items() if value is not None}
 
     def _save_logs(self, server: Service) -> None:
-        self._stopped_servers |= _logs_of(server)
+        self._saved_sections |= _logs_of(server)
 
     # ---- Methods that the plugin calls
 
@@ -201,12 +242,12 @@ class FaultLab:
             sections[program] = (f"Captured log of {program} ({state})", text)
         for server in running_services():
             sections |= _logs_of(server)
-        return sections | self._stopped_servers
+        return sections | self._saved_sections
 
     def _forget_finished_test(self) -> None:
         self._faults.clear()
         self._began = time.monotonic()
-        self._stopped_servers.clear()
+        self._saved_sections.clear()
 
     def _close(self) -> None:
         self._cleanup.close()

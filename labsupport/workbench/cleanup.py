@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from labsupport.services.lifecycle.base import stop_services
+from labsupport.workbench.crashes import fork_server
+from labsupport.workbench.kernel_tap import close_kernel_tap
+from labsupport.workbench.process import stop_processes
 
 
 def clean_up() -> None:
@@ -14,4 +17,7 @@ def clean_up() -> None:
     >>> running_services()
     []
     """
+    stop_processes()
+    fork_server.clear()
     stop_services()
+    close_kernel_tap()

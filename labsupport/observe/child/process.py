@@ -151,6 +151,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         self.has_started = False
         self.is_endless = False
         self.may_crash = False
+        self._max_output_bytes = MAX_OUTPUT_BYTES
         self.told: list[dict[str, Any]] = []
         self.sleeps: list[reports.Sleep] = []
         self._clock = clock
@@ -280,8 +281,8 @@ class Child(contextlib.AbstractContextManager["Child"]):
     def printed(self) -> str:
         """Return the standard output and standard error so far. The middle of a long output is omitted."""
         text = bytes(self._output)
-        if len(text) > MAX_OUTPUT_BYTES:
-            half = MAX_OUTPUT_BYTES // 2
+        if len(text) > self._max_output_bytes:
+            half = self._max_output_bytes // 2
             text = text[:half] + b"\n[...]\n" + text[-half:]
         return text.decode(errors="replace")
 
@@ -530,8 +531,8 @@ class Child(contextlib.AbstractContextManager["Child"]):
             self.tape.add_output(data)
         self._output += data
         self._printed_bytes += len(data)
-        if len(self._output) > 4 * MAX_OUTPUT_BYTES:
-            del self._output[MAX_OUTPUT_BYTES:-MAX_OUTPUT_BYTES]
+        if len(self._output) > 4 * self._max_output_bytes:
+            del self._output[self._max_output_bytes : -self._max_output_bytes]
 
     def _handle_report(self, line: bytes) -> None:
         # Ignore a line that is not a valid report. Such a line can come only from the learner's code writing to the

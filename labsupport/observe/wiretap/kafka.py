@@ -111,6 +111,7 @@ class KafkaDecoder(Decoder):
     def __init__(self, who: str) -> None:
         super().__init__(who)
         self._headers = HeaderReader()
+        self.other_taps: dict[str, str] = {}  # This holds the tap's address for each other broker of a cluster.
 
     def _decode(self, data: bytes, sent: bool) -> tuple[int, list[WireEvent]]:
         data = sized_message(data)  # Cut the data at the message's end, so that no field is read from the next one.
@@ -131,7 +132,9 @@ class KafkaDecoder(Decoder):
         return size, []
 
     def rewrite(self, message: bytes) -> bytes:
-        return message.replace(_encode_address(self.server), _encode_address(self.tap))
+        for server, tap in {**self.other_taps, self.server: self.tap}.items():
+            message = message.replace(_encode_address(server), _encode_address(tap))
+        return message
 
 
 def _encode_address(server: str) -> bytes:

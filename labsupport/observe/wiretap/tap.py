@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import dataclasses
 import functools
+import itertools
 import threading
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -41,6 +42,7 @@ DECODERS: dict[str, type[Decoder]] = {
     "postgresql": PostgresDecoder,
     "gearman": GearmanDecoder,
 }
+MAX_FAULT_POINTS = 24  # A fault at each message in turn stops here, because a design that polls has no last message.
 
 
 class Stop:
@@ -133,6 +135,7 @@ class Wiretap(Relay):
         # For each port that `refusing` closes, this holds the task that listens and the function that opens it again.
         self._refusable: dict[int, tuple[asyncio.Task, Callable[[], int]]] = {}
         self._stops: list[Stop] = []
+        self._stream_class = _TappedStream
 
     @property
     def is_full(self) -> bool:
@@ -174,7 +177,7 @@ class Wiretap(Relay):
             decoder.server_name = server_name
             decoder.tap = f"{HOST}:{port}"
             narrator = NARRATORS.get(address.scheme, Narrator)(self._transcript.shared)
-            there, back = (_TappedStream(self, decoder, narrator, sent, process, is_own) for sent in (True, False))
+            there, back = (self._stream_class(self, decoder, narrator, sent, process, is_own) for sent in (True, False))
             return there, back
 
         # Any connection on the machine could take an ephemeral port while it is closed, so such a port is reserved.
@@ -201,9 +204,13 @@ class Wiretap(Relay):
             listen()
             self._refusable[port] = (self._listening[-1], listen)
 
-    def stop_at(self, wanted: Callable[[WireEvent], object]) -> Stop:
-        """Set and return a breakpoint that holds back the next message for which `wanted` returns a truthy value."""
-        stop = Stop(wanted, self)
+    def stop_at(self, wanted: Callable[[WireEvent], object], position: int | None = None) -> Stop:
+        """Set and return a breakpoint that holds back the next message for which `wanted` returns a truthy value.
+
+        With a `position` of 2, it holds the second such message instead, and so on.
+        """
+        matches = itertools.count(1)
+        stop = Stop(wanted if position is None else lambda event: wanted(event) and next(matches) == position, self)
         self._stops.append(stop)
         return stop
 
@@ -309,6 +316,9 @@ class _TappedStream(Stream):
         is_congested = self.sink in self.link.open_sides and self.sink.writer.transport.get_write_buffer_size() > 0
         return self._recorded_bytes >= size or is_held or is_congested or self.over or self.link.task.done()
 
+    def _split(self) -> tuple[int, list[WireEvent]]:
+        return self.decoder.split(self.waiting, self.sent)
+
     async def carry(self) -> None:
         while data := await self.source.read(KEPT_BYTES):
             self.tap.heard += len(data)
@@ -317,7 +327,7 @@ class _TappedStream(Stream):
                 if self.tap.is_full:
                     return
                 try:
-                    size, events = self.decoder.split(self.waiting, self.sent)
+                    size, events = self._split()
                 except Exception as error:
                     self._report(error)
                     return

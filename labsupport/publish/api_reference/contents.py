@@ -14,8 +14,9 @@ TOPICS = {
     "Services": (
         "Cassandra open_session CeleryWorkers DynamoDB Etcd Gearman Kafka Nats PostgreSQL RabbitMQ Redis "
         "RedisCluster Spark ZooKeeper start_all running_services Proxy load_thrift find_thrift_compiler "
-        "serve_in_background clean_up"
+        "serve_in_background"
     ),
+    "Workbench": "spawn watch_messages crash_at_every_message clean_up",
     "Views": "SpaceTime drawn Logs Sliders Panel HistoryPicture HashRing Latencies LiveChart Assignment Table",
     "Errors": "LabError LearnerError SetupError ServiceError LabBug",
 }
@@ -34,6 +35,9 @@ SUPPORTING_TYPES = {
     "labsupport.view.cards": "Card",
     "labsupport.problems.problem": "Problem MarkedProblem Mark",
     "labsupport.incidents.outage": "Incident",
+    "labsupport.workbench.process": "Process",
+    "labsupport.workbench.watch": "Watch",
+    "labsupport.observe.crash_points": "Crashes CrashRun",
 }
 
 # Tests receive instances of these classes from the pytest plugin.

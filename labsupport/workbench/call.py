@@ -1,0 +1,122 @@
+"""Pack a notebook's function with its arguments, and start it in child processes."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import inspect
+import os
+import signal
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from labsupport.checks.answer import Answer
+from labsupport.copying.packing import pack
+from labsupport.errors import LearnerError
+from labsupport.observe.child import Child
+from labsupport.observe.child.recording.entries import Detail
+from labsupport.observe.wiretap import one_line
+from labsupport.observe.wiretap.lenient import running_servers
+from labsupport.processes import platforms
+from labsupport.services.lifecycle.base import Service
+from labsupport.services.lifecycle.node import ServiceNode
+from labsupport.services.network.proxy import Proxy
+from labsupport.workbench import driver
+
+ADDRESS_ATTRIBUTES = (
+    "url",
+    "urls",
+    "host",
+    "port",
+    "name",
+    "password",
+    "nodes",
+    "hosts",
+    "options",
+    "bootstrap_servers",
+    "contact_points",
+    "sentinel_addresses",
+)
+MAX_OUTPUT_BYTES = 500_000
+# A process gets this long to close its clients. A Kafka consumer that does not would block its successor in the group.
+STOP_TIMEOUT_S = 3.0
+
+
+class Call:
+    """A function with its arguments and the global variables that it uses, as they were when this was created."""
+
+    def __init__(
+        self, function: Callable[..., Any], arguments: Sequence[Any], options: Mapping[str, Any], name: str = ""
+    ) -> None:
+        if inspect.iscoroutine(function):
+            function.close()
+        if not callable(function):
+            raise LearnerError(
+                f"{one_line(repr(function))} is not a function.",
+                cause="the function was called instead of passed",
+                do="pass the function and then its arguments, as in spawn(worker, broker.url)",
+            )
+        self.function_name = getattr(getattr(function, "func", function), "__name__", "process").strip("<>")
+        self.name = one_line(name or self.function_name)
+        try:
+            with contextlib.suppress(ValueError):  # Some built-in functions have no signature.
+                inspect.signature(function, follow_wrapped=False).bind(*arguments, **options)
+        except TypeError as error:
+            raise LearnerError(
+                f"{self.name} cannot be called with these arguments: {error}.",
+                do="pass the function and then its arguments, as in spawn(worker, broker.url)",
+            ) from None
+        advice = "open the connection inside the function, from the server's url"
+        data = pack(self.name, ([(function, arguments, options)], {}), do=advice, substitute=_addresses)
+        self.answer = Answer(["call"], "pickle", data)
+        self.answer.detail = Detail.LINES
+
+    def start(self, routes: Mapping[int, int]) -> CallLife:
+        """Start a process whose connections follow `routes`."""
+        schemes = sorted({server.scheme for server in running_servers().values()})
+        child = self.answer.start(driver.run, folder=os.getcwd(), routes=list(routes.items()), schemes=schemes)
+        child.name = self.name
+        child._max_output_bytes = MAX_OUTPUT_BYTES
+        return CallLife(child)
+
+
+@dataclasses.dataclass
+class CallLife:
+    """One process of a `Call`. See `crash_points.Life`."""
+
+    child: Child
+    is_stopped: bool = False
+
+    @property
+    def pids(self) -> list[int]:
+        return [process.pid for process in platforms.with_descendants(self.child.pid)] if self.child.running else []
+
+    @property
+    def error(self) -> str:
+        if self.child.running or self.is_stopped or not self.child.broke_down:
+            return ""
+        return "\n".join(self.child.failure.lines) if self.child.failure else f"exit status {self.child.exit_status}"
+
+    @property
+    def children(self) -> list[Child]:
+        return [self.child]
+
+    def kill(self) -> None:
+        self.child.kill()
+
+    def stop(self) -> None:
+        try:
+            if self.child.running:
+                self.is_stopped = True
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(self.child.pid, signal.SIGINT)
+                    os.kill(self.child.pid, signal.SIGCONT)
+                self.child.wait(STOP_TIMEOUT_S)
+        finally:
+            self.child.close()
+
+
+def _addresses(value: object) -> driver.ServerAddresses | None:
+    if not isinstance(value, Service | ServiceNode | Proxy):
+        return None
+    return driver.ServerAddresses(**{name: getattr(value, name) for name in ADDRESS_ATTRIBUTES if hasattr(value, name)})

@@ -1,0 +1,120 @@
+"""Find the learner's own name for the client that is connecting at this moment, from the call stack."""
+
+from __future__ import annotations
+
+import ast
+import asyncio
+import contextlib
+import inspect
+import linecache
+import re
+import sys
+import threading
+import traceback
+from types import FrameType
+from typing import Any
+
+from labsupport.observe.child.reporting import FOREIGN
+from labsupport.services.lifecycle.base import Service
+from labsupport.services.lifecycle.node import ServiceNode
+
+DEFAULT_NAME = "client"
+UNINFORMATIVE = ("channel", "connection", "conn", "_")
+CREATES_CLIENT = re.compile("connect|client|producer|consumer|channel|session|stub", re.IGNORECASE)
+# These modules connect for the course's own purposes, such as probing a server or relaying a connection.
+OWN_MODULES = (
+    "labsupport.checks",
+    "labsupport.incidents",
+    "labsupport.processes.loop",
+    "labsupport.services.probes",
+    "labsupport.services.lifecycle",
+    "labsupport.view",
+    "labsupport.observe.crash_points",
+)
+
+
+def client_name(namespace: dict[str, Any]) -> str | None:
+    """Return the variable that holds the client, or the function that uses it. Return None for the course's own."""
+    frames = _stack(sys._getframe())
+    if not _has_learners(frames):  # The library connects in a task or a thread of its own.
+        frames = (_connecting_task() or _stack(sys._current_frames()[threading.main_thread().ident or 0])) + frames
+    # Earlier frames are the kernel's, or those of the code that called the watched code.
+    first = next((index for index, frame in enumerate(frames) if frame.f_globals is namespace), len(frames))
+    owners = [frame.f_locals.get("self") for frame in frames if "self" in frame.f_code.co_varnames[:1]]
+    modules = [str(frame.f_globals.get("__name__")) for frame in frames]
+    if any(isinstance(owner, Service | ServiceNode) for owner in owners) or any(
+        module.startswith(OWN_MODULES) for module in modules
+    ):
+        return None
+    frames = frames[first:]
+    variables = {id(value): name for name, value in list(namespace.items()) if not name.startswith("_")}
+    clients = [
+        frame.f_locals.get("self")
+        for frame in frames
+        if not frame.f_globals.get("__name__", "").startswith("labsupport.workbench")
+    ]
+    names = [variables.get(id(client)) for client in clients if client is not None]
+    for frame in filter(_is_learners, frames):
+        names += [frame.f_code.co_name, _assigned_name(frame)]
+    return next(
+        (
+            name
+            for name in names
+            if name and name.isidentifier() and name not in UNINFORMATIVE and "connect" not in name.split("_")
+        ),
+        DEFAULT_NAME,
+    )
+
+
+def _stack(innermost: FrameType) -> list[FrameType]:
+    return [frame for frame, _ in traceback.walk_stack(innermost)][::-1]
+
+
+def _is_learners(frame: FrameType) -> bool:
+    return not frame.f_code.co_filename.startswith(FOREIGN)
+
+
+def _has_learners(frames: list[FrameType]) -> bool:
+    """Return whether the learner's code is on a stack, and is not merely running the event loop."""
+    for frame in reversed(frames):
+        if frame.f_code.co_name == "_run_once":
+            break
+        if _is_learners(frame):
+            return True
+    return False
+
+
+def _connecting_task() -> list[FrameType]:
+    """Return the frames of a task in which the learner's code is awaiting a `connect`."""
+    with contextlib.suppress(RuntimeError):  # This thread may have no event loop.
+        for task in asyncio.all_tasks():
+            frames = []
+            coroutine: Any = task.get_coro()
+            while frame := getattr(coroutine, "cr_frame", None):
+                frames.append(frame)
+                coroutine = coroutine.cr_await
+            if _has_learners(frames) and any(frame.f_code.co_name == "connect" for frame in frames):
+                return frames
+    return []
+
+
+def _assigned_name(frame: FrameType) -> str | None:
+    """Return the variable to which the current line assigns a new client."""
+    try:
+        tree = ast.parse("".join(linecache.getlines(frame.f_code.co_filename)))
+    except SyntaxError:
+        return None
+    # Python 3.11 and later know the column, which tells two clients on one line apart.
+    column = getattr(getattr(inspect.getframeinfo(frame, 0), "positions", None), "col_offset", None) or 0
+    for node in ast.walk(tree):
+        match node:
+            case ast.Assign([ast.Name(name)], value) | ast.withitem(value, ast.Name(name)):
+                call = value.value if isinstance(value, ast.Await) else value
+                is_here = (value.lineno, 0) <= (frame.f_lineno, column) < (value.end_lineno, value.end_col_offset)
+                if (
+                    is_here
+                    and isinstance(call, ast.Call)
+                    and CREATES_CLIENT.search(ast.unparse(call.func).rpartition(".")[2])
+                ):
+                    return name
+    return None

@@ -1,0 +1,78 @@
+"""Call a notebook's function in its child process, as if it were a program of its own."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import inspect
+import os
+import signal
+import sys
+import threading
+import time
+import types
+from collections.abc import Sequence
+from typing import Any
+
+from labsupport.copying.own_modules import nested_code
+from labsupport.observe.child import Tell
+from labsupport.observe.rerouting import Router, rerouting
+
+READY = "ready"
+GRPC_MESSAGE = "grpc"
+MAX_GRPC_MESSAGES = 10_000  # A child that reports without limit is killed.
+
+
+class ServerAddresses(types.SimpleNamespace):
+    """What the process gets in place of a service, a node or a proxy."""
+
+    def __getattr__(self, name: str) -> Any:
+        raise AttributeError(f"this process knows only the server's addresses, so use .{name} in a cell instead")
+
+
+def preload() -> None:
+    """Import the usual clients in the fork server."""
+    for name in ("nats", "pika", "redis"):
+        importlib.import_module(name)
+
+
+def run(given: Any, tell: Tell, folder: str, routes: Sequence[tuple[int, int]], schemes: Sequence[str]) -> None:
+    """Call the function in the notebook's folder, with its connections leading through the wiretap."""
+    function, arguments, options = given.call
+    os.chdir(folder)
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # A kernel's child may inherit an ignored SIGINT.
+    inner = inspect.unwrap(getattr(function, "func", function))
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(rerouting(Router(dict(routes)), schemes, getattr(inner, "__globals__", {})))
+        codes = nested_code(inner.__code__) if inspect.isfunction(inner) else ()
+        if "grpc" in sys.modules or any("grpc" in code.co_names for code in codes):
+            stack.enter_context(_reporting_grpc(tell))
+        tell(READY)
+        try:
+            value = function(*arguments, **options)
+            if inspect.iscoroutine(value):
+                import asyncio  # This import is slow, and a plain function does not need it.
+
+                value = asyncio.run(value)
+            if value is not None:
+                print(repr(value))
+            for thread in threading.enumerate():
+                is_pooled = thread.name.startswith("ThreadPoolExecutor")  # Such a thread waits for work forever.
+                if not (thread.daemon or is_pooled or thread is threading.current_thread()):
+                    thread.join()
+        except SystemExit as request:
+            if not isinstance(request.code, int | None):
+                raise
+            os._exit(request.code or 0)
+
+
+def _reporting_grpc(tell: Tell) -> contextlib.AbstractContextManager[None]:
+    from labsupport.observe.grpc_calls import reporting_calls
+
+    allowance = iter(range(MAX_GRPC_MESSAGES, 0, -1))
+
+    def report(who: str, peer: str, caption: Any, sent: bool) -> None:
+        if next(allowance, 0):
+            tell(GRPC_MESSAGE, at=time.monotonic(), peer=peer, label=caption.label, text=caption.text, sent=sent)
+
+    return reporting_calls(report, lambda channel: "")

@@ -1,0 +1,237 @@
+"""Run a notebook's function as a background process, and show its output under the cell."""
+
+from __future__ import annotations
+
+import contextvars
+import re
+import signal
+import threading
+import time
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+from labsupport.errors import LearnerError
+from labsupport.node.text import masked
+from labsupport.observe.child import Child
+from labsupport.observe.idleness import POLL_INTERVAL_S, IdleTimer
+from labsupport.observe.wiretap.lenient import running_servers
+from labsupport.processes.notebook_kernel import ipython_shell
+from labsupport.view.process_card import ProcessCard
+from labsupport.workbench import driver
+from labsupport.workbench.call import Call
+from labsupport.workbench.kernel_tap import kernel_tap
+
+Value = TypeVar("Value")
+TIMEOUT_S = 60.0
+REFRESH_INTERVAL_S = 0.25
+# A new process has connected and subscribed once it has been asleep for this long. A busy one gets `MAX_HEAD_START_S`.
+SETTLED_S = 0.1
+MAX_HEAD_START_S = 0.5
+
+_processes: dict[str, Process] = {}
+
+
+def spawn(function: Callable[..., Any], /, *arguments: Any, name: str = "", **options: Any) -> Process:
+    """Run a function, plain or `async`, as a real process in the background, and show its output under the cell.
+
+    The process gets a copy of the function, its arguments and the global variables that it uses, so it must open its
+    own connections. It ends when the function returns, or with the kernel.
+
+    Args:
+        function: The function to call.
+        arguments, options: Its arguments.
+        name: The name of the process, by default the function's. An earlier process with this name is stopped as with
+            Ctrl-C, so a cell that runs again replaces its process. Give each of several workers its own name.
+
+    >>> from labsupport import spawn
+    >>> process = spawn(print, "Hello from another process")
+    >>> process.wait()
+    0
+    >>> print(process.output, end="")
+    Hello from another process
+    """
+    call = Call(function, arguments, options, name)
+    if earlier := _processes.get(call.name):
+        earlier._stop("replaced by a new process with the same name")
+    return Process(call)
+
+
+def spawned() -> list[Process]:
+    """Return the processes that have not been replaced."""
+    return list(_processes.values())
+
+
+def stop_processes() -> None:
+    """Kill all processes, and remove their files."""
+    while _processes:
+        _, process = _processes.popitem()
+        process._life.child.close()
+        process._refresh()
+
+
+class Process:
+    """A process that `spawn` has started.
+
+    A method that waits raises `LearnerError` after `timeout_s`.
+
+    Attributes:
+        name: Its name.
+    """
+
+    def __init__(self, call: Call) -> None:
+        self.name = call.name
+        self._call = call
+        self._lock = threading.Lock()
+        self._earlier_output = ""
+        self._display: Any = None
+        self._shown: ProcessCard | None = None
+        self._shown_in: int | None = None  # This is the execution count of the cell that last displayed the card.
+        self._start()
+
+    @property
+    def pid(self) -> int:
+        """The operating system's ID of the process."""
+        return self._life.child.pid
+
+    @property
+    def running(self) -> bool:
+        """Whether the process has not exited."""
+        return self._life.child.running
+
+    @property
+    def output(self) -> str:
+        """What the process has printed, also before its restarts. The middle of a very long output is left out."""
+        return self._earlier_output + self._life.child.printed
+
+    def expect(self, pattern: str | re.Pattern[str], timeout_s: float = TIMEOUT_S) -> re.Match[str]:
+        """Wait for output that matches a regular expression, after the previous match and the last restart."""
+
+        def search() -> re.Match[str] | None:
+            output = self._life.child.printed
+            # The middle of a long output is dropped, so the previous match may have moved.
+            start = len(self._consumed) if output.startswith(self._consumed) else len(output) // 2
+            return re.compile(pattern).search(output, start)
+
+        match = self._until(search, f"print {pattern!r}", timeout_s)
+        self._consumed: str = match.string[: match.end()]
+        return match
+
+    def wait(self, timeout_s: float = TIMEOUT_S) -> int:
+        """Wait until the process has exited, and return its status, which is -N after signal N."""
+        self._until(lambda: self._life.child.wait(0), "exit", timeout_s)
+        return self._life.child.exit_status or 0
+
+    def terminate(self, timeout_s: float = TIMEOUT_S) -> int:
+        """Request a graceful shutdown with SIGTERM, and return the result of `wait`."""
+        if self.running:
+            self._life.child.terminate()
+            self.resume()
+        return self.wait(timeout_s)
+
+    def kill(self) -> None:
+        """Crash the process with SIGKILL, so that none of its code runs any more."""
+        self._life.kill()
+        self._refresh()
+
+    def pause(self) -> None:
+        """Suspend the process with SIGSTOP. Its connections stay open."""
+        if self.running:
+            self._life.child.pause()
+            self._is_paused = True
+            self._refresh()
+
+    def resume(self) -> None:
+        """Continue a paused process."""
+        if self._is_paused:
+            self._life.child.resume()
+            self._is_paused = False
+            self._refresh()
+
+    def restart(self) -> None:
+        """Kill the process if it is running, and start the same code again. To run edited code, call `spawn`."""
+        if _processes.get(self.name, self) is not self:
+            raise LearnerError(
+                f"This process has been replaced by a new {self.name}.",
+                do="use the process that the latest spawn returned, or give each process its own name=",
+            )
+        self._life.child.close()
+        self._start(self.output)
+
+    def __repr__(self) -> str:
+        return self._card().text()
+
+    def _ipython_display_(self) -> None:
+        from IPython.display import display
+
+        shell = ipython_shell()
+        if self._shown_in != shell.execution_count:  # A cell that ends with `spawn` shows the card only once.
+            self._shown_in = shell.execution_count
+            self._display = display(self._card(), display_id=self._display.display_id if self._display else True)
+
+    def _start(self, earlier_output: str = "") -> None:
+        routes = kernel_tap().routes(self.name, running_servers().values())
+        with self._lock:
+            self._life = self._call.start(routes)
+            self._earlier_output = earlier_output
+            self._consumed = ""
+            self._ending = ""
+            self._is_paused = False
+        _processes[self.name] = self
+        child = self._life.child
+        if hasattr(ipython_shell(), "kernel"):
+            if not self._display:
+                self._ipython_display_()
+            # With the cell's context, the updates belong to this cell, whichever one is running by then.
+            threading.Thread(target=contextvars.copy_context().run, args=(self._follow, child), daemon=True).start()
+        self._until(lambda: child.heard(driver.READY) or child.wait(0), "start", 4 * TIMEOUT_S)
+        timer = IdleTimer([])
+        deadline_s = child.usable_s + MAX_HEAD_START_S
+        while child.running and timer.idle_s < SETTLED_S and child.usable_s < deadline_s:
+            timer.wait([child.pid])
+        self._refresh()
+
+    def _stop(self, ending: str) -> None:
+        self._ending = ending if self.running else ""
+        self._life.stop()
+        self._refresh()
+
+    def _until(self, find: Callable[[], Value | None], action: str, timeout_s: float) -> Value:
+        deadline = time.monotonic() + timeout_s
+        try:
+            while True:
+                has_ended = self._life.child.wait(0)
+                if found := find():
+                    return found
+                if has_ended or time.monotonic() > deadline:
+                    limit = "before it ended" if has_ended else f"within {timeout_s:g} s"
+                    raise LearnerError(
+                        f"{self.name} did not {action} {limit}.\n{self!r}",
+                        do="read its output, correct the function and run its cell again",
+                    )
+                self._life.child.wait(POLL_INTERVAL_S)
+        finally:
+            self._refresh()
+
+    def _follow(self, child: Child) -> None:
+        while not child.wait(REFRESH_INTERVAL_S):
+            self._refresh()
+        self._refresh()
+
+    def _refresh(self) -> None:
+        with self._lock:
+            if self._display and (card := self._card()) != self._shown:
+                self._shown = card
+                self._display.update(card)
+
+    def _card(self) -> ProcessCard:
+        child = self._life.child
+        failure = None if self._life.is_stopped else child.failure
+        status = child.exit_status
+        if status is None:
+            state = "paused" if self._is_paused else "running"
+        elif -status in tuple(signal.Signals):
+            state = f"ended by {signal.Signals(-status).name}"
+        else:
+            state = f"exited with status {status}" if status else "finished"
+        error = masked("\n".join(failure.lines)) if failure else ""
+        return ProcessCard(self.name, "raised an exception" if failure else self._ending or state, self.output, error)

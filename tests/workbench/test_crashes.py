@@ -1,0 +1,134 @@
+"""A sweep finds the crash at which a plain program loses or repeats its work, and no other."""
+
+import json
+import time
+
+import nats
+import pika
+import pytest
+import redis
+
+from labsupport import LearnerError, RabbitMQ, crash_at_every_message, spawn
+
+pytestmark = pytest.mark.second
+
+
+@pytest.fixture
+def store(server):
+    with redis.Redis.from_url(server.url) as store:
+        yield store
+
+
+@pytest.fixture(scope="module")
+def broker():
+    with RabbitMQ().start(external=False) as broker:
+        yield broker
+
+
+@pytest.fixture
+def one_job(broker, store):
+    def setup():
+        store.flushdb()
+        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+            channel = connection.channel()
+            channel.queue_delete("jobs")
+            channel.queue_declare("jobs", durable=True)
+            channel.basic_publish("", "jobs", json.dumps({"id": "job-1", "a": 2, "b": 3}))
+
+    return {"setup": setup, "result": lambda: int(store.get("total") or 0)}
+
+
+@pytest.mark.parametrize(
+    ("design", "table"),
+    [
+        ("ack first", [("basic.ack", 5), ("INCRBY", 0)]),
+        ("ack last", [("INCRBY", 5), ("basic.ack", 10)]),
+        ("two steps", [("SADD", 5), ("INCRBY", 0), ("basic.ack", 5)]),
+    ],
+)
+def test_a_worker_without_markers_is_killed_at_each_message(broker, server, one_job, design, table):
+    def worker():
+        store = redis.Redis.from_url(server.url)
+        channel = pika.BlockingConnection(pika.URLParameters(broker.url)).channel()
+        for method, _, _ in channel.consume("jobs"):
+            if design == "ack first":
+                channel.basic_ack(method.delivery_tag)
+            if design != "two steps" or store.sadd("seen", "job-1"):
+                store.incrby("total", 5)
+            if design != "ack first":
+                channel.basic_ack(method.delivery_tag)
+
+    crashes = crash_at_every_message(worker, **one_job)
+    assert (crashes.expected, crashes.left_out) == (5, [])
+    assert [(run.label, run.result) for run in crashes.runs if run.is_request] == [("basic.consume", 5), *table]
+    for run in crashes.runs:
+        assert run._record.opening.kind == "kill"
+        assert run.message in [event.text for event in run._record.events if event.is_lost]
+
+
+def test_a_pause_within_a_job_is_not_taken_for_its_end(server, store):
+    def worker():
+        store = redis.Redis.from_url(server.url)
+        store.set("state", "begun")
+        time.sleep(0.8)
+        store.set("state", "done")
+        time.sleep(600)
+
+    competitor = spawn(worker, name="another worker")
+    crashes = crash_at_every_message(worker, setup=store.flushdb, result=lambda: store.get("state"), max_crashes=1)
+    assert (crashes.expected, len(crashes.runs), crashes.faults) == (b"done", 1, [])
+    assert "the last 3 of 4 crash points" in crashes.left_out[0]
+    assert not competitor.running
+
+
+def test_a_result_that_raises_after_a_crash_is_a_fault(server, store):
+    def save():
+        redis.Redis.from_url(server.url).set("total", 5)
+
+    crashes = crash_at_every_message(save, setup=store.flushdb, result=lambda: int(store.get("total")), restart=False)
+    assert [(run.label, type(run.result)) for run in crashes.faults] == [("SET", TypeError)]
+
+
+def test_a_message_that_does_not_occur_again_has_no_result(server):
+    def save_once():
+        store = redis.Redis.from_url(server.url)
+        if not store.exists("total"):
+            store.set("total", 5)
+
+    crashes = crash_at_every_message(save_once, setup=list, result=list)
+    assert "SET total 5 reaches Redis is unknown" in crashes.left_out[0]
+
+
+@pytest.mark.long
+def test_a_delayed_redelivery_is_not_taken_for_a_lost_message(nats_server, server, store):
+    async def setup():
+        store.flushdb()
+        async with await nats.connect(nats_server.url) as nc:
+            js = nc.jetstream()
+            await js.add_stream(name="jobs", subjects=["jobs"])
+            await js.purge_stream("jobs")
+            await js.add_consumer("jobs", durable_name="worker", ack_wait=4, deliver_subject="push")
+            await js.publish("jobs", b"5")
+
+    async def worker():
+        nc = await nats.connect(nats_server.url)
+        async for message in (await nc.jetstream().subscribe("jobs", "", durable="worker", stream="jobs")).messages:
+            redis.Redis.from_url(server.url).incrby("total", int(message.data))
+            await message.ack()
+
+    crashes = crash_at_every_message(worker, setup=setup, result=lambda: store.get("total"))
+    assert {run.result for run in crashes.runs} == {b"5", b"10"}
+
+
+@pytest.mark.parametrize(
+    ("function", "options", "complaint"),
+    [
+        (lambda: 1 / 0, {}, "(?s)even without a crash.*ZeroDivisionError"),
+        (lambda: None, {}, "exchanged no message"),
+        (print, {"result": 5}, "result=5 is not a function"),
+        (print, {"max_crashes": 0}, "allows no crash"),
+    ],
+)
+def test_a_sweep_that_cannot_work_says_why(function, options, complaint):
+    with pytest.raises(LearnerError, match=complaint):
+        crash_at_every_message(function, **{"setup": list, "result": list, **options})

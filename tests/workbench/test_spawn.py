@@ -1,0 +1,96 @@
+"""A notebook's function runs as a real process, which the learner controls."""
+
+import asyncio
+import os
+import signal
+import sys
+import time
+
+import psutil
+import pytest
+import redis
+
+from labsupport import LearnerError, spawn
+from labsupport.processes import platforms
+from tests.kernels import lab_variables, started_kernel
+from tests.waiting import until
+
+
+def test_an_async_function_gets_its_arguments_the_folder_and_a_services_address(server):
+    async def greet(name, mark):
+        await asyncio.sleep(0)
+        redis.Redis.from_url(server.url).set("pid", os.getpid())
+        print(name + mark, os.getcwd())
+
+    process = spawn(greet, "<Ada>", mark="!")
+    assert process.wait() == 0
+    assert process.output == f"<Ada>! {os.getcwd()}\n"
+    assert "&lt;Ada&gt;" in process._card().html()
+    with redis.Redis.from_url(server.url) as store:
+        assert int(store.get("pid")) == process.pid != os.getpid()
+
+
+def test_a_process_can_be_terminated_restarted_and_killed():
+    def worker():
+        signal.signal(signal.SIGTERM, lambda *_: sys.exit(3))
+        print("waiting")
+        time.sleep(600)
+
+    process = spawn(worker)
+    process.expect("waiting")
+    with pytest.raises(LearnerError, match="did not print 'waiting' within"):
+        process.expect("waiting", timeout_s=0)
+    process.pause()
+    assert process.terminate() == 3
+    process.restart()
+    process.expect("waiting")
+    process.kill()
+    assert (process.wait(), process.output) == (-signal.SIGKILL, "waiting\n" * 2)
+
+
+def test_the_same_name_replaces_a_process_after_it_has_closed_its_clients():
+    def worker(version):
+        try:
+            print(version)
+            time.sleep(600)
+        finally:
+            print("closed")
+
+    old = spawn(worker, "old")
+    other = spawn(worker, "other", name="worker 2")
+    old.expect("old")
+    with pytest.raises(LearnerError, match="missing a required argument"):
+        spawn(worker)
+    assert old.running
+    spawn(worker, "new").expect("new")
+    assert (old.running, other.running) == (False, True)
+    assert repr(old) == "Process worker: replaced by a new process with the same name\n  old\n  closed"
+    with pytest.raises(LearnerError, match="has been replaced"):
+        old.restart()
+
+
+def test_an_exception_appears_with_its_line():
+    def worker(job):
+        print(job["total"])
+
+    with pytest.raises(LearnerError, match=r"""line \d+, in worker: print\(job\["total"\]\)\s+KeyError: 'total'"""):
+        spawn(worker, {}).expect("5")
+
+
+def test_a_call_or_an_open_connection_gets_advice():
+    store = redis.Redis()
+    with pytest.raises(LearnerError, match=r"(?s)store.*open the connection inside"):
+        spawn(lambda: store.ping())
+    with pytest.raises(LearnerError, match="called instead of passed"):
+        spawn(asyncio.sleep(0))
+
+
+@pytest.mark.second
+def test_a_process_ends_with_a_killed_kernel(tmp_path):
+    with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
+        output = kernel.run("import os, time, labsupport\nprint(os.getpid(), labsupport.spawn(time.sleep, 600).pid)")
+        owner, process = (psutil.Process(int(pid)) for pid in output.stdout.split())
+        directory = process.environ()["TMPDIR"]
+        owner.kill()
+        until(lambda: not os.path.exists(directory))
+        until(lambda: platforms.thread_states(process.pid) <= {"Z"})

@@ -1,0 +1,136 @@
+"""Watching shows what unchanged clients exchange, says what it cannot show, and changes no result."""
+
+import random
+import socket
+
+import pytest
+import redis
+
+from labsupport import Kafka, PostgreSQL, spawn, watch_messages
+from tests.kernels import lab_variables, started_kernel
+
+
+def texts(watch):
+    return [message.partition(": ")[2] for message in watch.messages]
+
+
+@pytest.mark.second
+def test_one_line_draws_a_cell_with_the_learners_names_also_the_second_time(tmp_path):
+    cell = """watch = watch_messages()
+async with await nats.connect(server.url) as billing, await nats.connect(server.url) as shop:
+    subscription = await billing.subscribe("orders.new")
+    await billing.flush()
+    await billing.flush()
+    await shop.publish("orders.new", b"order 1")
+    await subscription.next_msg(timeout=60)
+1 / 0"""
+    setup = "import nats\nfrom labsupport import Nats, clean_up, watch_messages\nserver = Nats.shared().start()"
+    with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
+        for _ in range(2):
+            assert kernel.run(setup).error == ""
+            assert kernel.run(cell).error == "ZeroDivisionError"
+            assert kernel.run("clean_up()\nprint(*watch.messages, *watch.notes, sep='\\n')").stdout.splitlines() == [
+                "billing -> NATS: SUB orders.new",
+                "shop -> NATS: PUB orders.new order 1",
+                "NATS -> billing: MSG orders.new order 1",
+            ]
+
+
+def test_a_process_from_an_earlier_cell_is_seen_but_not_its_past(server):
+    def worker():
+        store = redis.Redis.from_url(server.url, socket_timeout=None)
+        print(store.set("before", 1))
+        store.set("total", store.blpop("jobs")[1])
+
+    process = spawn(worker)
+    process.expect("True")
+    with watch_messages() as watch, redis.Redis.from_url(server.url) as store:
+        store.rpush("jobs", 5)
+        process.wait()
+    assert "worker -> Redis: SET total 5" in watch.messages
+    assert "RPUSH jobs 5" in texts(watch)
+    assert "before" not in str(watch.messages)
+    assert not any("Redis" in note for note in watch.notes)
+
+
+def test_an_older_connection_is_named_and_a_watched_one_outlives_its_cell(server):
+    with redis.Redis.from_url(server.url) as older, redis.Redis.from_url(server.url) as newer:
+        older.ping()
+        with watch_messages() as watch:
+            older.incr("unseen")
+            number = newer.client_id()
+            server.vitals()
+        assert watch.messages == []
+        assert "An earlier cell's connection to Redis" in watch.notes[0]
+        with watch_messages() as watch:
+            assert newer.client_id() == number
+            newer.get("unseen")
+    assert texts(watch) == ["GET unseen", '"1"']
+    assert server.password not in watch._diagram.page()
+
+
+def test_connections_share_a_lane_unless_they_are_open_together(server):
+    with watch_messages() as watch:
+        for _ in range(3):
+            with redis.Redis.from_url(server.url) as first, redis.Redis.from_url(server.url) as second:
+                first.incr("a")
+                second.incr("b")
+    assert len({message.partition(" -> ")[0] for message in watch.messages if "INCRBY" in message}) == 2
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_flood_is_cut_with_a_note_and_arrives_whole(server, seed):
+    choose = random.Random(seed)
+    count, size = [(5_000, 20), (3, 6_000_000), (300, 150_000)][seed]
+    values = [choose.randbytes(choose.randint(size // 2, size)) for _ in range(count)]
+    with watch_messages() as watch, redis.Redis.from_url(server.url, socket_timeout=None) as store:
+        pipeline = store.pipeline(transaction=False)
+        for value in values:
+            pipeline.echo(value)
+        assert pipeline.execute() == values
+    assert "later" in watch.notes[0]
+
+
+def test_the_server_and_not_the_tap_rejects_bad_data_and_connections(nats_server):
+    address = ("127.0.0.1", nats_server.port)
+    with watch_messages() as watch:
+        with socket.create_connection(address) as client, client.makefile("rb") as lines:
+            lines.readline()
+            client.sendall(b"PUB\r\n")
+            assert lines.readline().startswith(b"-ERR")
+        nats_server.nodes[0].kill()
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection(address)
+    assert "could not be decoded" in watch.notes[0]
+
+
+@pytest.mark.second
+def test_postgresqls_client_is_seen_although_it_connects_in_c():
+    with PostgreSQL().start(external=False) as postgres:
+        import psycopg
+
+        original = psycopg.connect
+        with watch_messages() as watch, psycopg.connect(postgres.url) as connection:
+            connection.execute("SELECT 41 + 1")
+    assert "SELECT 41 + 1" in str(watch.messages)
+    assert psycopg.connect is original
+
+
+@pytest.mark.long
+def test_kafkas_clients_stay_behind_the_tap_on_every_broker():
+    with Kafka(nodes=2).start(external=False) as kafka:
+        import confluent_kafka.admin
+
+        admin = confluent_kafka.admin.AdminClient(kafka.options)
+        admin.create_topics([confluent_kafka.admin.NewTopic("orders", 2, 1)])["orders"].result()
+
+        def produce():
+            producer = confluent_kafka.Producer(kafka.options)
+            for partition in range(2):
+                producer.produce("orders", b"order", partition=partition)
+            assert producer.flush(120) == 0
+
+        with watch_messages() as watch:
+            produce()
+            assert spawn(produce, name="shop").wait() == 0
+    assert len({message.partition(":")[0] for message in watch.messages if ": Produce " in message}) == 4
