@@ -40,8 +40,8 @@ def _wheel(distribution: metadata.Distribution) -> bytes:
     """Pack the installed package into a wheel again. The same package always gives the same bytes."""
     info = f"labsupport-{distribution.version}.dist-info"
     members = versions.files_in(locations.PACKAGE.parent, "labsupport")
-    members[PYTEST_PLUGIN] = (locations.PACKAGE.parent / PYTEST_PLUGIN).read_bytes()
-    members[SERVER_EXTENSION.name] = SERVER_EXTENSION.read_bytes()
+    for module in (PYTEST_PLUGIN, SERVER_EXTENSION.name):
+        members[module] = (locations.PACKAGE.parent / module).read_bytes()
     shared_data = f"labsupport-{distribution.version}.data/data"
     members[f"{shared_data}/{SERVER_CONFIG_FOLDER}/{SERVER_CONFIG.name}"] = SERVER_CONFIG.read_bytes()
     installed_info = versions.files_in(locations.PACKAGE.parent, info)

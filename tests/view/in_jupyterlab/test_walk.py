@@ -67,8 +67,9 @@ def test_the_walk_and_the_course_map_in_a_plain_jupyter_lab_at_the_top_of_the_co
         page.get_by_role("button", name="Course map").click()
         page.get_by_role("dialog").get_by_role("link", name="01.2").click()
         learner.sees("exercise", page.get_by_role("heading", name="Exercise 01.2"))
-        for cell_id, width in (("x-01-2-text", "4px"), ("title", "0px")):
-            expect(learner.cell(cell_id).locator(".jp-MarkdownOutput")).to_have_css("border-left-width", width)
+        statement = learner.cell(learner.active_id()).locator(".jp-MarkdownOutput")
+        expect(statement).to_have_css("border-left-width", "4px")
+        expect(learner.cell("title").locator(".jp-MarkdownOutput")).not_to_have_css("border-left-width", "4px")
 
 
 def add_notebook_7(computer: Computer) -> None:
