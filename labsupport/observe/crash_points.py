@@ -13,6 +13,7 @@ import contextlib
 import copy
 import dataclasses
 import inspect
+import itertools
 import re
 import time
 from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -34,6 +35,7 @@ IDLE_MARGIN_S = 0.4
 RUN_TIMEOUT_S = 120.0
 CLOSE_TIMEOUT_S = 3.0
 MAX_REPETITIONS = 3  # Of equal messages, such as polls, only this many are crash points.
+POLLS_PER_LISTING = 6  # Listing a program's processes is slow.
 MAX_RUN_MESSAGES = 20_000
 DEFAULT_ACK_WAIT_S = 30.0
 ACK_WAIT_NS = re.compile(rb'"ack_wait": ?(\d+)')
@@ -127,13 +129,18 @@ class _CrashTap(LenientTap):
             self.stop_at(lambda later: later is event)
         return super()._record(event, stream)
 
+    def is_over(self, who: str) -> bool:
+        return self._mark()() and super().is_over(who)  # A connection may still be waiting to be accepted.
+
     def drop_and_disconnect(self, who: str) -> None:
         """Drop the held messages, and wait until the servers have read all earlier ones and closed the connections."""
         deadline = time.monotonic() + CLOSE_TIMEOUT_S
         while not self.is_over(who) and time.monotonic() < deadline:
-            self.call(lambda: [stop.cut() for stop in self._stops])
+            for stop in list(self._stops):
+                self.call(stop.cut)
             time.sleep(POLL_INTERVAL_S)
-        self.call(lambda: [link.reset() for link in self.links])
+        for link in list(self.links):
+            self.call(link.reset)
         self.crash = None
 
 
@@ -160,6 +167,8 @@ class Sweep:
         """Make all runs. `report` is called before each crash."""
         self._validate()
         expected, messages = self._plain_run()
+        if any(message.label == "NOSCRIPT" for message in messages):  # Redis keeps a script, so later runs differ.
+            expected, messages = self._plain_run()
         points, left_out = _crash_points(messages, self.max_crashes)
         runs = []
         for number, (message, position) in enumerate(points, 1):
@@ -240,8 +249,11 @@ class Sweep:
         stack.callback(life.stop)
         timeout_s = RUN_TIMEOUT_S + (self.idle_s or 0)
         deadline = time.monotonic() + timeout_s
+        pids: list[int] = []
+        polls = itertools.count()
         while not (tap.crash and tap.crash.reached):
-            pids = life.pids
+            if next(polls) % POLLS_PER_LISTING == 0:
+                pids = life.pids
             timer.wait(pids)
             if tap.undecoded or tap.shown.is_cut:
                 raise _NoResult("the program sent too much data, or data that could not be decoded")
@@ -306,6 +318,10 @@ def _crash_points(messages: Sequence[WireEvent], limit: int) -> tuple[list[tuple
         repetitions[shape(message)] += 1
         if repetitions[shape(message)] <= MAX_REPETITIONS:
             points.append((message, positions[_sort(message)]))
+    first_of = {shape(message): message for message in reversed(messages)}
+    # A poller keeps repeating itself after its work.
+    while first_of[shape(points[-1][0])] is not points[-1][0] and repetitions[shape(points[-1][0])] > 2:
+        points.pop()
     left_out = []
     if repeated := len(messages) - len(points):
         left_out.append(f"Left out: {repeated} of {len(messages)} messages, which only repeat earlier ones.")

@@ -36,6 +36,8 @@ OWN_MODULES = (
 def client_name(namespace: dict[str, Any]) -> str | None:
     """Return the variable that holds the client, or the function that uses it. Return None for the course's own."""
     frames = _stack(sys._getframe())
+    if any("socketpair" in frame.f_code.co_name for frame in frames):  # pika connects to itself to wake its loop.
+        return None
     if not _has_learners(frames):  # The library connects in a task or a thread of its own.
         frames = (_connecting_task() or _stack(sys._current_frames()[threading.main_thread().ident or 0])) + frames
     # Earlier frames are the kernel's, or those of the code that called the watched code.

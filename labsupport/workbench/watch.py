@@ -24,6 +24,7 @@ from labsupport.observe.wiretap import DECODERS, Caption, WireEvent
 from labsupport.observe.wiretap.lenient import MAX_MESSAGES, Messages, running_servers
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.services.lifecycle.base import running_services
+from labsupport.services.network.relay import relayed_descriptors
 from labsupport.view.workbench import MessageDiagram
 from labsupport.workbench import driver, lanes
 from labsupport.workbench.kernel_tap import kernel_tap
@@ -149,10 +150,11 @@ class Watch:
     def _older_connections(self) -> list[str]:
         """Return the names of the servers to which this process has connections that bypass the tap."""
         servers = running_servers()
-        relayed = {sock.fileno() for link in list(self._tap.links) for sock in link.sockets}
+        relayed = relayed_descriptors()
         connections = [
             each for each in psutil.Process().net_connections("tcp4") if each.status == psutil.CONN_ESTABLISHED
         ]
+        relayed |= relayed_descriptors()  # A relay may have connected meanwhile.
         return sorted(
             {
                 servers[each.raddr.port].title

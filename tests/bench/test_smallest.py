@@ -19,6 +19,7 @@ SMALLEST = {
     "class_size": ("", {"QUICK_SIZES": (1, 2)}),
     "cluster": ("", {"TOKENS": 2}),
     "consensus": ("", {"MISTAKES": {"10.1": "votes_twice"}, "HISTORY_S": 2}),
+    "crashes": ("", {"QUICK_CRASHES": 1}),
     "distributed": ("", {"QUICK_SIZE": 6}),
     "first_start": ("", {"RELEASE": "HEAD"}),
     "grading": (

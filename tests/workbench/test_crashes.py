@@ -1,6 +1,7 @@
 """A sweep finds the crash at which a plain program loses or repeats its work, and no other."""
 
 import json
+import re
 import time
 
 import nats
@@ -8,7 +9,9 @@ import pika
 import pytest
 import redis
 
-from labsupport import LearnerError, RabbitMQ, crash_at_every_message, spawn
+from labsupport import LearnerError, RabbitMQ, Redis, crash_at_every_message, spawn, watch_messages
+from labsupport.locations import COURSE
+from tests.kernels import Output, lab_variables, started_kernel
 
 pytestmark = pytest.mark.second
 
@@ -132,3 +135,20 @@ def test_a_delayed_redelivery_is_not_taken_for_a_lost_message(nats_server, serve
 def test_a_sweep_that_cannot_work_says_why(function, options, complaint):
     with pytest.raises(LearnerError, match=complaint):
         crash_at_every_message(function, **{"setup": list, "result": list, **options})
+
+
+def test_the_manuals_worker_loses_its_job(tmp_path):
+    cells = re.findall(r"```python\n(.*?)```", (COURSE / "docs" / "workbench.md").read_text("utf-8"), re.DOTALL)
+    with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
+        assert [kernel.run(cell) for cell in cells] == [Output()] * 5
+        output = kernel.run("print([(run.is_request, run.result) for run in crashes.faults], process.output)")
+    assert output.stdout.strip() == "[(False, None), (True, None)] total: 5"
+
+
+def test_neither_pikas_nor_a_partition_relays_own_sockets_cause_a_note(broker):
+    with Redis(nodes=3, partitions=True), watch_messages() as watch:
+        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+            channel = connection.channel()
+            channel.basic_get(channel.queue_declare("", exclusive=True).method.queue)
+    assert "basic.get queue=" in watch.messages[1]
+    assert watch.notes == []

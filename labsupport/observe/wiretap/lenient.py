@@ -143,6 +143,7 @@ class LenientTap(Wiretap):
         self.events = Messages(0)
         self.shown = Messages(0)
         self.undecoded: dict[object, str] = {}
+        self.is_routine = lambda event, request: False if event.name in ("Basic.Get", "Basic.GetEmpty") else None
         self._stream_class = _LenientStream
         self._transcript = _EagerTranscript()
         self._ports: dict[tuple[str, Server], int] = {}

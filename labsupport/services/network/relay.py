@@ -34,6 +34,7 @@ import contextlib
 import socket
 import struct
 import threading
+import weakref
 from collections.abc import Callable
 from typing import Any, TypeVar
 
@@ -51,6 +52,13 @@ CONNECT_S = 10.0
 # If the server is down, the relay waits this long for the client's first byte before it resets the connection. The wait
 # must be limited, because some clients expect the server to send first.
 FIRST_BYTE_TIMEOUT_S = 1.0
+
+_relays: weakref.WeakSet[Relay] = weakref.WeakSet()
+
+
+def relayed_descriptors() -> set[int]:
+    """Return the file descriptors of the connections that any relay of this process forwards."""
+    return {sock.fileno() for relay in list(_relays) for link in list(relay.links) for sock in link.sockets}
 
 
 class Side(asyncio.StreamReader):
@@ -228,6 +236,7 @@ class Relay(LoopThread):
         self._acceptors: dict[socket.socket, Callable[[], bool]] = {}
         self._listening: list[asyncio.Task] = []
         self._changed = asyncio.Event()
+        _relays.add(self)
         self.start()
 
     def listen(
