@@ -24,7 +24,7 @@ from labsupport.errors import LearnerError
 from labsupport.node.case_record import CaseRecord
 from labsupport.node.text import masked
 from labsupport.observe.child import Child
-from labsupport.observe.idleness import POLL_INTERVAL_S, IdleTimer, shape
+from labsupport.observe.idleness import POLL_INTERVAL_S, IdleTimer, is_work, shape
 from labsupport.observe.record.experiment import record_of
 from labsupport.observe.wiretap import JOINS, Stop, WireEvent, one_line
 from labsupport.observe.wiretap.lenient import LenientTap, Messages, running_servers
@@ -32,6 +32,8 @@ from labsupport.observe.wiretap.lenient import LenientTap, Messages, running_ser
 # The first run ends after this much idle time. Later runs know the program's pauses, and wait a little longer.
 FIRST_IDLE_S = 2.5
 IDLE_MARGIN_S = 0.4
+MAX_SLEEP_S = 30.0  # A longer sleep is taken to keep a finished program alive.
+MAX_SLEEPS_IN_A_ROW_S = 10.0  # So is a loop that has slept for this long.
 RUN_TIMEOUT_S = 120.0
 CLOSE_TIMEOUT_S = 3.0
 MAX_REPETITIONS = 3  # Of equal messages, such as polls, only this many are crash points.
@@ -100,11 +102,13 @@ class Crashes:
         expected: The result without a crash.
         runs: One `CrashRun` for each crash point.
         left_out: A sentence for each group of crash points that has no result.
+        notes: A sentence for each reason to doubt the results.
     """
 
     expected: Any
     runs: list[CrashRun]
     left_out: list[str]
+    notes: list[str]
 
     @property
     def faults(self) -> list[CrashRun]:
@@ -112,7 +116,7 @@ class Crashes:
         return [run for run in self.runs if run.result != self.expected]
 
     def __repr__(self) -> str:
-        return "\n".join([f"without a crash: {self.expected!r}", *map(repr, self.runs), *self.left_out])
+        return "\n".join([f"without a crash: {self.expected!r}", *map(repr, self.runs), *self.left_out, *self.notes])
 
 
 class _NoResult(Exception):
@@ -161,7 +165,9 @@ class Sweep:
     idle_s: float | None
     max_crashes: int
     restart: bool
-    _longest_gap_s: float | None = None
+    _plain: IdleTimer | None = None  # This has followed the run without a crash.
+    _has_exited: bool = False  # This tells whether that run ended by itself.
+    _notes: list[str] = dataclasses.field(default_factory=list)
 
     def run(self, report: Callable[[int, int], None] = lambda number, total: None) -> Crashes:
         """Make all runs. `report` is called before each crash."""
@@ -177,7 +183,24 @@ class Sweep:
                 runs.append(self._crash_run(message, position))
             except _NoResult as reason:
                 left_out.append(f"The result of a crash {_moment(message)} is unknown, because {reason}.")
-        return Crashes(expected, runs, left_out)
+        crashes = Crashes(expected, runs, left_out, self._notes)
+        self._note_doubts(crashes)
+        return crashes
+
+    def _note_doubts(self, crashes: Crashes) -> None:
+        assert self._plain
+        last = self._plain.news
+        is_end_guessed = not (self._has_exited or self.done or self.idle_s)
+        if last and is_end_guessed and (len(self._plain.polls) > 1 or not (crashes.faults or last.kind == "ack")):
+            self._notes.append(
+                f"The run without a crash was ended because nothing new followed {_describe(last)}. "
+                "If there was more to do, pass a longer wait, such as idle_s=10."
+            )
+        if len(crashes.faults) == len(crashes.runs) > 0 and (again := self._plain_run()[0]) != crashes.expected:
+            self._notes.append(
+                f"A second run without a crash gave {one_line(repr(again))}, so the crashes may not be the cause. "
+                "Let setup reset everything, and let result return a plain value, such as a number."
+            )
 
     def _validate(self) -> None:
         for name in ("setup", "result", "done")[: 2 if self.done is None else 3]:
@@ -254,30 +277,48 @@ class Sweep:
         while not (tap.crash and tap.crash.reached):
             if next(polls) % POLLS_PER_LISTING == 0:
                 pids = life.pids
+            tap.call(lambda: None)  # On a busy machine, the program may be asleep because it is waiting for the tap.
             timer.wait(pids)
             if tap.undecoded or tap.shown.is_cut:
                 raise _NoResult("the program sent too much data, or data that could not be decoded")
-            if self._is_finished(timer, tap) if pids else tap.is_over(self.name) or timer.idle_s > CLOSE_TIMEOUT_S:
+            if pids and self._is_finished(life, timer, tap):
+                break
+            if not pids and (tap.is_over(self.name) or timer.idle_s > CLOSE_TIMEOUT_S):
                 break
             if time.monotonic() > deadline:
                 raise _NoResult(f"the work was not finished after {timeout_s:g} s")
-        self._longest_gap_s = self._longest_gap_s if self._longest_gap_s is not None else timer.longest_gap_s
+        if self._plain is None:
+            self._plain = timer
+            self._has_exited = not pids
+        elif pids and not (tap.crash or self.done):
+            usual = set(map(_sort, self._plain.polls))
+            retries = [poll for poll in timer.polls if _sort(poll) not in usual]
+            if len(retries) > 1 and tap.dropped:
+                self._notes.append(
+                    f"After the crash {_moment(tap.dropped[0])}, the run was ended while {self.name} kept repeating "
+                    f"{retries[-1].label}. If it was waiting for something to expire, pass a longer idle_s."
+                )
         return life
 
-    def _is_finished(self, timer: IdleTimer, tap: _CrashTap) -> bool:
+    def _is_finished(self, life: Life, timer: IdleTimer, tap: _CrashTap) -> bool:
         if self.done:
-            if not (timer.has_news and _call(self.done)):
+            if not (timer.news and _call(self.done)):
                 return False
             # The last messages may still follow, but a program that reports its progress never goes idle.
             deadline = time.monotonic() + FIRST_IDLE_S
             while timer.idle_s < IDLE_MARGIN_S and time.monotonic() < deadline:
                 timer.wait([])
             return True
-        needed_s = 1.5 * (self._longest_gap_s or 0) + IDLE_MARGIN_S
-        if self._longest_gap_s is None or tap.crash or timer.is_polling or not timer.has_news:
-            needed_s = max(needed_s, FIRST_IDLE_S)
-        needed_s = self.idle_s or needed_s
+        needed_s = self.idle_s or self._needed_idle_s(life, timer, tap)
         return timer.idle_s >= needed_s and timer.idle_s >= needed_s + _redelivery_delay_s(tap)
+
+    def _needed_idle_s(self, life: Life, timer: IdleTimer, tap: _CrashTap) -> float:
+        plain = self._plain
+        sleeps = [each.seconds for child in life.children for each in child.sleeps if each.seconds <= MAX_SLEEP_S]
+        pause_s = 1.5 * plain.longest_gap_s if plain else min(sum(sleeps), MAX_SLEEPS_IN_A_ROW_S)
+        needed_s = max([pause_s, *sleeps]) + IDLE_MARGIN_S
+        ends_as_usual = plain and plain.news and timer.news and _sort(plain.news) == _sort(timer.news)
+        return needed_s if ends_as_usual and not (tap.crash or timer.polls) else max(needed_s, FIRST_IDLE_S)
 
 
 def _redelivery_delay_s(tap: LenientTap) -> float:
@@ -320,7 +361,7 @@ def _crash_points(messages: Sequence[WireEvent], limit: int) -> tuple[list[tuple
             points.append((message, positions[_sort(message)]))
     first_of = {shape(message): message for message in reversed(messages)}
     # A poller keeps repeating itself after its work.
-    while first_of[shape(points[-1][0])] is not points[-1][0] and repetitions[shape(points[-1][0])] > 2:
+    while not is_work(last := points[-1][0]) and first_of[shape(last)] is not last and repetitions[shape(last)] > 2:
         points.pop()
     left_out = []
     if repeated := len(messages) - len(points):
@@ -334,10 +375,14 @@ def _crash_points(messages: Sequence[WireEvent], limit: int) -> tuple[list[tuple
 
 
 def _moment(event: WireEvent) -> str:
+    return f"before {_describe(event)} reaches {event.peer if event.sent else event.who}"
+
+
+def _describe(event: WireEvent) -> str:
     text = one_line(masked(event.text), 90)
     if event.kind == "reply":
         text = f"the reply to {event.name} ({text})" if event.name in event.words[:1] else f"the reply {text}"
-    return f"before {text} reaches {event.peer if event.sent else event.who}"
+    return text
 
 
 def _snapshot(result: Any) -> Any:

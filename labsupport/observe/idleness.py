@@ -24,21 +24,27 @@ def shape(event: WireEvent) -> Hashable:
     return event.who, event.peer, event.sent, TIMESTAMP.sub("", " ".join([event.text, *event.words]))
 
 
+def is_work(event: WireEvent) -> bool:
+    """Return whether a message carries a job to or from a broker, so that it is no poll even if it is repeated."""
+    is_internal = any(word.startswith(("$", "_INBOX.")) for word in event.words[:1])  # NATS polls by publishing.
+    return event.kind in ("publish", "deliver", "ack") and not is_internal
+
+
 class IdleTimer:
     """Follows the messages that are appended to a list from now on.
 
     Attributes:
-        idle_s: The idle time since the last message that was neither routine nor a repetition.
-        longest_gap_s: The longest idle time that such a message has ended.
-        has_news: Whether there has been such a message.
-        is_polling: Whether repetitions have followed the last one.
+        idle_s: The idle time since the last message that was neither routine nor a repeated poll.
+        longest_gap_s: The longest pause that such a message has ended.
+        news: The last such message, if there has been one.
+        polls: The repeated requests that have followed it.
     """
 
     def __init__(self, messages: Sequence[WireEvent]) -> None:
         self.idle_s = 0.0
         self.longest_gap_s = 0.0
-        self.has_news = False
-        self.is_polling = False
+        self.news: WireEvent | None = None
+        self.polls: list[WireEvent] = []
         self._messages = messages
         self._read = len(messages)
         self._shapes: set[Hashable] = set()
@@ -48,15 +54,17 @@ class IdleTimer:
         time.sleep(POLL_INTERVAL_S)
         arrived = self._messages[self._read :]
         self._read += len(arrived)
-        shapes = {shape(event) for event in arrived if not event.is_routine}
-        if shapes - self._shapes:
-            self._shapes |= shapes
-            self.longest_gap_s = max(self.longest_gap_s, self.idle_s)
-            self.idle_s = 0.0
-            self.has_news = True
-            self.is_polling = False
-            return
-        self.is_polling |= bool(shapes)
+        arrived = [event for event in arrived if not event.is_routine]
+        for event in arrived:
+            if is_work(event) or shape(event) not in self._shapes:
+                self._shapes.add(shape(event))
+                # Idle time would understate a pause on a busy machine, and the next run may find the machine free.
+                self.longest_gap_s = max(self.longest_gap_s, event.at - self.news.at if self.news else self.idle_s)
+                self.idle_s = 0.0
+                self.news = event
+                self.polls = []
+            elif event.sent:
+                self.polls.append(event)
         servers = [pid for service in running_services() for node in service._nodes if (pid := node.pid)]
         if arrived or not platforms.thread_states(*pids, *servers) & BUSY:
             self.idle_s += POLL_INTERVAL_S

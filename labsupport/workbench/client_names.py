@@ -6,6 +6,7 @@ import ast
 import asyncio
 import contextlib
 import inspect
+import itertools
 import linecache
 import re
 import sys
@@ -14,6 +15,7 @@ import traceback
 from types import FrameType
 from typing import Any
 
+from labsupport.observe import rerouting
 from labsupport.observe.child.reporting import FOREIGN
 from labsupport.services.lifecycle.base import Service
 from labsupport.services.lifecycle.node import ServiceNode
@@ -40,32 +42,30 @@ def client_name(namespace: dict[str, Any]) -> str | None:
         return None
     if not _has_learners(frames):  # The library connects in a task or a thread of its own.
         frames = (_connecting_task() or _stack(sys._current_frames()[threading.main_thread().ident or 0])) + frames
-    # Earlier frames are the kernel's, or those of the code that called the watched code.
-    first = next((index for index, frame in enumerate(frames) if frame.f_globals is namespace), len(frames))
-    owners = [frame.f_locals.get("self") for frame in frames if "self" in frame.f_code.co_varnames[:1]]
-    modules = [str(frame.f_globals.get("__name__")) for frame in frames]
-    if any(isinstance(owner, Service | ServiceNode) for owner in owners) or any(
-        module.startswith(OWN_MODULES) for module in modules
-    ):
+    if any(map(_is_courses_own, frames)):
         return None
-    frames = frames[first:]
+    # Earlier frames are the kernel's, or those of the code that called the watched code.
+    frames = list(itertools.dropwhile(lambda frame: frame.f_globals is not namespace, frames))
     variables = {id(value): name for name, value in list(namespace.items()) if not name.startswith("_")}
-    clients = [
-        frame.f_locals.get("self")
-        for frame in frames
-        if not frame.f_globals.get("__name__", "").startswith("labsupport.workbench")
-    ]
-    names = [variables.get(id(client)) for client in clients if client is not None]
+    names = [variables.get(id(owner)) for owner in map(_owner, frames) if owner is not None]
     for frame in filter(_is_learners, frames):
         names += [frame.f_code.co_name, _assigned_name(frame)]
-    return next(
-        (
-            name
-            for name in names
-            if name and name.isidentifier() and name not in UNINFORMATIVE and "connect" not in name.split("_")
-        ),
-        DEFAULT_NAME,
-    )
+    return next((name for name in names if name and _is_informative(name)), DEFAULT_NAME)
+
+
+def _is_informative(name: str) -> bool:
+    return name.isidentifier() and name not in UNINFORMATIVE and "connect" not in name.split("_")
+
+
+def _owner(frame: FrameType) -> object:
+    """Return the object whose method a frame runs, or None. A stand-in for a constructor is no client."""
+    is_method = frame.f_code.co_varnames[:1] == ("self",) and frame.f_globals is not vars(rerouting)
+    return frame.f_locals.get("self") if is_method else None
+
+
+def _is_courses_own(frame: FrameType) -> bool:
+    module = str(frame.f_globals.get("__name__"))
+    return module.startswith(OWN_MODULES) or isinstance(_owner(frame), Service | ServiceNode)
 
 
 def _stack(innermost: FrameType) -> list[FrameType]:

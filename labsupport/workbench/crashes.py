@@ -40,7 +40,8 @@ def crash_at_every_message(
         setup: Resets the servers' data and creates the work, before each run. One job is usually enough.
         result: Returns the outcome of a run, such as a total.
         done: Returns whether the work is finished, for a program that never goes idle.
-        idle_s: The idle time that ends a run. Set it if a job or a recovery can be silent for more than two seconds.
+        idle_s: The idle time that ends a run. Set it if a job or a recovery can be silent for more than two seconds,
+            other than in the function's own `sleep`.
         max_crashes: The greatest number of crash points to try.
         restart: Whether to start the program again. Pass False to see what a crash leaves behind if nothing retries.
 
@@ -55,6 +56,7 @@ def crash_at_every_message(
     killed before the reply to INCRBY (1) reaches count_visit: b'2'
     """
     call = Call(function, arguments, options)
+    call.answer.has_clock = True  # The clock reports sleeps, which must not be taken for the end of the work.
     for process in spawned():
         if process._call.function_name == call.function_name:
             process._stop("stopped by crash_at_every_message")
@@ -78,7 +80,7 @@ def crash_at_every_message(
             output.update({}, raw=True)
     if not output:
         return crashes
-    shown = _ShownCrashes(crashes.expected, crashes.runs, crashes.left_out)
+    shown = _ShownCrashes(crashes.expected, crashes.runs, crashes.left_out, crashes.notes)
     shown.shown_in = shell.execution_count
     output.update(shown.table())
     return shown
@@ -96,7 +98,7 @@ class _ShownCrashes(Crashes):
             for process in spawned()
             if process.running
         ]
-        return CrashTable(repr(self.expected), rows, [*self.left_out, *others])
+        return CrashTable(repr(self.expected), rows, [*self.left_out, *self.notes, *others])
 
     def _ipython_display_(self) -> None:
         from IPython.display import display

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from labsupport.copying.own_modules import nested_code
-from labsupport.observe.child import Tell
+from labsupport.observe.child import Tell, clock, reports
 from labsupport.observe.rerouting import Router, rerouting
 
 READY = "ready"
@@ -53,6 +53,7 @@ def run(given: Any, tell: Tell, folder: str, routes: Sequence[tuple[int, int]], 
             if inspect.iscoroutine(value):
                 import asyncio  # This import is slow, and a plain function does not need it.
 
+                _report_async_sleeps(tell)
                 value = asyncio.run(value)
             if value is not None:
                 print(repr(value))
@@ -64,6 +65,22 @@ def run(given: Any, tell: Tell, folder: str, routes: Sequence[tuple[int, int]], 
             if not isinstance(request.code, int | None):
                 raise
             os._exit(request.code or 0)
+
+
+def _report_async_sleeps(tell: Tell) -> None:
+    """Report the learner's calls of `asyncio.sleep`, as the clock reports those of `time.sleep`."""
+    import asyncio
+
+    original = asyncio.sleep
+    allowance = iter(range(clock.MAX_REPORTED_SLEEPS, 0, -1))
+
+    async def sleep(delay: float, result: Any = None) -> Any:
+        is_long = isinstance(delay, int | float) and clock.LONG_SLEEP_S <= delay < threading.TIMEOUT_MAX
+        if is_long and clock.CLOCK.applies_to(sys._getframe(1)) and next(allowance, 0):
+            tell(reports.SLEEP, **reports.Sleep(time.monotonic(), delay, 0.0, True)._asdict())
+        return await original(delay, result)
+
+    asyncio.sleep = sleep
 
 
 def _reporting_grpc(tell: Tell) -> contextlib.AbstractContextManager[None]:

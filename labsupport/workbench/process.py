@@ -29,6 +29,7 @@ SETTLED_S = 0.1
 MAX_HEAD_START_S = 0.5
 
 _processes: dict[str, Process] = {}
+start_observers: list[Callable[[Process], None]] = []
 
 
 def spawn(function: Callable[..., Any], /, *arguments: Any, name: str = "", **options: Any) -> Process:
@@ -177,6 +178,8 @@ class Process:
             self._ending = ""
             self._is_paused = False
         _processes[self.name] = self
+        for observer in start_observers:
+            observer(self)
         child = self._life.child
         if hasattr(ipython_shell(), "kernel"):
             if not self._display:
@@ -191,7 +194,8 @@ class Process:
         self._refresh()
 
     def _stop(self, ending: str) -> None:
-        self._ending = ending if self.running else ""
+        if self.running:
+            self._ending = ending
         self._life.stop()
         self._refresh()
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import linecache
+import os
 import re
 import sys
 import time
@@ -17,7 +18,7 @@ import psutil
 from labsupport.node.case_record import MESSAGES
 from labsupport.observe.child import Child
 from labsupport.observe.grpc_calls import reporting_calls
-from labsupport.observe.idleness import IdleTimer
+from labsupport.observe.idleness import IdleTimer, is_work
 from labsupport.observe.record.experiment import record_of
 from labsupport.observe.rerouting import NATIVE_CLIENTS, rerouting
 from labsupport.observe.wiretap import DECODERS, Caption, WireEvent
@@ -28,7 +29,7 @@ from labsupport.services.network.relay import relayed_descriptors
 from labsupport.view.workbench import MessageDiagram
 from labsupport.workbench import driver, lanes
 from labsupport.workbench.kernel_tap import kernel_tap
-from labsupport.workbench.process import spawned
+from labsupport.workbench.process import Process, spawned, start_observers
 
 # After the cell, watching continues until nothing new has happened for this long, so that the replies are drawn too.
 SETTLED_S = 0.25
@@ -72,7 +73,9 @@ class Watch:
         self._namespace = caller.f_globals
         self._tap = tap = kernel_tap()
         self._router = lanes.LaneRouter(tap, self._namespace)
-        self._older = self._older_connections()
+        self._older = _bypassed_servers(os.getpid())
+        self._earlier = spawned()
+        self._started: list[Process] = []
         words = set(re.findall(r"\w+", "".join(linecache.getlines(caller.f_code.co_filename))))
         self._older_stubs = {name: value for name in words if _is_grpc(value := self._namespace.get(name))}
         self._began = time.monotonic()
@@ -85,6 +88,8 @@ class Watch:
         with contextlib.ExitStack() as hooks:
             hooks.enter_context(rerouting(self._router, schemes, self._namespace))
             hooks.enter_context(reporting_calls(self._show_call, self._router.grpc_lane))
+            start_observers.append(self._started.append)
+            hooks.callback(start_observers.remove, self._started.append)
             self._hooks = hooks.pop_all()
         _active.append(self)
         if shell := ipython_shell():
@@ -117,15 +122,19 @@ class Watch:
             self._settle()
         tap = self._tap
         seen = tap.shown
-        children = [child for process in spawned() for child in process._call.answer.children]
+        # A cell that runs again replaces the processes of its previous run, which do not belong in the diagram.
+        names = {process.name for process in self._started}
+        processes = dict.fromkeys([*(each for each in self._earlier if each.name not in names), *self._started])
+        children = [child for process in processes for child in process._call.answer.children]
         tap.shown = Messages(0)
-        list.extend(tap.shown, self._titled([*seen, *(call for child in children for call in _calls_of(child))]))
+        calls = [call for child in children for call in _calls_of(child)]
+        list.extend(tap.shown, self._titled([*seen, *calls], children))
         record = record_of("The cell's messages", tap, children, self._began)
         tap.shown.clear()
         self.messages = [
             str(event) for event in (record.events if record else ()) if event.kind in MESSAGES and not event.is_routine
         ]
-        self.notes = list(dict.fromkeys(self._notes(seen.is_cut, children)))
+        self.notes = list(dict.fromkeys([*self._notes(seen.is_cut, children), *self.notes]))
         self._diagram = MessageDiagram(record if self.messages else None, self.notes)
         for process in spawned():
             process._refresh()
@@ -137,31 +146,23 @@ class Watch:
         deadline = time.monotonic() + MAX_SETTLING_S
         while timer.idle_s < SETTLED_S and time.monotonic() < deadline:
             timer.wait(process.pid for process in spawned() if process.running)
+        if timer.idle_s < SETTLED_S and any(process.running for process in spawned()):
+            self.notes.append("The processes may still be working, and their later messages are not shown.")
 
-    def _titled(self, messages: list[WireEvent]) -> list[WireEvent]:
+    def _titled(self, messages: list[WireEvent], children: list[Child]) -> list[WireEvent]:
         """Return the messages under their lanes' titles, without idle clients and processes that have been replaced."""
-        began = {process.name: process._call.answer.children[0].began for process in spawned()}
+        began = {child.name: child.began for child in reversed(children)}
+        self.notes += [
+            f"The messages of the earlier process {event.who}, which this cell replaced, are not shown."
+            for event in messages
+            if self._began <= event.at < began.get(event.who, 0) and (is_work(event) or event.kind == "reply")
+            if not event.is_routine
+        ]
         messages = [event for event in messages if event.at >= max(self._began, began.get(event.who, 0))]
         titles = lanes.titles(
             (event.who for event in messages if not event.is_routine), {event.peer for event in messages}
         )
         return [dataclasses.replace(event, who=titles[event.who]) for event in messages if event.who in titles]
-
-    def _older_connections(self) -> list[str]:
-        """Return the names of the servers to which this process has connections that bypass the tap."""
-        servers = running_servers()
-        relayed = relayed_descriptors()
-        connections = [
-            each for each in psutil.Process().net_connections("tcp4") if each.status == psutil.CONN_ESTABLISHED
-        ]
-        relayed |= relayed_descriptors()  # A relay may have connected meanwhile.
-        return sorted(
-            {
-                servers[each.raddr.port].title
-                for each in connections
-                if each.raddr.port in servers and each.fd not in relayed
-            }
-        )
 
     def _notes(self, is_cut: bool, children: list[Child]) -> Iterator[str]:
         if is_cut or any(len(child.heard(driver.GRPC_MESSAGE)) == driver.MAX_GRPC_MESSAGES for child in children):
@@ -173,6 +174,9 @@ class Watch:
         has_old_stub = any(self._namespace.get(name) is value for name, value in self._older_stubs.items())
         for title in [*self._older, *["a gRPC server"] * has_old_stub]:
             yield f"An earlier cell's connection to {title} is not shown. To see its messages, connect in this cell."
+        for child in children:
+            for title in _bypassed_servers(child.pid) if child.running else ():
+                yield f"{child.name}'s connection to {title} is not shown. Spawn it after the server has started."
         if any(LOCAL_STATUS.search(message) for message in self.messages):
             yield "gRPC's client library can report this error itself, even if the request never reached the server."
         if self._router.has_other_ports:
@@ -183,6 +187,19 @@ class Watch:
                 yield f"The messages of {service.title}'s own processes are not shown."
             elif any(node.port not in servers for node in service._nodes):
                 yield f"The messages of {service.title} are not shown, because it runs on another machine."
+
+
+def _bypassed_servers(pid: int) -> list[str]:
+    """Return the names of the servers to which a process has connections that bypass the tap."""
+    servers = running_servers()
+    relayed = relayed_descriptors()
+    try:
+        connections = psutil.Process(pid).net_connections("tcp4")
+    except psutil.Error:  # The process has just exited.
+        return []
+    relayed = relayed | relayed_descriptors() if pid == os.getpid() else set()  # A relay may have connected meanwhile.
+    ports = {each.raddr.port for each in connections if each.status == "ESTABLISHED" and each.fd not in relayed}
+    return sorted({servers[port].title for port in ports & servers.keys()})
 
 
 def _end_with_cell(result: object) -> None:

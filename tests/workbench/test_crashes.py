@@ -1,5 +1,6 @@
 """A sweep finds the crash at which a plain program loses or repeats its work, and no other."""
 
+import asyncio
 import json
 import re
 import time
@@ -81,7 +82,52 @@ def test_a_pause_within_a_job_is_not_taken_for_its_end(server, store):
     crashes = crash_at_every_message(worker, setup=store.flushdb, result=lambda: store.get("state"), max_crashes=1)
     assert (crashes.expected, len(crashes.runs), crashes.faults) == (b"done", 1, [])
     assert "the last 3 of 4 crash points" in crashes.left_out[0]
+    assert "nothing new followed the reply to SET" in crashes.notes[0]
     assert not competitor.running
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_blocking", [True, False])
+def test_a_long_sleep_within_a_job_is_awaited(server, store, is_blocking):
+    async def worker():
+        store = redis.Redis.from_url(server.url)
+        store.set("state", "begun")
+        time.sleep(5) if is_blocking else await asyncio.sleep(5)
+        store.set("state", "done")
+
+    crashes = crash_at_every_message(worker, setup=store.flushdb, result=lambda: store.get("state"), max_crashes=1)
+    assert (crashes.expected, crashes.faults, crashes.notes) == (b"done", [], [])
+
+
+@pytest.mark.long
+def test_equal_jobs_are_not_taken_for_polls(nats_server, server, store):
+    async def publish():
+        nc = await nats.connect(nats_server.url)
+        for _ in range(10):
+            await nc.publish("jobs", b"5")
+            await asyncio.sleep(0.5)
+        redis.Redis.from_url(server.url).set("state", "done")
+
+    crashes = crash_at_every_message(publish, setup=store.flushdb, result=lambda: store.get("state"), max_crashes=1)
+    assert (crashes.expected, crashes.faults) == (b"done", [])
+
+
+def test_a_run_that_ends_in_a_retry_loop_gets_a_note(server, store):
+    def worker():
+        store = redis.Redis.from_url(server.url)
+        while not store.set("lock", 1, nx=True, ex=600):
+            time.sleep(0.1)
+
+    (note,) = crash_at_every_message(worker, setup=store.flushdb, result=list).notes
+    assert "kept repeating SET" in note
+
+
+def test_a_setup_that_resets_nothing_is_not_blamed_on_the_crashes(server, store):
+    def count():
+        redis.Redis.from_url(server.url).incr("total")
+
+    (note,) = crash_at_every_message(count, setup=list, result=lambda: store.get("total")).notes
+    assert "A second run without a crash gave b'5'" in note
 
 
 def test_a_result_that_raises_after_a_crash_is_a_fault(server, store):
@@ -146,9 +192,12 @@ def test_the_manuals_worker_loses_its_job(tmp_path):
 
 
 def test_neither_pikas_nor_a_partition_relays_own_sockets_cause_a_note(broker):
-    with Redis(nodes=3, partitions=True), watch_messages() as watch:
-        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
-            channel = connection.channel()
-            channel.basic_get(channel.queue_declare("", exclusive=True).method.queue)
+    with (
+        Redis(nodes=3, partitions=True),
+        watch_messages() as watch,
+        pika.BlockingConnection(pika.URLParameters(broker.url)) as connection,
+    ):
+        channel = connection.channel()
+        channel.basic_get(channel.queue_declare("", exclusive=True).method.queue)
     assert "basic.get queue=" in watch.messages[1]
     assert watch.notes == []

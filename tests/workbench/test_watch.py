@@ -2,11 +2,12 @@
 
 import random
 import socket
+import time
 
 import pytest
 import redis
 
-from labsupport import Kafka, PostgreSQL, spawn, watch_messages
+from labsupport import Kafka, PostgreSQL, Redis, spawn, watch_messages
 from tests.kernels import lab_variables, started_kernel
 
 
@@ -51,6 +52,30 @@ def test_a_process_from_an_earlier_cell_is_seen_but_not_its_past(server):
     assert "RPUSH jobs 5" in texts(watch)
     assert "before" not in str(watch.messages)
     assert not any("Redis" in note for note in watch.notes)
+
+
+def test_two_processes_with_one_name_are_both_drawn(server):
+    def save(value):
+        redis.Redis.from_url(server.url).set("key", value)
+
+    with watch_messages() as watch:
+        spawn(save, "a").wait()
+        spawn(save, "b").wait()
+    assert texts(watch) == ["SET key a", "OK", "SET key b", "OK"]
+
+
+def test_a_server_that_is_younger_than_a_process_gets_a_note(server):
+    def worker():
+        _, url = redis.Redis.from_url(server.url, socket_timeout=None).blpop("urls")
+        store = redis.Redis.from_url(url.decode())
+        print(store.set("key", 1))
+        time.sleep(600)
+
+    process = spawn(worker)
+    with Redis().start(external=False) as later, watch_messages() as watch, redis.Redis.from_url(server.url) as store:
+        store.rpush("urls", later.url)
+        process.expect("True")
+    assert "worker's connection to Redis is not shown" in watch.notes[0]
 
 
 def test_an_older_connection_is_named_and_a_watched_one_outlives_its_cell(server):
