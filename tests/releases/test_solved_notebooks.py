@@ -14,6 +14,8 @@ import pytest
 from labsupport.checks.run import first_titles
 from labsupport.grading.assembly import similarity
 from labsupport.lessons import catalogue
+from labsupport.publish import versions
+from labsupport.workspace import merge
 from tests.lessons.kernel import scratch  # noqa: F401
 from tests.releases.fingerprints import released_runs
 from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
@@ -55,10 +57,26 @@ def test_every_released_misconception_id_still_exists(release):
 
 
 @every_notebook
-def test_every_cell_id_of_the_release_still_exists(path):
-    released = {cell.id for cell in nbformat.read(path, 4).cells}
+def test_a_released_cell_keeps_its_id_unless_its_passage_was_cut(path):
     current = {cell.id for cell in nbformat.read(catalogue.SOLUTIONS / path.name, 4).cells}
-    assert released - current == set()
+    gone = [cell for cell in nbformat.read(path, 4).cells if cell.id not in current]
+    cut = set(json.loads((FOLDER / "cut_cells.json").read_text("utf-8")).get(path.stem, "").split())
+    assert {cell.id for cell in gone} <= cut
+    assert not cut & current, "the ID of a cut cell must not be reused"
+    # The grader finds answers, checks and message classes by the IDs of their cells.
+    assert [cell.id for cell in gone if {"exercise", "check"} & set(cell.metadata.get("tags", []))] == []
+    assert [cell.id for cell in gone if cell.cell_type == "code" and "@message" in cell.source] == []
+
+
+@pytest.mark.parametrize("path", sorted(files_of("57ba8c3f").glob("[0-9]*.ipynb")), ids=lambda path: path.stem)
+def test_an_update_keeps_what_a_learner_typed_into_a_cut_cell(path):
+    old = json.loads(path.read_bytes())
+    new = json.loads((catalogue.SOLUTIONS / path.name).read_bytes())
+    base = {cell["id"]: versions.cell_digest(cell) for cell in old["cells"]}
+    cut = [cell for cell in old["cells"] if cell["id"] not in {each["id"] for each in new["cells"]}]
+    for cell in cut:
+        cell["source"] = f"{versions.source_of(cell)}\n# My note"
+    assert merge.merge(old, new, base).data.count(b"# My note") == len(cut)
 
 
 @pytest.mark.parametrize("release", ["998f4f2", "aa70063", "090d672", "308d9e2d"])
