@@ -134,14 +134,14 @@ def _show_pictures() -> None:
 
 
 def _extend_kernel() -> None:
-    """In a Jupyter kernel, make the stop button end an ``await``, and add advice to the errors of a fresh kernel."""
+    """In a Jupyter kernel, make the stop button end an ``await``, and add advice about a fresh or outdated kernel."""
     shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     if shell is None or not hasattr(shell, "kernel") or sys.platform in ("emscripten", "win32"):
         return
     if hasattr(shell, "_has_labsupport"):
         return
     shell._has_labsupport = True  # Reloading this module must not add the hooks again.
-    for module in ("processes.stop_button", "notebook.error_advice"):
+    for module in ("processes.stop_button", "notebook.error_advice", "notebook.stale_protobuf"):
         importlib.import_module(f"labsupport.{module}").install(shell)
 
 
