@@ -9,6 +9,7 @@ For example:
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import itertools
 import re
@@ -35,7 +36,9 @@ PIN = Pin(
     extra="thrift",
     lessons=("03",),
 )
+ACCEPT_INTERVAL_S = 0.2  # A background server notices within this time that its socket has been closed.
 _numbers = itertools.count()
+_listeners: list[Any] = []
 
 
 def load_thrift(definition: str | Path, *, compiled: bool | None = None) -> ModuleType:
@@ -107,6 +110,8 @@ def find_thrift_compiler() -> str:
 def serve_in_background(server: Any) -> int | str:
     """Run a Thrift server in a background thread, and return its port or socket path once it accepts connections.
 
+    It accepts them until you close its socket or call `clean_up`.
+
     Args:
         server: A server from `thrift.server.TServer` that is not serving yet. Give its socket port 0 to get a free one.
 
@@ -132,9 +137,38 @@ def serve_in_background(server: Any) -> int | str:
         listener.close()
         raise
     listener.listen = lambda: None
-    threading.Thread(target=server.serve, daemon=True).start()
+    listener.handle.settimeout(ACCEPT_INTERVAL_S)
+    _listeners.append(listener)
+    threading.Thread(target=_serve_until_closed, args=(server,), daemon=True).start()
     address = server.serverTransport.handle.getsockname()
     return address if isinstance(address, str) else address[1]
+
+
+def stop_background_servers() -> None:
+    """Close the socket of every server that `serve_in_background` has started."""
+    while _listeners:
+        _listeners.pop().close()
+
+
+def _serve_until_closed(server: Any) -> None:
+    listener = server.serverTransport
+    handle = listener.handle
+    accept = listener.accept
+
+    def accept_or_exit() -> Any:
+        while True:
+            try:
+                return accept()
+            except Exception as error:
+                if handle.fileno() == -1:
+                    # Thrift's servers have no `stop`, and most of them retry forever after an ordinary exception.
+                    raise SystemExit from None
+                if not isinstance(error, TimeoutError):
+                    raise
+
+    listener.accept = accept_or_exit
+    with contextlib.suppress(SystemExit):
+        server.serve()
 
 
 def _compile(path: Path, place: Path, package: str) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import threading
 from types import SimpleNamespace
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from labsupport.environment import programs
 from labsupport.errors import LearnerError, SetupError
 from labsupport.services import thrift
+from tests.waiting import until
 
 SHOP = """
 namespace py store.api
@@ -104,3 +106,24 @@ def test_a_background_server_responds_at_once_and_a_taken_port_or_a_second_start
         thrift.serve_in_background(server)
     with pytest.raises(OSError, match="in use"):
         thrift.serve_in_background(TSimpleServer(processor, TServerSocket("127.0.0.1", port=port)))
+
+
+@pytest.mark.parametrize("kind", ["TSimpleServer", "TThreadedServer"])
+def test_a_background_server_ends_quietly_when_its_socket_is_closed(kind, caplog):
+    thrift.PIN.bring()
+    from thrift.server import TServer
+    from thrift.transport.TSocket import TServerSocket
+
+    threads = []
+
+    class Server(getattr(TServer, kind)):
+        def serve(self):
+            threads.append(threading.current_thread())
+            super().serve()
+
+    listener = TServerSocket("127.0.0.1", port=0)
+    thrift.serve_in_background(Server(None, listener))
+    [thread] = until(lambda: threads)
+    listener.close()
+    until(lambda: not thread.is_alive())
+    assert caplog.records == []
