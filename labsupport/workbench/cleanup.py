@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from labsupport.services.lifecycle.base import stop_services
+from labsupport.services.rpc_servers import stop_rpc_servers
 from labsupport.workbench.crashes import fork_server
 from labsupport.workbench.kernel_tap import close_kernel_tap
 from labsupport.workbench.process import stop_processes
@@ -19,5 +20,6 @@ def clean_up() -> None:
     """
     stop_processes()
     fork_server.clear()
+    stop_rpc_servers()
     stop_services()
     close_kernel_tap()
