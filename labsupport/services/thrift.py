@@ -137,7 +137,7 @@ def serve_in_background(server: Any) -> int | str:
         listener.close()
         raise
     listener.listen = lambda: None
-    listener.handle.settimeout(ACCEPT_INTERVAL_S)
+    server.serverTransport.handle.settimeout(ACCEPT_INTERVAL_S)
     _listeners.append(listener)
     threading.Thread(target=_serve_until_closed, args=(server,), daemon=True).start()
     address = server.serverTransport.handle.getsockname()
