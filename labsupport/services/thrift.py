@@ -139,7 +139,7 @@ def serve_in_background(server: Any) -> int | str:
     listener.listen = lambda: None
     server.serverTransport.handle.settimeout(ACCEPT_INTERVAL_S)
     _listeners.append(listener)
-    threading.Thread(target=_serve_until_closed, args=(server,), daemon=True).start()
+    threading.Thread(target=_serve_until_closed, args=(server, listener.handle), daemon=True).start()
     address = server.serverTransport.handle.getsockname()
     return address if isinstance(address, str) else address[1]
 
@@ -150,9 +150,8 @@ def stop_background_servers() -> None:
         _listeners.pop().close()
 
 
-def _serve_until_closed(server: Any) -> None:
+def _serve_until_closed(server: Any, handle: Any) -> None:
     listener = server.serverTransport
-    handle = listener.handle
     accept = listener.accept
 
     def accept_or_exit() -> Any:
