@@ -163,7 +163,22 @@ def _definitions(cells: Sequence[CodeCell]) -> list[Definition]:
                     names = dataclasses.replace(names, binds=names.binds | {ANY_NAME})
                 text = ast.unparse(part) if names.is_import or shares_line else "\n".join(lines)
                 found.append(Definition(text, names, index, sitting, cell.is_own, is_plain))
+            for part in _separately_guarded(node):
+                found.append(
+                    Definition(ast.unparse(part), statements.analyze(part), index, sitting, cell.is_own, False)
+                )
     return found
+
+
+def _separately_guarded(node: ast.stmt) -> list[ast.stmt]:
+    """Give each assignment under `if "x" not in globals()` its own guard, because the new lesson may still have `x`."""
+    if not (isinstance(node, ast.If) and len(node.body) > 1 and ast.unparse(node.test).endswith(" not in globals()")):
+        return []
+    return [
+        ast.parse(f"if {part.targets[0].id!r} not in globals(): {ast.unparse(part)}").body[0]
+        for part in node.body
+        if isinstance(part, ast.Assign) and isinstance(part.targets[0], ast.Name)
+    ]
 
 
 def _split_imports(node: ast.stmt) -> list[ast.stmt]:

@@ -15,7 +15,7 @@ import pytest
 from labsupport import locations
 from labsupport.errors import LearnerError, SetupError
 from labsupport.publish import release, versions
-from labsupport.workspace import carry_over, commands, merge
+from labsupport.workspace import carry_over, commands, definitions, merge
 from labsupport.workspace.folder import opened
 from tests.given import path as unedited
 from tests.workspace import clones
@@ -345,3 +345,14 @@ def test_answers_and_notes_of_release_1_0_follow_their_cells_into_the_current_le
             expected.append((f"note-{cell_id}", "My note"))
     found = sources(tmp_path / name).items()
     assert [(cell_id, text) for cell_id, text in found if not text.startswith(merge.RESTORED_COMMENT)] == expected
+
+
+def test_a_name_is_restored_although_its_guard_tested_one_that_still_exists():
+    own = definitions.CodeCell("channels.append(len(servers))", is_own=True, starts_sitting=False)
+    old = definitions.CodeCell('if "servers" not in globals():\n    servers = []\n    channels = []', False, False)
+    new = definitions.CodeCell("servers = [1]", False, False)
+    names = definitions.Namespace([old, own], [new, own])
+    names.run(0)
+    variables = {}
+    exec("\n".join([new.source, *names.restore(1, 1), own.source]), variables)
+    assert variables["channels"] == [1]
