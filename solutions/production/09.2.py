@@ -3,6 +3,8 @@ import time
 from labsupport.services.etcd_client import (
     create, delete, get, grant, keep_alive, put, put_if_leader, revoke)
 
+# This function knows one etcd member, and waits while that member is down. To avoid that, give it
+# all members' addresses, try the next one after an error, and log each error.
 def lead(url, me, work):
     """Campaign for leadership, and write the results of work() while this process is the leader."""
     resigning = False

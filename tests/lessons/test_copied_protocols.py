@@ -101,7 +101,7 @@ class Killed(Exception):
 
 @pytest.fixture(scope="module")
 def postgres():
-    with PostgreSQL(nodes=2).start(external=False) as servers:
+    with PostgreSQL.shared(nodes=2).start(external=False) as servers:
         yield servers
 
 
@@ -112,7 +112,7 @@ class TestAPurchase:
         def kill(*_):
             raise Killed
 
-        self.lesson = lesson = run_cells("15", "servers", "coordinator", "x-15-2", postgres=postgres)
+        self.lesson = lesson = run_cells("15", "servers", "coordinator", "x-15-2")
         lesson.os = types.SimpleNamespace(getpid=int, kill=kill)
         lesson.reset_shop()
 
