@@ -320,6 +320,8 @@ def test_cassandra_shows_bound_values_consistency_levels_and_whether_a_write_was
         for person in ("ann", "bob"):
             session.execute(book, (12, person))
         session.execute(session.prepare("SELECT person FROM theatre.seats WHERE seat = ?"), (12,))
+        session.execute("DELETE FROM theatre.seats WHERE seat = 12")
+        session.execute("ALTER TABLE theatre.seats ADD price int")
         session.cluster.shutdown()
     assert story(tap)[0].startswith("worker -> Cassandra: INSERT")
     assert_shows(
@@ -328,4 +330,6 @@ def test_cassandra_shows_bound_values_consistency_levels_and_whether_a_write_was
         "Cassandra -> worker: RESULT [applied]=True",
         "Cassandra -> worker: RESULT [applied]=False, seat=12, person='ann'",
         "Cassandra -> worker: RESULT person='ann'",
+        "Cassandra -> worker: RESULT Void",
+        "Cassandra -> worker: RESULT Schema_change",
     )

@@ -29,6 +29,7 @@ ERRORS = {
 }
 RESULT_ROWS = 2
 RESULT_PREPARED = 4
+RESULTS_WITHOUT_ROWS = {1: "Void", 3: "Set_keyspace", RESULT_PREPARED: "Prepared", 5: "Schema_change"}
 INTEGER_TYPES = (0x02, 0x05, 0x09, 0x0B, 0x0E, 0x13, 0x14)
 UUID_TYPES = (0x0C, 0x0F)
 BOOLEAN_TYPE = 0x04
@@ -69,8 +70,10 @@ class CqlNarrator(Narrator):
         if code == RESULT_PREPARED:
             key = reader.sized("H")
             self.shared["cql", key] = _Prepared(request.statement, _columns(reader, has_keys=True), _columns(reader))
-        if code != RESULT_ROWS or is_routine:
-            return Caption(name, "RESULT" if is_routine else "RESULT Void", is_routine)
+        if is_routine:
+            return Caption(name, name, is_routine)
+        if code != RESULT_ROWS:
+            return Caption(name, fit(name, RESULTS_WITHOUT_ROWS.get(code, f"{code:#06x}")))
         return Caption(name, fit(name, _rows(reader, request.columns)))
 
     def _request(self, name: str, stream: bytes, request: Request) -> Caption:
