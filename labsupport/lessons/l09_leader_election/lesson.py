@@ -123,7 +123,7 @@ LESSON = Lesson(
                     "basics",
                     ["ann is elected and writes the schedule a1"],
                     requirements=[1, 2, 7],
-                    hint="Call `grant`, `create` and `put` as LEADER_PROGRAM does. The result of `create` is your "
+                    hint="Call `grant`, `create` and `put` as `scheduler` does. The result of `create` is your "
                     "token.",
                 ),
                 "Keep the lease": StagePlan(
@@ -200,7 +200,7 @@ LESSON = Lesson(
                 "stop working and campaign again.",
             },
             hints=(
-                "Look at LEADER_PROGRAM in “Process pauses and fencing tokens”. Which of its calls let Ann overwrite "
+                "Look at the program in “Process pauses and fencing tokens”. Which of its calls let Ann overwrite "
                 "Bob's schedule, and which helper would let etcd reject that write?",
                 "Which value identifies your current period of leadership to etcd? What must you do regularly to "
                 "remain the leader, and what should you do when etcd rejects a write?",
