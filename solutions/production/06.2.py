@@ -14,6 +14,7 @@ def publish_orders(rabbit_url, orders):
     queued = []
     while pending:
         try:
+            # A memory or disk alarm blocks publishers indefinitely, unless the URL sets blocked_connection_timeout.
             with pika.BlockingConnection(pika.URLParameters(rabbit_url)) as connection:
                 channel = connection.channel()
                 channel.confirm_delivery()
@@ -40,5 +41,6 @@ def publish_orders(rabbit_url, orders):
                         queued.append(body)
                     pending.pop(0)
         except connection_errors:
+            # A wrong password ends up here too, so a service should log the error and give up at a deadline.
             time.sleep(0.2)  # The current order is still pending, so it will be published again.
     return queued

@@ -20,7 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 LESSONS = sorted((ROOT / "lessons").glob("*.ipynb"))
 NATS = ROOT / "lessons" / "04_nats.ipynb"
 FIRST = "the first code cell under “The publish–subscribe pattern”"
-SECOND = "the first code cell under “Sitting 2 of 2”"
+THIRD = "the first code cell under “Sitting 3 of 3”"
 
 
 @pytest.fixture(scope="module")
@@ -45,11 +45,11 @@ def kernel(shared_kernel):
     ("code", "cell_id", "named"),
     [
         ('check("04.1", subscriber)', "check-04-1", FIRST),
-        ('check("04.3", consume)', "", SECOND),
-        ('hint("04.3")', "an unsaved cell", SECOND),
-        ("await listener.flush()", "fan-out-run", FIRST),
-        ("def edited():\n    return nats\nedited()", "kill-run", SECOND),
-        ("DiscardPolicy", "an unsaved cell", SECOND),
+        ('check("04.3", consume)', "", THIRD),
+        ('hint("04.3")', "an unsaved cell", THIRD),
+        ("await nats.connect(server.url)", "fan-out-run", FIRST),
+        ("def edited():\n    return nats\nedited()", "kill-run", THIRD),
+        ("DiscardPolicy", "an unsaved cell", THIRD),
     ],
 )
 def test_a_fresh_kernel_names_the_setup_cell_of_the_sitting(kernel, code, cell_id, named):
@@ -60,7 +60,7 @@ def test_a_fresh_kernel_names_the_setup_cell_of_the_sitting(kernel, code, cell_i
 
 def test_an_unsaved_cell_gets_each_sitting_that_defines_the_name(kernel):
     advice = kernel.run("predict", "an unsaved cell").stderr
-    assert FIRST in advice and SECOND in advice
+    assert FIRST in advice and THIRD in advice
 
 
 @pytest.mark.parametrize(

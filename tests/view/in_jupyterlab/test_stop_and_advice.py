@@ -15,7 +15,7 @@ def run_cell(page, text):
 def test_a_check_in_a_fresh_kernel_names_the_setup_cell(open_notebook, screenshot):
     page = open_notebook(name="04_nats").page
     page.set_viewport_size({"width": 1280, "height": 720})
-    advice = run_cell(page, 'check("04.3"').get_by_text("go to the first code cell under “Sitting 2 of 2”")
+    advice = run_cell(page, 'check("04.3"').get_by_text("go to the first code cell under “Sitting 3 of 3”")
     expect(advice).to_be_visible()
     advice.scroll_into_view_if_needed()
     screenshot(page, "fresh-kernel")
