@@ -30,6 +30,9 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     "continue_at", has the first one from where the learner stopped.
     Both are "" if all are done. Each lesson also has ``"activities": [{"name", "title", "state"}]``, which do not
     count. The state of an activity without a verdict is "".
+
+    "first_pass" maps each exercise of the first pass to whether its first stage is done. While "on_first_pass" is true,
+    "continue_at" is the next of those exercises.
     """
     checks = [entry for entry in record.entries("check", file=file) if entry.get("outcome") != "not started"]
     passed = {entry.get("exercise") for entry in checks if entry.get("outcome") == "pass"}
@@ -60,9 +63,37 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     ids = [one["id"] for one in everything]
     start = ids.index(exercise_id) if exercise_id else sum(one < number for one in ids)
     left = [one["id"] for one in everything[start:] + everything[:start] if one["state"] != "done"]
-    done = len(everything) - len(left)
-    following = {"next": min(left, key=ids.index, default=""), "continue_at": left[0] if left else ""}
-    return {"done": done, "of": len(everything), **following, "lessons": lessons}
+    first_pass = _first_pass(ids, checks)
+    steps_left = [one for one in left if one in first_pass and not first_pass[one]]
+    on_first_pass = bool(steps_left) and not _has_gone_deeper(everything, number)
+    return {
+        "done": len(everything) - len(left),
+        "of": len(everything),
+        "next": min(left, key=ids.index, default=""),
+        "continue_at": next(iter(steps_left if on_first_pass else left), ""),
+        "first_pass": first_pass,
+        "on_first_pass": on_first_pass,
+        "lessons": lessons,
+    }
+
+
+def _first_pass(ids: list[str], checks: list[record.Entry]) -> dict[str, bool]:
+    """Map each exercise of the first pass to whether any check has passed its first stage."""
+    if IN_BROWSER:  # Most of these exercises need servers.
+        return {}
+    begun = {entry.get("exercise") for entry in checks if entry.get("outcome") == "pass" or entry.get("stages_done")}
+    return {one: one in begun for one in catalogue.FIRST_PASS if one in ids}
+
+
+def _has_gone_deeper(exercises: list[dict[str, Any]], current: str) -> bool:
+    """Return whether the learner has worked in a lesson outside the first pass, or beyond it in the `current` lesson.
+
+    A learner who goes deeper in one subject is therefore back on the first pass when they begin the next subject.
+    """
+    subjects = {one.partition(".")[0] for one in catalogue.FIRST_PASS}
+    attempted = {one["id"] for one in exercises if one["checks"] or one["hints"]}
+    deeper = {one.partition(".")[0] for one in attempted.difference(catalogue.FIRST_PASS)}
+    return bool(current) and (current in deeper or not subjects.issuperset({current, *deeper}))
 
 
 def record_activity(lesson: str, name: str, *, has_passed: bool) -> None:
@@ -99,7 +130,8 @@ def way_back(lessons: Path) -> tuple[str, str]:
     """Return the URL, relative to `lessons`, at which the learner continues, and a line about their progress.
 
     Both are "" for a new learner. The URL is that of the latest exercise, even after a pass, because the text that
-    follows it prepares the next one. Once a lesson is done, the URL is the top of the next lesson.
+    follows it prepares the next one. Once a lesson is done, the URL is the top of the next lesson. The first pass
+    stays in the latest lesson, because the progress file does not show whether the learner has finished its sitting.
     """
     file = _record_in(lessons)
     number, exercise_id = _last_place(file)
@@ -108,7 +140,8 @@ def way_back(lessons: Path) -> tuple[str, str]:
     found = standing(file)
     greeting = f"{CourseMap(found).caption}."
     present = {one["lesson"]: one for one in found["lessons"] if (lessons / one["notebook"]).is_file()}
-    lesson = present.get(found["continue_at"].partition(".")[0]) or present.get(number)
+    following = number if found["on_first_pass"] else found["continue_at"].partition(".")[0]
+    lesson = present.get(following) or present.get(number)
     if lesson is None:
         return "", greeting
     return address(lesson, next((one for one in lesson["exercises"] if one["id"] == exercise_id), None)), greeting

@@ -52,7 +52,7 @@ class Learner:
         self.step_through(card)
 
         card = self.answer(RIGHT)
-        self.sees("pass", card, *map(card.get_by_text, ["PASS 00.1", "Next: 00.2"]))
+        self.sees("pass", card, *map(card.get_by_text, ["PASS 00.1", "exercises done. Next: "]))
         self.predict()
 
     def step_through(self, card: Locator) -> None:
