@@ -204,7 +204,7 @@ def test_a_paused_candidate_works_once_it_is_resumed_and_only_once(url, monkeypa
 
 
 def test_invalid_arguments_of_the_raft_helpers_are_explained():
-    with pytest.raises(LearnerError, match=r"your_raft\(globals\(\)\)"):
+    with pytest.raises(LearnerError, match=r"your_raft\(\)"):
         your_raft(globals)
     with pytest.raises(LearnerError, match=r'ctx\.load\("log", \[\]\)'):
         Log(None)

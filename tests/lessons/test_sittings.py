@@ -1,4 +1,4 @@
-"""A learner can begin any sitting of a lesson with a fresh kernel."""
+"""A learner can begin any sitting of a lesson with a fresh kernel, and clean up after it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, contradictions, verdicts
 
 MARKER_ID = re.compile(r"sitting-\d+")
-# A setup cell uses this test to keep a server that an earlier sitting has started.
+# A folded cell may use this test to keep an object from its earlier run.
 GUARDED_NAME = re.compile(r'^if "(\w+)" not in globals\(\):', re.MULTILINE)
 
 
@@ -81,6 +81,11 @@ def test_a_sitting_begins_with_its_estimated_time_and_a_setup_cell(lesson, numbe
     assert "sitting" in setup["metadata"]["tags"]
 
 
+@pytest.mark.parametrize("lesson", [lesson for lesson in LESSONS if lesson != "primer"])
+def test_the_clean_up_needs_no_other_cell(lesson):
+    assert undefined_names([code_of(lesson, len(sittings(lesson)))["cleanup"]]) == set()
+
+
 def has_practice(cells: list[dict]) -> bool:
     """Return whether the cells have a checked exercise, or a "Try it" with a code cell beside it."""
     return any(
@@ -96,15 +101,16 @@ def test_the_learner_writes_code_in_every_sitting(lesson):
     assert [number for number, cells in enumerate(sittings(lesson), start=1) if not has_practice(cells)] == []
 
 
-# test_lessons.py already runs the first sitting of every lesson in a fresh kernel.
 @pytest.mark.long
 @pytest.mark.usefixtures("scratch")
-@pytest.mark.parametrize(("lesson", "number"), LATER_SITTINGS)
+@pytest.mark.parametrize(("lesson", "number"), SITTINGS)
 def test_a_sitting_runs_alone_in_a_fresh_kernel(lesson, number):
+    wanted = {*code_of(lesson, number), "cleanup"} - {"first-pass-cleanup"}
     with opened(ROOT / "solutions" / f"{lesson}.ipynb", given.lessons()) as book:
-        indexes = [index for index, cell in enumerate(book.nb.cells) if cell.id in code_of(lesson, number)]
+        indexes = [index for index, cell in enumerate(book.nb.cells) if cell.id in wanted]
         book.execute_cell(indexes)
         cells = [book.nb.cells[index] for index in indexes]
+        book.inject("import labsupport\nassert labsupport.running_services() == []")
     assert complaints(cells) == []
     assert contradictions(cells, lesson, solved=True) == []
     assert set(verdicts(cells).values()) <= {"pass"}

@@ -1,4 +1,4 @@
-"""What a reader of the lessons on stores, queues and transactions needs is visible without opening a box."""
+"""What the reader of a lesson needs is visible without opening a box, and its housekeeping is not."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import re
 import pytest
 
 from labsupport.publish import glossary
-from tests.lessons.test_sittings import sittings
+from tests.lessons.test_sittings import LESSONS, sittings
 from tests.test_tidy import ROOT, key_terms, singular
 
 BOX = re.compile(r"<details>.*?</details>", re.DOTALL)
@@ -48,6 +48,12 @@ def test_the_text_names_a_collapsed_helper_before_visible_code_calls_it(lesson):
             called = set(re.findall(r"(?<![\w.])(\w+)\(", cell["source"]))
             unnamed |= {name for name in called & collapsed - shown if f"`{name}" not in prose}
     assert unnamed == set()
+
+
+@pytest.mark.parametrize("lesson", LESSONS)
+def test_no_visible_cell_reads_globals(lesson):
+    visible = [cell for cell in cells(lesson) if "folded" not in cell["metadata"].get("tags", ())]
+    assert [cell["id"] for cell in visible if "globals()" in cell["source"]] == []
 
 
 def test_the_consumer_timeout_is_introduced_with_its_restriction_to_quorum_queues():

@@ -116,8 +116,11 @@ def test_a_first_stage_advances_the_first_pass_and_stays_done(monkeypatch, tmp_p
     monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "progress.jsonl"))
     record.add("check", exercise="00.1", outcome="pass")
     assert "continue the first pass with lesson 02" in progress.after_pass("00.1").html()
-    assert progress.course_map(progress.standing()).text().splitlines()[1].endswith(
-        "✓ 00  ○ 02  ○ 04  ○ 07  ○ 08  ○ 09  ○ 12"
+    assert (
+        progress.course_map(progress.standing())
+        .text()
+        .splitlines()[1]
+        .endswith("✓ 00  ○ 02  ○ 04  ○ 07  ○ 08  ○ 09  ○ 12")
     )
     assert '<a href="02_grpc.ipynb">○\xa002</a>' in progress.map_page(given.lessons())
     for exercise in catalogue.FIRST_PASS[1:]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import types
 from collections.abc import Mapping
 from typing import Any
@@ -13,12 +14,12 @@ from labsupport.node.image import Image
 PARTS = (raft.Elections, raft.Replication, raft.Persistence, raft.Snapshots, raft.Clients)
 
 
-def your_raft(written: Mapping[str, Any]) -> type[raft.Server]:
+def your_raft(written: Mapping[str, Any] | None = None) -> type[raft.Server]:
     """Return a complete Raft class that uses every part that you have finished.
 
     Args:
-        written: The notebook's ``globals()``. The supplied part replaces a part that is missing from it or that still
-            raises `NotImplementedError`.
+        written: The parts by their class names. The default is the notebook's variables. The supplied part replaces a
+            part that is missing or that still raises `NotImplementedError`.
 
     Returns:
         A class whose ``__doc__`` lists which parts are yours and which are supplied.
@@ -36,14 +37,16 @@ def your_raft(written: Mapping[str, Any]) -> type[raft.Server]:
     >>> class Snapshots(WithoutSnapshots):
     ...     def take_snapshot(self, ctx):
     ...         pass  # This part never compacts the log.
-    >>> MyRaft = your_raft(globals())
+    >>> MyRaft = your_raft()
     >>> print(MyRaft.__doc__)
     Elections: supplied · Replication: supplied · Persistence: supplied · Snapshots: yours · Clients: supplied
     """
+    if written is None:
+        written = sys._getframe(1).f_globals
     if not isinstance(written, Mapping):
         raise LearnerError(
             f"your_raft needs the dictionary of the notebook's variables, but it was given {written!r}.",
-            do="write your_raft(globals())",
+            do="write your_raft()",
         )
     combined: type[raft.Server] = raft.Raft
     origins = []
