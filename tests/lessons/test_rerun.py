@@ -20,7 +20,7 @@ from tests.lessons.test_sittings import LESSONS, sittings
 
 pytestmark = pytest.mark.usefixtures("scratch")
 
-STARTS_SERVER = re.compile(rf"\b({'|'.join(SYSTEMS)})\(|grpc\.server\(|TServer\.")
+STARTS_SERVER = re.compile(rf"\b({'|'.join(SYSTEMS)})(\.shared)?\(|grpc\.server\(|TServer\.")
 
 
 def experiments(lesson: str) -> list[list[dict]]:
