@@ -101,6 +101,10 @@ class OpenLesson:
             is_output = message["msg_type"] in ("stream", "display_data", "execute_result", "error")
             if is_output and (is_own or message["content"].get("name") == "stderr"):
                 cell["outputs"].append({"output_type": message["msg_type"], **message["content"]})
+            elif message["msg_type"] == "update_display_data":
+                for output in cell["outputs"]:
+                    if output.get("transient") == message["content"]["transient"]:
+                        output.update(message["content"])
             elif is_own and message["msg_type"] == "execute_input":
                 due_after_s = stop_after_s
             elif is_own and message["content"].get("execution_state") == "idle":
