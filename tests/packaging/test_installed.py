@@ -36,6 +36,7 @@ from labsupport.services.network import ports
 from tests import given
 from tests.environment.test_lab import ask
 from tests.notebook_tests.learner import README_COMMAND, RIGHT_WRONG_AND_NONE, outcomes, save_right_wrong_and_no_answer
+from tests.waiting import until
 from tests.workspace.editions import edit, sources
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -274,9 +275,14 @@ def test_plain_jupyter_lab_is_changed_only_if_it_serves_the_lessons(from_wheel, 
     token = os.urandom(12).hex()
     variables = {"HOME": str(tmp_path), "PATH": os.defpath, "JUPYTER_TOKEN": token}
     address = f"http://127.0.0.1:{port}/lab?token={token}"
-    with subprocess.Popen(command, cwd=tmp_path, env=variables, stderr=subprocess.PIPE, text=True) as server:
+
+    def responds():
+        with contextlib.suppress(OSError):
+            return ask(address, "/api/status")
+
+    with subprocess.Popen(command, cwd=tmp_path, env=variables) as server:
         try:
-            assert any("is running at" in line for line in server.stderr)
+            until(responds, "JupyterLab to respond")
             widgets = json.loads(ask(address, "/lab/api/settings/@jupyter-widgets/jupyterlab-manager:plugin"))
             ask(address, "/api/kernels", b"{}")
             [kernel] = [one for one in psutil.Process(server.pid).children() if "ipykernel_launcher" in one.cmdline()]
@@ -286,8 +292,9 @@ def test_plain_jupyter_lab_is_changed_only_if_it_serves_the_lessons(from_wheel, 
                 *(name in kernel.environ() for name in ("PYTHONSTARTUP", "PYTHONHASHSEED", "GRPC_ENABLE_FORK_SUPPORT")),
             ]
         finally:
-            server.terminate()
-            server.communicate(timeout=TIMEOUT_S)
+            for child in psutil.Process(server.pid).children():
+                child.kill()
+            server.kill()
             ports.give_back([port])
     assert changes == [folder == work.name] * len(changes)
 
