@@ -1,6 +1,8 @@
 """A sweep finds the crash at which a plain program loses or repeats its work, and no other."""
 
+import asyncio
 import json
+import re
 import time
 
 import nats
@@ -8,7 +10,9 @@ import pika
 import pytest
 import redis
 
-from labsupport import LearnerError, RabbitMQ, crash_at_every_message, spawn
+from labsupport import LearnerError, RabbitMQ, Redis, crash_at_every_message, spawn, watch_messages
+from labsupport.locations import COURSE
+from tests.kernels import Output, lab_variables, started_kernel
 
 pytestmark = pytest.mark.second
 
@@ -78,7 +82,52 @@ def test_a_pause_within_a_job_is_not_taken_for_its_end(server, store):
     crashes = crash_at_every_message(worker, setup=store.flushdb, result=lambda: store.get("state"), max_crashes=1)
     assert (crashes.expected, len(crashes.runs), crashes.faults) == (b"done", 1, [])
     assert "the last 3 of 4 crash points" in crashes.left_out[0]
+    assert "nothing new followed the reply to SET" in crashes.notes[0]
     assert not competitor.running
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_blocking", [True, False])
+def test_a_long_sleep_within_a_job_is_awaited(server, store, is_blocking):
+    async def worker():
+        store = redis.Redis.from_url(server.url)
+        store.set("state", "begun")
+        time.sleep(5) if is_blocking else await asyncio.sleep(5)
+        store.set("state", "done")
+
+    crashes = crash_at_every_message(worker, setup=store.flushdb, result=lambda: store.get("state"), max_crashes=1)
+    assert (crashes.expected, crashes.faults, crashes.notes) == (b"done", [], [])
+
+
+@pytest.mark.long
+def test_equal_jobs_are_not_taken_for_polls(nats_server, server, store):
+    async def publish():
+        nc = await nats.connect(nats_server.url)
+        for _ in range(10):
+            await nc.publish("jobs", b"5")
+            await asyncio.sleep(0.5)
+        redis.Redis.from_url(server.url).set("state", "done")
+
+    crashes = crash_at_every_message(publish, setup=store.flushdb, result=lambda: store.get("state"), max_crashes=1)
+    assert (crashes.expected, crashes.faults) == (b"done", [])
+
+
+def test_a_run_that_ends_in_a_retry_loop_gets_a_note(server, store):
+    def worker():
+        store = redis.Redis.from_url(server.url)
+        while not store.set("lock", 1, nx=True, ex=600):
+            time.sleep(0.1)
+
+    (note,) = crash_at_every_message(worker, setup=store.flushdb, result=list).notes
+    assert "kept repeating SET" in note
+
+
+def test_a_setup_that_resets_nothing_is_not_blamed_on_the_crashes(server, store):
+    def count():
+        redis.Redis.from_url(server.url).incr("total")
+
+    (note,) = crash_at_every_message(count, setup=list, result=lambda: store.get("total")).notes
+    assert "A second run without a crash gave b'5'" in note
 
 
 def test_a_result_that_raises_after_a_crash_is_a_fault(server, store):
@@ -132,3 +181,23 @@ def test_a_delayed_redelivery_is_not_taken_for_a_lost_message(nats_server, serve
 def test_a_sweep_that_cannot_work_says_why(function, options, complaint):
     with pytest.raises(LearnerError, match=complaint):
         crash_at_every_message(function, **{"setup": list, "result": list, **options})
+
+
+def test_the_manuals_worker_loses_its_job(tmp_path):
+    cells = re.findall(r"```python\n(.*?)```", (COURSE / "docs" / "workbench.md").read_text("utf-8"), re.DOTALL)
+    with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
+        assert [kernel.run(cell) for cell in cells] == [Output()] * 5
+        output = kernel.run("print([(run.is_request, run.result) for run in crashes.faults], process.output)")
+    assert output.stdout.strip() == "[(False, None), (True, None)] total: 5"
+
+
+def test_neither_pikas_nor_a_partition_relays_own_sockets_cause_a_note(broker):
+    with (
+        Redis(nodes=3, partitions=True),
+        watch_messages() as watch,
+        pika.BlockingConnection(pika.URLParameters(broker.url)) as connection,
+    ):
+        channel = connection.channel()
+        channel.basic_get(channel.queue_declare("", exclusive=True).method.queue)
+    assert "basic.get queue=" in watch.messages[1]
+    assert watch.notes == []
