@@ -10,12 +10,12 @@ from labsupport.environment import ROOT, requirements
 from labsupport.services.install.pins import Pin
 
 FILES = ("pyproject.toml", "docker-compose.yml")
-MAIN_PACKAGES = ("jupyterlab", "pytest", "testbook", "grpcio", "grpcio-tools", "nats-py", "pika", "redis")
+MAIN_PACKAGES = ("jupyterlab", "ipywidgets", "grpcio-tools", "nats-py", "pika", "redis", "testbook", "pytest")
 REQUIREMENTS = """\
 # In this folder, with a virtual environment activated: pip install -r requirements.txt
 # The versions are those of labsupport/environment/base.txt. pyproject.toml explains how to regenerate both files.
 
-# The notebooks, their tests, and the clients of the first systems. Later lessons install theirs at first use.
+# The notebooks, the clients of the first systems, and the tests. Later lessons install their clients at first use.
 {main}
 # The course's own package, labsupport.
 --editable .

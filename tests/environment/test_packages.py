@@ -573,6 +573,12 @@ def test_requirements_txt_has_exactly_the_versions_of_the_base_lock():
     assert re.findall(r"^-.*", (ROOT / "requirements.txt").read_text("utf-8"), re.M) == ["--editable ."]
 
 
+def test_requirements_txt_begins_with_the_main_packages():
+    beginning = (ROOT / "requirements.txt").read_text("utf-8").partition("--editable")[0]
+    names = re.findall(r"^([\w-]+)==", beginning, re.M)
+    assert set(names) == {"jupyterlab", "ipywidgets", "grpcio-tools", "nats-py", "pika", "redis", "testbook", "pytest"}
+
+
 @pytest.mark.parametrize("path", [requirements.BASE_LOCK, requirements.FULL_LOCK])
 def test_the_lock_files_contain_no_options_urls_or_absolute_paths(path):
     text = path.read_text("utf-8")

@@ -1,6 +1,6 @@
 """Build the site once with the real command, serve it on loopback under a sub-path, and open its pages in Chromium.
 
-All tests that use `site` run in one process, because tests/conftest.py groups the tests of a session-scoped fixture.
+All tests that use `site` run in one process, because tests/selection/plugin.py groups them by that fixture.
 To reuse recordings between runs while you work on the site, set LAB_TEST_SITE_CACHE to a folder.
 """
 
