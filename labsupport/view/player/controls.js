@@ -24,7 +24,7 @@ function onKeys(target, actions) {
 // - position() returns the current position, or null if there is none yet.
 // - go(position) moves there.
 // - status() describes the current position.
-// - failure is the position of the failure, if the run has one.
+// - failure is the position of the failure, if the run has one. failureName replaces the label of its button.
 class Controls {
   constructor(view, keyTarget) {
     this.view = view;
@@ -32,11 +32,13 @@ class Controls {
     const names = ["First", "Back", "Play", "Next", "Last", ...(view.failure === undefined ? [] : ["Failure"])];
     const press = name => () => (name === "Play" ? this.togglePlay() : this.go(this.targets()[name]));
     this.buttons = Object.fromEntries(names.map(name => [name, button("", name, press(name), {}, name)]));
+    if (view.failureName) this.buttons.Failure.textContent = view.failureName;
     const oninput = () => this.go(view.stops()[this.slider.value]);
     this.slider = element("input", { type: "range", min: 0, value: 0, "aria-label": "Position in the run", oninput });
     this.status = element("span.lab-position", { role: "status" });
     const group = element("span.lab-buttons", {}, Object.values(this.buttons));
-    this.element = element("div.lab-controls", {}, group, this.slider, this.status);
+    this.mark = view.failure !== undefined && element("span.lab-failure-mark", { "aria-hidden": "true" });
+    this.element = element("div.lab-controls", {}, group, element("span.lab-slider", {}, this.slider, this.mark), this.status);
     onKeys(keyTarget, { ArrowLeft: press("Back"), ArrowRight: press("Next"), Home: press("First"), End: press("Last") });
   }
 
@@ -82,6 +84,10 @@ class Controls {
     const stops = this.view.stops();
     this.slider.max = stops.length - 1;
     this.slider.value = stops.findLastIndex(stop => stop <= position);
+    if (this.mark) {
+      const earlier = stops.filter(stop => stop < this.view.failure).length;
+      this.mark.style.setProperty("--fraction", Math.min(1, earlier / Math.max(1, stops.length - 1)));
+    }
     this.status.textContent = this.view.status();
     this.slider.ariaValueText = this.status.textContent;
   }

@@ -22,6 +22,11 @@ function button(classes, key, onclick, attributes, ...children) {
   return element(`button${classes}`, { type: "button", "data-key": key, onclick, ...attributes }, children);
 }
 
+// Let a long line of code wrap after its punctuation, so that it need not wrap inside a word.
+function breakable(text) {
+  return text.split(/(?<=[([@]|\D\.)(?=[\w"'])/).map((part, position) => [position > 0 && element("wbr"), part]);
+}
+
 function scroller(label) {
   return element("div.scroll", { tabindex: 0, role: "group", "aria-label": label });
 }

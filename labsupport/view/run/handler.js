@@ -99,7 +99,7 @@ class Handler {
         "div.line",
         { is: { ran, wrote, clickable: onclick }, onclick: onclick || null },
         element("span.number", { title: ran ? "This line ran" : null }, `${wrote ? "▶ " : ""}${first + offset}`),
-        element("code", { style: `padding-left:${indent + 2}ch` }, ran ? this.tokens(text.trimStart()) : text.trimStart()),
+        element("code", { style: `padding-left:${indent + 2}ch` }, ran ? this.tokens(text.trimStart()) : breakable(text.trimStart())),
       );
     });
     const missing = !lines.length && element("p.empty", {}, `The source is not available. Lines ${[...executed].join(", ")} ran.`);
@@ -109,7 +109,7 @@ class Handler {
 
   tokens(text) {
     return text.split(TOKEN).map((token, position) => {
-      if (position % 2 === 0 || /^[#"']/.test(token)) return token;
+      if (position % 2 === 0 || /^[#"']/.test(token)) return breakable(token);
       return token.startsWith("self.") ? this.variable(token) : element("span.keyword", {}, token);
     });
   }

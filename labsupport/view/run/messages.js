@@ -24,8 +24,8 @@ class Messages {
       const [, kind, lane] = events[index];
       // A violation is drawn only if it is the failed step itself. Otherwise it is just where the check stopped.
       const isRemark = kind === "violation" && !(failed.includes(stepOf[index]) && steps[stepOf[index]].kind === kind);
-      const isDrawn = !viewer.run.is_real || kind === "lose" || kind in LOOK.marks;
-      return lane !== null && isDrawn && !isRemark && viewer.isListed(stepOf[index]);
+      const isDrawn = viewer.run.is_real ? kind === "lose" || kind in LOOK.marks : viewer.isListed(stepOf[index]);
+      return lane !== null && isDrawn && !isRemark;
     };
     this.diagram = createDiagram({ lanes, events, flights, spans }, LOOK, {
       laneGap: clamp(LANES_PX / lanes.length, 20, 46),
@@ -41,7 +41,8 @@ class Messages {
   }
 
   draw() {
-    const { onlyCauses, cursor } = this.viewer;
+    const { stepFilter, cursor, run } = this.viewer;
+    const onlyCauses = !run.is_real && stepFilter === isCause;
     // The filter always keeps the current step, so its result changes with the position.
     if (onlyCauses || this.wasFiltered) this.diagram.layOut();
     this.wasFiltered = onlyCauses;

@@ -22,6 +22,11 @@ def pack(data: Any) -> str:
     return base64.b64encode(zlib.compress(text.encode())).decode()
 
 
+def unpack(packed: str) -> Any:
+    """Return the JSON data from which `pack` produced a string."""
+    return json.loads(zlib.decompress(base64.b64decode(packed)))
+
+
 @dataclasses.dataclass
 class Step:
     """One call of a handler, or one event outside any handler.
@@ -105,7 +110,7 @@ class Recording:
     @classmethod
     def unpack(cls, packed: str) -> Recording:
         """Return the recording from which `pack` produced a string."""
-        fields = json.loads(zlib.decompress(base64.b64decode(packed)))
+        fields = unpack(packed)
         fields["steps"] = [
             Step(**step | {"calls": [Call(*call) for call in step["calls"]]}) for step in fields["steps"]
         ]

@@ -1,9 +1,14 @@
 // List the steps. Only the visible rows exist, so a long run scrolls as fast as a short one.
 
 const ROW_PX = 22;
-const VISIBLE_ROWS = 40;
+const VISIBLE_ROWS = 60;
 const FAULTS = ["crash", "restart", "pause", "resume", "partition", "heal", "lose", "note", "finding"];
 const QUIET = ["line", "fold"];
+
+const isAny = () => true;
+const isCause = step => step.is_cause;
+const isEvent = step => step.is_cause && !(step.kind === "fold" && step.peer); // Such a fold holds routine messages.
+const isOutput = step => ["output", "exception"].includes(step.kind);
 
 class Timeline {
   constructor(viewer) {
@@ -11,21 +16,39 @@ class Timeline {
     this.rows = element("div.rows");
     this.scroll = fill(scroller("Steps"), this.rows);
     this.scroll.onscroll = () => this.drawRows();
-    const causes = viewer.run.steps.filter(step => step.is_cause).length;
-    const [label, title] = viewer.run.is_real
-      ? ["Hide lines", "Show only the messages, the output, the exceptions and what the check did"]
-      : [`Only causes (${causes.toLocaleString("en")})`, "Show the faults, and the steps that could influence the failure and changed more than a clock"];
-    const filter = element(
+    this.choices = element("span.choices", { role: "group", "aria-label": "Steps to list" });
+    this.element = pane("timeline", "Steps", viewer.run.is_real ? this.choices : this.causesCheckbox(), this.scroll);
+  }
+
+  count(stepFilter) {
+    return this.viewer.run.steps.filter(stepFilter).length.toLocaleString("en");
+  }
+
+  causesCheckbox() {
+    return element(
       "label",
-      { title },
-      element("input", { type: "checkbox", onchange: event => viewer.filter(event.target.checked) }),
-      ` ${label}`,
+      { title: "Show the faults, and the steps that could influence the failure and changed more than a clock" },
+      element("input", { type: "checkbox", onchange: event => this.viewer.filter(event.target.checked ? isCause : isAny) }),
+      ` Only causes (${this.count(isCause)})`,
     );
-    this.element = pane("timeline", "Steps", filter, this.scroll);
+  }
+
+  drawChoices() {
+    const { viewer } = this;
+    const choice = (label, stepFilter, title) =>
+      button(".chip", label, () => viewer.filter(stepFilter), { title, "aria-pressed": `${viewer.stepFilter === stepFilter}` }, label);
+    fill(
+      this.choices,
+      choice("Events", isEvent, "Messages, output, exceptions and faults"),
+      viewer.run.steps.some(isOutput) && choice(`Output (${this.count(isOutput)})`, isOutput, "What your code printed, logged or raised"),
+      choice("All", isAny, "Also each line of your code, and routine messages"),
+    );
   }
 
   draw() {
+    if (this.viewer.run.is_real) this.drawChoices();
     this.listed = this.viewer.listedSteps();
+    this.rows.style.paddingTop = 0; // The padding of a longer list would keep a filtered one scrolled past its end.
     this.rows.style.height = `${this.listed.length * ROW_PX}px`;
     const top = this.listed.indexOf(this.viewer.cursor.index) * ROW_PX;
     const { scrollTop, clientHeight } = this.scroll;
@@ -50,7 +73,7 @@ class Timeline {
     const changed = new Set(step.changes.filter(({ path }) => path[depth]?.[0] === ".").map(({ path }) => nameOf(path[depth])));
     const words = run.is_real ? sentence.replace(" -> ", " → ") : sentence.replace(/\(.*\)(?= (from|to) )/, "");
     const isFailure = this.viewer.failedSteps().includes(index);
-    const is = { current: index === cursor.index, fault: FAULTS.includes(step.kind), quiet: QUIET.includes(step.kind) };
+    const is = { current: index === cursor.index, fault: FAULTS.includes(step.kind), quiet: QUIET.includes(step.kind), output: isOutput(step) };
     return element(
       "div.row",
       { is, title: sentence, onclick: () => this.viewer.go(index) },

@@ -1,6 +1,8 @@
 // Draw the nodes' variables as one tree, with a column for each node and the current step's changes marked.
 
 const ROWS_PER_PAGE = 100;
+const OPAQUE_OBJECT = /^<[A-Z]\w*>$/;
+const URL_STRING = /^'\w+:\/\//;
 
 class Variables {
   constructor(viewer) {
@@ -16,7 +18,7 @@ class Variables {
     this.nodes = viewer.shownNodes();
     const choice = node =>
       button(".chip", `node ${node}`, () => viewer.toggleNode(node), { "aria-pressed": `${viewer.pinned.has(node)}` }, node);
-    fill(this.choices, element("small", {}, "Compare"), viewer.nodes.map(choice));
+    fill(this.choices, viewer.nodes.length > 1 && [element("small", {}, "Compare"), viewer.nodes.map(choice)]);
     const keys = [...new Set(this.nodes.flatMap(node => [...viewer.cursor.variables.get(node)]))];
     const ordered = viewer.run.is_real ? this.scopes(keys, hasMoved) : keys.filter(key => key !== STATUS).sort((a, b) => (a[0] === "(") - (b[0] === "("));
     const headings = this.nodes.map(node => element("th", { scope: "col" }, viewer.label(node)));
@@ -35,6 +37,16 @@ class Variables {
     return started.sort((a, b) => (b === this.scope) - (a === this.scope));
   }
 
+  // Return the local variables to show, with URLs last. An object such as <Redis> appears only where it is assigned.
+  locals(scope, keys) {
+    const { cursor } = this.viewer;
+    const paths = key => this.nodes.map(node => [node, scope, key]);
+    const matches = (key, pattern) => paths(key).map(path => at(cursor.states, path)).every(tree => tree === null || pattern.test(tree));
+    const isAssigned = key => paths(key).some(path => cursor.changesAt(path).some(change => change.path.length === path.length));
+    const shown = keys.filter(key => !matches(key, OPAQUE_OBJECT) || isAssigned(key));
+    return shown.sort((a, b) => matches(a, URL_STRING) - matches(b, URL_STRING));
+  }
+
   expandTo(path) {
     for (let length = 1; length < path.length; length++) {
       const id = path.slice(0, length).join("");
@@ -50,7 +62,8 @@ class Variables {
     const removed = cursor.step.changes
       .filter(change => change.path.length === path.length + 2 && startsWith(change.path.slice(1), path))
       .map(change => [change.path.at(-1), null]);
-    const children = keysOf(...trees, Object.fromEntries(removed));
+    const keys = keysOf(...trees, Object.fromEntries(removed));
+    const children = this.viewer.run.is_real && path.length === 1 ? this.locals(path[0], keys) : keys;
     const count = this.expanded.get(id) ?? 0;
     const show = number => () => {
       this.expanded.set(id, number);
@@ -80,7 +93,7 @@ class Variables {
     const is = { changed: difference, focused: focused?.join("") === path.join(""), lost: isLost };
     const title = `${isLost ? "The crash erased this value. " : ""}Go to the step that wrote it`;
     const text = summaryOf(tree, Math.max(18, 60 / this.nodes.length));
-    const value = button(".value", `value ${path.join("")}`, () => this.viewer.goToWriter(path), { is, title }, text);
+    const value = button(".value", `value ${path.join("")}`, () => this.viewer.goToWriter(path), { is, title }, breakable(text));
     return element("td", {}, value, difference && element("small", {}, difference));
   }
 

@@ -14,17 +14,19 @@ function roleOf(state) {
 }
 
 class RunViewer extends HTMLElement {
-  // A folded viewer is built when it is opened, because a table can hold dozens of them.
   connectedCallback() {
     const fold = this.closest("details");
     const start = () => (this.started ??= this.start());
-    if (!fold || fold.open) start();
+    // A table of crashes can hold dozens of viewers, so the workbench builds only those that are opened.
+    if (!this.closest(".lab-workbench details:not([open])")) start();
     if (!fold) return;
+    // The arrow keys would otherwise go to the notebook. A fold that is open from the start must not take the focus.
+    let isOpenedByUser = false;
+    fold.firstElementChild.onclick = () => { isOpenedByUser = true; };
     fold.ontoggle = async () => {
       if (!fold.open) return;
       await start();
-      // The summary has the focus only if the user opened it. Left there, the arrow keys would go to the notebook.
-      if (document.activeElement === fold.firstElementChild) this.frame?.focus({ preventScroll: true });
+      if (isOpenedByUser) this.frame?.focus({ preventScroll: true });
     };
   }
 
@@ -40,6 +42,7 @@ class RunViewer extends HTMLElement {
     this.nodes = this.run.lanes.filter(node => this.cursor.variables.get(node).size > 1);
     this.pinned = this.nodesNearFailure();
     this.visited = [];
+    this.stepFilter = this.run.is_real ? isEvent : isAny;
     this.build();
     this.go(this.run.opening, this.run.focus);
     // A hidden element cannot scroll, so the panes are positioned again whenever the viewer appears.
@@ -71,16 +74,20 @@ class RunViewer extends HTMLElement {
     const later = run.steps.at(-1).kind === "violation" ? 0 : run.later;
     const omitted = Object.entries({ first: run.earlier, last: later }).filter(([, count]) => count);
     const parts = omitted.map(([end, count]) => (count === 1 ? `the ${end} step` : `the ${end} ${count.toLocaleString("en")} steps`));
-    this.frame = element("div.frame", { is: { real: run.is_real }, tabindex: 0, role: "group", "aria-label": this.dataset.title });
+    this.frame = element("div.frame", { is: { real: run.is_real, codeless: run.is_real && !run.functions.length }, tabindex: 0, role: "group", "aria-label": this.dataset.title });
     const total = run.earlier + run.steps.length + later;
+    const [failure] = this.failedSteps();
+    const opensAtCrash = run.is_real && failure === undefined && run.steps[run.opening].kind === "crash";
     const view = {
       stops: () => this.listedSteps(),
       position: () => this.cursor.index,
       go: index => this.go(index, (index === run.opening && run.focus) || this.focused),
       status: () => `Step ${this.numberOf(this.cursor.index)} of ${total}, at ${this.cursor.step.at_s.toFixed(4)} s`,
-      failure: this.failedSteps()[0],
+      ...(opensAtCrash ? { failure: run.opening, failureName: "Crash" } : { failure }),
     };
     this.controls = new Controls(view, this.frame);
+    const fullWindow = new FullWindow(this);
+    this.controls.element.append(fullWindow.button);
     fill(
       this.frame,
       // A card states the failure itself.
@@ -92,7 +99,7 @@ class RunViewer extends HTMLElement {
       parts.length > 0 && element("small.selection", {}, `The recording leaves out ${parts.join(" and ")} of this run.`),
       run.sentence && run.is_fallback && element("small.selection", {}, NO_FAILED_STEP),
     );
-    this.attachShadow({ mode: "open" }).append(element("style", {}, STYLE), this.frame);
+    this.attachShadow({ mode: "open" }).append(element("style", {}, STYLE), fullWindow.dialog, this.frame);
   }
 
   // ---- What the panes show ----
@@ -108,7 +115,7 @@ class RunViewer extends HTMLElement {
   }
 
   isListed(index) {
-    return !this.onlyCauses || this.run.steps[index].is_cause || index === this.cursor.index;
+    return this.stepFilter(this.run.steps[index]) || index === this.cursor.index || index === this.run.opening;
   }
 
   listedSteps() {
@@ -159,8 +166,8 @@ class RunViewer extends HTMLElement {
     else this.go(index, null, `No step of this test case runs line ${line}.`);
   }
 
-  filter(onlyCauses) {
-    this.onlyCauses = onlyCauses;
+  filter(stepFilter) {
+    this.stepFilter = stepFilter;
     this.draw();
   }
 
@@ -182,7 +189,7 @@ class RunViewer extends HTMLElement {
     this.drawSelection();
     for (const pane of this.panes) pane.draw(hasMoved);
     // The panes grow with their content but do not shrink again, so that the page stays still while the user steps.
-    this.detail.style.setProperty("--reached", `${this.detail.offsetHeight}px`);
+    if (!this.frame.closest("dialog")) this.detail.style.setProperty("--reached", `${this.detail.offsetHeight}px`);
     if (active && !active.isConnected) {
       const successor = [...this.frame.querySelectorAll("button:enabled")].find(one => one.dataset.key === active.dataset.key);
       (successor ?? this.frame).focus({ preventScroll: true });
@@ -200,7 +207,7 @@ class RunViewer extends HTMLElement {
         this.stepButton("Next change", cursor.findChange(focused, cursor.index + 1, 1)),
       ],
       visited.length > 0 && button(".link", "Return", goBack, {}, `Return to step ${this.numberOf(visited.at(-1)[0])}`),
-      this.notice ? element("b", { role: "alert" }, this.notice) : element("small", {}, this.nodes.length > 0 && (this.run.is_real ? REAL_HELP : HELP), "The keys ← and → step."),
+      this.notice ? element("b", { role: "alert" }, this.notice) : element("small", {}, this.nodes.length > 0 && (this.run.is_real ? REAL_HELP : HELP), element("span.keys", {}, "The keys ← and → step.")),
     );
   }
 }

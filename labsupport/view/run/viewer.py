@@ -18,7 +18,7 @@ from labsupport.view.spacetime.svg import LOOK
 
 TITLE = "The failing run"
 PASSING_TITLE = "The run"
-SCRIPTS = ("model.js", "timeline.js", "messages.js", "logs.js", "variables.js", "handler.js", "viewer.js")
+SCRIPTS = ("model", "timeline", "messages", "logs", "variables", "handler", "full_window", "viewer")
 WITHOUT_SCRIPTS = "To explore the other steps, trust this notebook or run the cell again. The viewer needs JavaScript."
 
 
@@ -97,7 +97,7 @@ def _element() -> tuple[str, str]:
     The name depends on the code, because one page can hold outputs that different versions of the course have saved.
     """
     style = sources("spacetime/spacetime.css", "player/controls.css", "run/viewer.css")
-    scripts = sources(*CONTROLS, "spacetime/diagram.js", *(f"run/{name}" for name in SCRIPTS))
+    scripts = sources(*CONTROLS, "spacetime/diagram.js", *(f"run/{name}.js" for name in SCRIPTS))
     code = f"const STYLE = {json.dumps(style)};\nconst LOOK = {json.dumps(LOOK)};\n{scripts}"
     tag = f"lab-run-{zlib.crc32(code.encode()):08x}"
     definition = f'customElements.define("{tag}", RunViewer);'

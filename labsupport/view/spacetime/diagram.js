@@ -370,7 +370,8 @@ function createDiagram(data, look, options) {
     // The arrow of a message that was not delivered stops short of the receiver's lane.
     if (fate === "lost" || fate === "under way") {
       const maxFraction = ended === null ? look.sent_off * columnWidth / (end.x - start.x) : Infinity;
-      end = interpolate(start, end, Math.min(look.lost_after, maxFraction));
+      const gaps = Math.abs(dest - source) || 1;
+      end = interpolate(start, end, Math.min((gaps - 1 + look.lost_after) / gaps, maxFraction));
     }
     drawArrow(scene, flight, start, end);
 

@@ -65,7 +65,7 @@ LOOK: dict[str, Any] = {
     },
     "fate_names": LEGEND_NAMES,
     "longest_wait": LONGEST,
-    "lost_after": 0.7,  # A lost message's arrow ends after this fraction of its length.
+    "lost_after": 0.7,  # A lost message's arrow ends after this fraction of the last gap between two lanes.
     "sent_off": 4,  # The arrow of a message that is still in flight spans at most this many columns.
     # The line of a node that is down or paused is drawn with these dash patterns.
     "lanes": {"down": "2 6", "paused": "10 5"},
@@ -192,7 +192,8 @@ class _Still:
         if flight.sent is None:
             x1 = self.left - 6
         if flight.fate in ("lost", "under way"):
-            part = LOOK["lost_after"]
+            gaps = abs(flight.dest - flight.source) or 1
+            part = (gaps - 1 + LOOK["lost_after"]) / gaps
             if flight.ended is None:
                 part = min(part, LOOK["sent_off"] * STEP / (x2 - x1))
             x2, y2 = x1 + part * (x2 - x1), y1 + part * (y2 - y1)

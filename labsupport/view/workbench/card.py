@@ -20,4 +20,4 @@ class WorkbenchCard(Card):
     def page(self) -> str:
         style = f"{CSS}{RESULT_CSS}<style>{sources('workbench/workbench.css')}</style>"
         attributes = f'class="lab-card lab-result lab-workbench {NO_MATH}" style="--lab-accent:{self.accent}"'
-        return f"{style}<div {attributes}>{self.html()}</div>"
+        return f"{style}<div {attributes}>{self.html()}</div><script>{sources('keep_in_view.js')}</script>"

@@ -106,8 +106,8 @@ def _row(event: CaseEvent, lanes: Sequence[str]) -> str:
     is_fault = event.raised is not None or event.kind is EventKind.KILL
     return (
         f'<li class="lab-marker{" lab-fault" * is_fault}" style="--first:{lanes.index(event.process)}">'
-        f'<i class="lab-spoken">{escape(event.process)}: </i>'
-        f'<span title="{escape(str(event))}">{escape(marker)}</span></li>'
+        f'<i class="lab-spoken">{escape(str(event))} </i>'
+        f'<span aria-hidden="true" title="{escape(str(event))}">{escape(marker)}</span></li>'
     )
 
 

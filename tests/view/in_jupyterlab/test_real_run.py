@@ -43,7 +43,6 @@ def test_the_early_acknowledgement_leads_to_its_line_and_back(lab, open_notebook
     expect(card.locator(".wrote")).to_contain_text("job_id, amount = ")
     card.locator(".line", has_text="store.eval(").click()
     expect(current).to_contain_text("store.eval(")
-    card.get_by_role("checkbox", name="Hide lines").check()
     card.get_by_role("button", name="Last").click()
     expect(card.locator(".events")).to_contain_text("is missing")
     expect(card.locator(".row", has_text="kills worker 1 with SIGKILL")).to_be_visible()
