@@ -21,6 +21,7 @@ UNUSABLE_MODULES = (
     "labsupport.notebook.doctor",
     "labsupport.processes",
     "labsupport.services",
+    "labsupport.workbench",
     "multiprocessing",
     "pika",
     "select",

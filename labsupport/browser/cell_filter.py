@@ -3,7 +3,8 @@
 The filter tracks the *unavailable* global names. An import makes a name unavailable if its object cannot work in a
 browser. A statement that reads an unavailable name cannot run, so the names that it would assign become unavailable
 too. If a cell has such a statement, only its imports, definitions and constants are kept, because a later cell may
-need them. A call of `progress` is kept too, because a recording cannot know the learner's progress.
+need them. A call of `progress` is kept too, because a recording cannot know the learner's progress. A call of
+`clean_up` is dropped without a notice, because a browser has nothing to stop.
 """
 
 from __future__ import annotations
@@ -69,6 +70,8 @@ class CellFilter:
         for node in body:
             if isinstance(node, ast.Import | ast.ImportFrom):
                 runnable += [(one, analyze(one)) for one in self._filter_import(node)]
+                continue
+            if "clean_up" in self.unavailable and ast.unparse(node) == "clean_up()":
                 continue
             statement = analyze(node)
             if self._can_run(node, statement):

@@ -10,8 +10,10 @@ A `Lesson` is not hashable, so functions that take several recordings take a seq
 from __future__ import annotations
 
 import hashlib
+import itertools
 import json
 import os
+import re
 import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -38,6 +40,7 @@ WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 TWINS_SETUP = "__import__('importlib').import_module('labsupport.publish.site.twins').install({number!r})"
 # These variables would make the run use the builder's own progress file, or behave as it does under nbgrader.
 UNWANTED_VARIABLES = ("LAB_PROGRESS_FILE", "NBGRADER_EXECUTION")
+OVERWRITTEN_TEXT = re.compile(r".*\r(?=[^\n])")
 
 Outputs = dict[str, list[nbformat.NotebookNode]]  # The outputs of each code cell, by the cell's ID.
 
@@ -88,7 +91,7 @@ def _solved_text(lesson: Lesson) -> str:
 
 
 def _cells_to_run(solved: nbformat.NotebookNode) -> list[nbformat.NotebookNode]:
-    # The viewer of a replay would contain the reference solution, in a compressed form that `redaction` cannot find.
+    # The viewer of a replay would contain the reference solution.
     code = [cell for cell in solved.cells if cell.cell_type == "code"]
     return [cell for cell in code if not {"check", "replay"} & set(cell.metadata.get("tags", []))]
 
@@ -151,7 +154,6 @@ def _execute(lesson: Lesson, notebook: nbformat.NotebookNode, folder: Path) -> N
         startup_timeout=CELL_TIMEOUT_S,
         shutdown_kernel="immediate",
         store_widget_state=False,
-        coalesce_streams=True,
         resources={"metadata": {"path": str(folder)}},
         extra_arguments=["--log-level=ERROR", "--InteractiveShell.colors=nocolor"],
         on_cell_execute=before_cell,
@@ -190,9 +192,22 @@ def _failure(lesson: Lesson, cell: nbformat.NotebookNode, error: Exception) -> L
 
 def _tidy(outputs: list[nbformat.NotebookNode], folder: Path) -> list[nbformat.NotebookNode]:
     """Return a cell's outputs without widgets, erased status lines and the names of this machine."""
-    kept = []
     for output in outputs:
         output.get("data", {}).pop(WIDGET_MIME, None)
-        if output.get("data") != {}:
-            kept.append(redaction.without_machine_names(output, folder))
-    return kept
+    kept = _with_joined_streams([output for output in outputs if output.get("data") != {}])
+    return [redaction.without_machine_names(output, folder) for output in kept]
+
+
+def _with_joined_streams(outputs: list[nbformat.NotebookNode]) -> list[nbformat.NotebookNode]:
+    """Join the consecutive pieces of each stream, as Jupyter does.
+
+    nbclient's own option joins them when the cell ends. A process that prints later then updates the wrong output.
+    """
+    joined = []
+    for stream, group in itertools.groupby(outputs, key=lambda output: output.get("name")):
+        if stream:
+            text = OVERWRITTEN_TEXT.sub("", "".join(output.text for output in group))
+            joined.append(nbformat.v4.new_output("stream", name=stream, text=text))
+        else:
+            joined += group
+    return joined

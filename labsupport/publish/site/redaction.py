@@ -14,12 +14,15 @@ import nbformat
 
 from labsupport import locations
 from labsupport.publish import release
+from labsupport.view.run.recording import pack, unpack
 
 MIN_DISTINCTIVE_LENGTH = 30  # A shorter line, such as `return None`, occurs in too many places to prove a leak.
 NOT_SECRET = (release.STUB, "def ", "async def ")  # Starter code is public, and many classes share a handler's name.
 WITHHELD = "This output is not shown, because it contains part of a solution."
 # This matches a path from `private_directory`, which identifies the machine and the process. The group is its label.
 PRIVATE_DIRECTORY = re.compile(r"(?:/tmp/)?\blab-[0-9a-f]{8}-\d+-\d+-([\w.-]+)-\w{8}\b")
+# This matches the compressed data of a run viewer, which has the source and the variables of the code that ran.
+PACKED = re.compile(r'(?:(?<= data-run=")|(?<= data-diagram="))([\w+/=]+)')
 
 
 def solution_lines(solved: nbformat.NotebookNode, given: nbformat.NotebookNode) -> set[str]:
@@ -35,6 +38,8 @@ def without_solution(output: nbformat.NotebookNode, secret_lines: Collection[str
     """Return `output`, or a short notice in its place if it contains one of `secret_lines`."""
     texts = [output.get("text", ""), *output.get("traceback", []), *map(str, output.get("data", {}).values())]
     content = html.unescape("\n".join(texts))
+    functions = [function for packed in PACKED.findall(content) for function in unpack(packed).get("functions", [])]
+    content += "".join(f"\n{line}" for function in functions for line in function["lines"])
     if any(line in content for line in secret_lines):
         return nbformat.v4.new_output("stream", name="stdout", text=f"{WITHHELD}\n")
     return output
@@ -62,10 +67,16 @@ def without_machine_names(output: nbformat.NotebookNode, folder: Path) -> nbform
     # A host name may be an ordinary word, so it is replaced only where it is part of an address.
     host_pattern = re.compile(rf"(?:(?<=@)|(?<=//)){re.escape(socket.gethostname())}(?![\w-])")
 
+    def redact_text(text: str) -> str:
+        text = path_pattern.sub(lambda found: neutral[found[0]], text)
+        return PRIVATE_DIRECTORY.sub(r"\1", host_pattern.sub("localhost", text))
+
     def redact(value: object) -> object:
         if isinstance(value, str):
-            value = path_pattern.sub(lambda found: neutral[found[0]], value)
-            return PRIVATE_DIRECTORY.sub(r"\1", host_pattern.sub("localhost", value))
+            parts = PACKED.split(value)
+            return "".join(
+                pack(redact(unpack(part))) if index % 2 else redact_text(part) for index, part in enumerate(parts)
+            )
         if isinstance(value, list):
             return [redact(item) for item in value]
         if isinstance(value, dict):
