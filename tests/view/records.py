@@ -13,7 +13,7 @@ def record_of(*events: CaseEvent) -> CaseRecord:
 def crashed_worker(name: str = "worker", job: str = "job-1") -> CaseRecord:
     """Return the record of a worker that receives a job, prints it, and is killed before its write arrives."""
     printing, writing = Place(WORKER, 2, 1), Place(WORKER, 3, 1)
-    variables = {".url": "'redis://127.0.0.1'", ".store": "<Redis>", ".job": repr(job)}
+    variables = {".url": "'redis://127.0.0.1:6379'", ".store": "<Redis>", ".job": repr(job)}
     return record_of(
         CaseEvent(0.0, EventKind.START, name, f"{name} starts"),
         CaseEvent(0.1, EventKind.SEND, name, "HELLO 3", "Redis", "HELLO", is_routine=True),

@@ -1,8 +1,6 @@
 // Draw the nodes' variables as one tree, with a column for each node and the current step's changes marked.
 
 const ROWS_PER_PAGE = 100;
-const OPAQUE_OBJECT = /^<[A-Z]\w*>$/;
-const URL_STRING = /^'\w+:\/\//;
 
 class Variables {
   constructor(viewer) {
@@ -37,16 +35,6 @@ class Variables {
     return started.sort((a, b) => (b === this.scope) - (a === this.scope));
   }
 
-  // Return the local variables to show, with URLs last. An object such as <Redis> appears only where it is assigned.
-  locals(scope, keys) {
-    const { cursor } = this.viewer;
-    const paths = key => this.nodes.map(node => [node, scope, key]);
-    const matches = (key, pattern) => paths(key).map(path => at(cursor.states, path)).every(tree => tree === null || pattern.test(tree));
-    const isAssigned = key => paths(key).some(path => cursor.changesAt(path).some(change => change.path.length === path.length));
-    const shown = keys.filter(key => !matches(key, OPAQUE_OBJECT) || isAssigned(key));
-    return shown.sort((a, b) => matches(a, URL_STRING) - matches(b, URL_STRING));
-  }
-
   expandTo(path) {
     for (let length = 1; length < path.length; length++) {
       const id = path.slice(0, length).join("");
@@ -62,8 +50,7 @@ class Variables {
     const removed = cursor.step.changes
       .filter(change => change.path.length === path.length + 2 && startsWith(change.path.slice(1), path))
       .map(change => [change.path.at(-1), null]);
-    const keys = keysOf(...trees, Object.fromEntries(removed));
-    const children = this.viewer.run.is_real && path.length === 1 ? this.locals(path[0], keys) : keys;
+    const children = keysOf(...trees, Object.fromEntries(removed));
     const count = this.expanded.get(id) ?? 0;
     const show = number => () => {
       this.expanded.set(id, number);

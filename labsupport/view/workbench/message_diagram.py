@@ -60,10 +60,7 @@ class MessageDiagram(WorkbenchCard):
             parts.append(f'<p class="lab-note">{absence}</p>')
         parts.append(self._notes_html())
         if self.record and self.record.events:
-            run = recording_of(self.record, sentence="")
-            if messages := [event for event in events if event.kind in MESSAGES]:
-                run.opening = self.record.events.index(messages[0])
-            parts.append(folded_run(RunViewer(run).html()))
+            parts.append(folded_run(RunViewer(recording_of(self.record, sentence="")).html()))
         return "".join(parts)
 
 

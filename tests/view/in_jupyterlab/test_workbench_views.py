@@ -65,7 +65,7 @@ def test_a_row_opens_at_its_kill_without_noise(show, screenshot):
 
     page.keyboard.press("ArrowLeft")
     expect(page.locator(".row.current")).to_contain_text("INCRBY")
-    expect(page.locator(".variables tbody th")).to_have_text(["worker()", "job", "url"])
+    expect(page.locator(".variables tbody th")).to_have_text(["worker()", "job"])
     expect(page.locator(".variables")).not_to_contain_text("Compare")
     page.get_by_role("button", name="Crash").click()
     page.get_by_role("button", name="Output (1)").click()
