@@ -1,0 +1,80 @@
+"""The website shows the cells that run, watch and crash a program as recordings."""
+
+import ast
+
+import pytest
+from bs4 import BeautifulSoup
+from nbformat.v4 import new_notebook
+
+from labsupport import locations
+from labsupport.browser.cell_filter import CellFilter, Handling
+from labsupport.lessons import catalogue
+from labsupport.publish.site import redaction
+from labsupport.publish.site.book import lesson_page
+from labsupport.publish.site.book.scripts import SharedScripts
+from labsupport.view.run.recording import unpack
+from tests.machine import skip_if_a_program_is_missing
+from tests.publish.site.test_recordings import EXERCISE, Course
+
+IMPORTS = "from labsupport import Redis, clean_up, crash_at_every_message, progress, spawn, watch_messages"
+SETUP = """import redis, labsupport
+server = Redis.shared().start(external=False)
+store = redis.Redis.from_url(server.url)
+
+def worker(url):
+    print("received", redis.Redis.from_url(url).blpop("jobs")[1].decode())
+
+def count(url, path):
+    redis.Redis.from_url(url).incrby("total", 5)"""
+CELLS = {
+    "setup": f"{IMPORTS}\n{SETUP}",
+    "exercise": EXERCISE,
+    "spawn": 'print("one", flush=True)\nprint("two", flush=True)\nprocess = spawn(worker, server.url)',
+    "watch": 'watch_messages()\nclient = redis.Redis.from_url(server.url)\nclient.rpush("jobs", "j1")\nprocess.wait()',
+    "crash": (
+        "crashes = crash_at_every_message(count, server.url, labsupport.__file__, "
+        'setup=lambda: store.delete("total"), result=lambda: int(store.get("total")))'
+    ),
+    "solution": "watch_messages()\nspawn(lambda: (sum_of_squares([1]), count(server.url, ''))).wait()",
+    "cleanup": "clean_up()\nprogress()",
+}
+
+
+def filtered(source):
+    cells = CellFilter({}, course_imports=())
+    cells.filter(ast.parse(IMPORTS).body)
+    result = cells.filter(ast.parse(source).body)
+    return result.handling, list(map(ast.unparse, result.statements))
+
+
+@pytest.mark.parametrize(
+    "source", ["spawn(print)", "watch_messages()\nprint(1)", "crash_at_every_message(print)", "Redis.shared().start()"]
+)
+def test_the_browser_edition_replaces_a_cell_that_needs_processes(source):
+    assert filtered(source) == (Handling.SHOW_RECORDING, [])
+
+
+def test_the_browser_edition_has_nothing_to_clean_up_and_shows_the_progress():
+    assert filtered(CELLS["cleanup"]) == (Handling.RUN, ["progress()"])
+
+
+def test_the_book_shows_late_output_diagrams_and_tables_without_private_details(tmp_path):
+    skip_if_a_program_is_missing("01")
+    course = Course(tmp_path / "solved.ipynb", tmp_path / "cache")
+    course.write(CELLS)
+    recording = new_notebook(cells=list(course.record().values()))
+    page = lesson_page.adapt(catalogue.lesson("07"), recording, SharedScripts(tmp_path / "js"), browser_edition=False)
+    outputs = {cell.id: cell.get("outputs") for cell in page.cells}
+
+    def shown(cell_id):
+        parts = [output.get("text") or output.data.get("text/html", "") for output in outputs[cell_id]]
+        return BeautifulSoup("".join(parts), "html.parser")
+
+    assert outputs["spawn"][0].text == "one\ntwo\n"
+    assert "received j1" in shown("spawn").text
+    assert "client → Redis: RPUSH jobs j1" in shown("watch").text
+    assert "✗ differs" in shown("crash").text
+    run = str(unpack(shown("crash").select_one("[data-run]")["data-run"]))
+    assert "labsupport/__init__.py" in run and str(locations.COURSE) not in run
+    assert redaction.WITHHELD in shown("solution").text
+    assert outputs["cleanup"] == []
