@@ -16,7 +16,7 @@ def crashed_worker(name: str = "worker", job: str = "job-1") -> CaseRecord:
     variables = {".url": "'redis://127.0.0.1:6379'", ".store": "<Redis>", ".job": repr(job)}
     return record_of(
         CaseEvent(0.0, EventKind.START, name, f"{name} starts"),
-        CaseEvent(0.1, EventKind.SEND, name, "HELLO 3", "Redis", "HELLO", is_routine=True),
+        *(CaseEvent(0.1, EventKind.SEND, name, "PING", "Redis", "PING", is_routine=True) for _ in range(4)),
         CaseEvent(0.2, EventKind.RECEIVE, name, f"basic.deliver {job}", "RabbitMQ", "basic.deliver"),
         CaseEvent(0.3, EventKind.LINE, name, printing.code, place=printing, variables=variables),
         CaseEvent(0.4, EventKind.OUTPUT, name, f"prints: {job}", place=printing),

@@ -33,7 +33,8 @@ class Messages {
       isShown,
       // On real servers, the crash that turns a message into a failure comes after it.
       ...(viewer.run.is_real && { pastShare: 0.35, futureMargin: 200 }),
-      isStacked: index => stepOf[index] === stepOf[index - 1], // A broadcast fans out from one point.
+      // A broadcast fans out from one point. On real servers, the deliveries within a step must show their order.
+      isStacked: index => !viewer.run.is_real && stepOf[index] === stepOf[index - 1],
       failures: failed.map(index => this.ranges[index]),
       onSelect: index => viewer.go(stepOf[index]),
     });

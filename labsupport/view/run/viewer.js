@@ -163,7 +163,7 @@ class RunViewer extends HTMLElement {
     const earlier = steps.findLastIndex((one, position) => position <= index && runsIt(one));
     const found = earlier >= 0 ? earlier : steps.findIndex(runsIt);
     if (found >= 0) this.jump(found);
-    else this.go(index, null, `No step of this test case runs line ${line}.`);
+    else this.go(index, null, `No recorded step runs line ${line}.`);
   }
 
   filter(stepFilter) {

@@ -96,6 +96,7 @@ function createDiagram(data, look, options) {
   let highlighted = {};
   let revealed = null;
   let hasBeenMeasured = false;
+  let hasZoomed = false;
   let redrawPending = false;
 
   // ---- Properties of events ----
@@ -186,6 +187,7 @@ function createDiagram(data, look, options) {
 
   // Scale the columns by `factor`, and keep the point at `anchorX` where it is.
   function zoom(factor, anchorX = (width + LEFT_MARGIN) / 2) {
+    hasZoomed = true;
     const anchorColumn = (scrollOffset + anchorX - LEFT_MARGIN) / columnWidth;
     columnWidth = clamp(columnWidth * factor, MIN_COLUMN_WIDTH, MAX_COLUMN_WIDTH);
     scrollTo(anchorColumn * columnWidth - anchorX + LEFT_MARGIN);
@@ -584,10 +586,11 @@ function createDiagram(data, look, options) {
     // If the user can see the revealed events now, they must still be in view afterward.
     const wasInView = revealed && eventX(revealed[0]) >= LEFT_MARGIN && eventX(revealed[0]) <= width;
     width = Math.max(MIN_WIDTH, stage.clientWidth);
-    if (!hasBeenMeasured) {
+    if (!hasZoomed) {
+      const firstColumn = hasBeenMeasured ? scrollOffset / columnWidth : 0;
       // Narrow the columns so that the whole run fits, but not so far that the labels disappear.
       columnWidth = clamp((plotWidth() - 110) / (lastColumn() + 2), READABLE_COLUMN_WIDTH, DEFAULT_COLUMN_WIDTH);
-      scrollOffset = 0;
+      scrollOffset = firstColumn * columnWidth;
     }
     hasBeenMeasured = true;
     scrollTo(scrollOffset);

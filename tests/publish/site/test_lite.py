@@ -91,7 +91,7 @@ def test_lesson_00_runs_is_solved_survives_a_reload_and_is_graded(site, open_pag
 
     cells = [cell for cell in notebook.cells() if cell["cell_type"] == "code"]
     assert all(cell["execution_count"] for cell in cells)
-    started = text_of(next(cell for cell in cells if "Etcd(" in "".join(cell["source"]))["outputs"])
+    started = text_of(next(cell for cell in cells if "Etcd.shared(" in "".join(cell["source"]))["outputs"])
     assert started.startswith("Recording.")
     assert "python3 -m labsupport lab" in started
     assert "etcd-0" in started
@@ -108,8 +108,8 @@ def test_lesson_00_runs_is_solved_survives_a_reload_and_is_graded(site, open_pag
 
     mistake = next(filter(None, map(misconception, answer_files("00.2"))))
     assert solve(notebook, "00.2", wrong_answer("00.2", mistake)) == ("fail", mistake)
-    view = notebook.page.locator(".lab-run")
-    notebook.page.locator(".lab-result .lab-steps > summary").click()
+    view = notebook.page.locator(".lab-result", has_text="FAIL 00.2").locator(".lab-steps:has(.lab-run)")
+    view.get_by_text("Step through the run").click()
     view.get_by_role("button", name="First").click()
     expect(view.get_by_role("status")).to_contain_text("Step 1 of")
     assert solve(notebook, "00.2", solution("00.2")) == ("pass", "")

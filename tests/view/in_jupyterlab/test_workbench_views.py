@@ -72,7 +72,7 @@ def test_a_row_opens_at_its_kill_without_noise(show, screenshot):
     expect(steps).to_have_count(2)
     expect(steps.first).to_contain_text("prints: job-1")
     page.get_by_role("button", name="All").click()
-    expect(page.locator(".row.quiet")).to_contain_text(["1 routine message", "line 2", "line 3"])
+    expect(page.locator(".row.quiet")).to_contain_text(["4 routine messages", "line 2", "line 3"])
     for scheme, width in [("light", WINDOW["width"]), ("dark", 390)]:
         page.emulate_media(color_scheme=scheme)
         page.set_viewport_size(WINDOW | {"width": width})
