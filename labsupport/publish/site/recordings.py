@@ -9,6 +9,7 @@ A `Lesson` is not hashable, so functions that take several recordings take a seq
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import itertools
 import json
@@ -18,12 +19,13 @@ import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import nbformat
 from jupyter_client.kernelspec import KernelSpecManager
 from jupyter_client.manager import AsyncKernelManager
 from nbclient import NotebookClient
-from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
+from nbclient.exceptions import CellExecutionComplete, CellExecutionError, CellTimeoutError, DeadKernelError
 
 from labsupport import formats, locations
 from labsupport.checks.exercise import Lesson
@@ -134,6 +136,19 @@ def _run(lesson: Lesson, solved: nbformat.NotebookNode) -> Outputs:
     return {cell.id: _tidy(cell.outputs, folder) for cell in cells if "exercise" not in cell.metadata.get("tags", [])}
 
 
+class _RecordingClient(NotebookClient):
+    """Also applies the updates that a background process makes to an earlier cell's display, which nbclient drops."""
+
+    async def _async_poll_output_msg(self, parent_msg_id: str, cell: nbformat.NotebookNode, cell_index: int) -> None:
+        kernel: Any = self.kc
+        with contextlib.suppress(CellExecutionComplete):
+            while True:
+                message = await kernel.iopub_channel.get_msg()
+                is_update = message["msg_type"] == "update_display_data"
+                if is_update or message["parent_header"].get("msg_id") == parent_msg_id:
+                    self.process_message(message, cell, cell_index)
+
+
 def _execute(lesson: Lesson, notebook: nbformat.NotebookNode, folder: Path) -> None:
     environment = {name: value for name, value in os.environ.items() if name not in UNWANTED_VARIABLES}
     environment["PYTHONPATH"] = os.pathsep.join(filter(None, [str(locations.PACKAGE.parent), os.getenv("PYTHONPATH")]))
@@ -147,7 +162,7 @@ def _execute(lesson: Lesson, notebook: nbformat.NotebookNode, folder: Path) -> N
             raise DeadKernelError("The build was interrupted.")
         started.append(cell)
 
-    client = NotebookClient(
+    client = _RecordingClient(
         notebook,
         km=manager,
         timeout=CELL_TIMEOUT_S,

@@ -36,6 +36,9 @@ CELLS = {
         'setup=lambda: store.delete("total"), result=lambda: int(store.get("total")))'
     ),
     "solution": "watch_messages()\nspawn(lambda: (sum_of_squares([1]), count(server.url, ''))).wait()",
+    # A process's card is updated like this, unless a call such as `wait` happens to come first.
+    "earlier": "import contextvars\nhandle = display('old', display_id=True)\ncontext = contextvars.copy_context()",
+    "later": "context.run(handle.update, 'new')",
     "cleanup": "clean_up()\nprogress()",
 }
 
@@ -71,6 +74,7 @@ def test_the_book_shows_late_output_diagrams_and_tables_without_private_details(
         return BeautifulSoup("".join(parts), "html.parser")
 
     assert outputs["spawn"][0].text == "one\ntwo\n"
+    assert outputs["earlier"][0].data["text/plain"] == "'new'"
     assert "received j1" in shown("spawn").text
     assert "client → Redis: RPUSH jobs j1" in shown("watch").text
     assert "✗ differs" in shown("crash").text
