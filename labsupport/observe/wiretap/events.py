@@ -23,6 +23,25 @@ class Caption(NamedTuple):
     is_routine: bool = False
 
 
+@dataclasses.dataclass
+class Passage:
+    """What has become of a message in the wiretap. All copies of its event share this object.
+
+    Attributes:
+        ended_at: The time at which the tap forwarded or dropped the message. It is infinite while the message waits,
+            and None for an event that does not pass through the tap.
+        is_lost: Whether the message was dropped, so that its receiver never gets it.
+    """
+
+    ended_at: float | None = None
+    is_lost: bool = False
+
+    def end(self, *, is_lost: bool = False) -> None:
+        """Note that the message is being forwarded or dropped now."""
+        self.is_lost = is_lost
+        self.ended_at = time.monotonic()
+
+
 @dataclasses.dataclass(frozen=True)
 class WireEvent:
     """One event that the wiretap proxy has recorded: a protocol message, or a note about an action of the check.
@@ -47,6 +66,8 @@ class WireEvent:
         origin: For a sent message, the client's port, the tap's port and the message's offset in their connection.
         is_own: Whether this is the check's own query or its response, although it passed through the tap.
         caption: The event's `Caption`, or a function that returns it. The default is made from `words` and `bodies`.
+        passage: When the tap forwarded or dropped the message, for display.
+        subject: For a note that says what the tap does with a message, that message.
     """
 
     who: str
@@ -64,6 +85,8 @@ class WireEvent:
     is_own: bool = dataclasses.field(default=False, compare=False)
     caption: Caption | Callable[[], Caption] | None = dataclasses.field(default=None, compare=False, repr=False)
     headers: bytes = dataclasses.field(default=b"", repr=False)
+    passage: Passage = dataclasses.field(default_factory=Passage, compare=False, repr=False)
+    subject: WireEvent | None = dataclasses.field(default=None, compare=False, repr=False)
 
     @property
     def text(self) -> str:

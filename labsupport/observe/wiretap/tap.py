@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import dataclasses
 import functools
+import math
 import threading
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -14,7 +15,7 @@ from urllib.parse import urlsplit
 from labsupport.observe.wiretap.amqp import AmqpDecoder
 from labsupport.observe.wiretap.cql import CqlDecoder
 from labsupport.observe.wiretap.decoder import Decoder
-from labsupport.observe.wiretap.events import Caption, WireEvent, documented_name, one_line
+from labsupport.observe.wiretap.events import Caption, Passage, WireEvent, documented_name, one_line
 from labsupport.observe.wiretap.gearman import GearmanDecoder
 from labsupport.observe.wiretap.http import HttpDecoder
 from labsupport.observe.wiretap.kafka import KafkaDecoder
@@ -29,6 +30,7 @@ from labsupport.services.network.relay import HOST, KEPT_BYTES, Relay, Stream
 
 # The wiretap accepts this many bytes in total, so that an endless loop cannot exhaust the check's memory.
 MAX_RECEIVED_BYTES = 16_000_000
+MAX_LOST_MESSAGES = 50  # Of the messages that are queued behind a dropped one, this many are shown.
 # The scheme of a server's URL selects the decoder.
 DECODERS: dict[str, type[Decoder]] = {
     "amqp": AmqpDecoder,
@@ -78,6 +80,8 @@ class Stop:
         """Forward the message that this breakpoint is holding back. If none has matched yet, cancel the breakpoint."""
         if self.event is not None and not self._released.is_set():
             self._tap.show_about(self.event, "drops {}, and cuts that connection" if self._cut else "releases {}")
+            if self._cut and self._stream:
+                self.event.passage.end(is_lost=True)
         self._let_go()
 
     def cut(self) -> None:
@@ -212,8 +216,10 @@ class Wiretap(Relay):
 
         If the event matches a breakpoint (`Stop`), block until that breakpoint is released.
         """
+        event.passage.ended_at = math.inf
         for stop in self._record(event, None):
             stop._released.wait()
+        event.passage.end()
 
     def note(self, text: str) -> None:
         """Add a note to the recorded events. `text` describes an action of the check, such as killing a process."""
@@ -244,7 +250,7 @@ class Wiretap(Relay):
         if event.kind == "reply":
             name = f"the response ({name})"
         message = f"{name} from {event.who}" if event.sent else f"{name} on its way to {event.who}"
-        self.show(f"check: {action.format(message)}")
+        self.shown.append(WireEvent("check", "note", False, "", (f"check: {action.format(message)}",), subject=event))
 
     def have_servers_closed(self) -> bool:
         """Return whether no connection can carry more data from its server, and each client has been notified."""
@@ -302,6 +308,7 @@ class _TappedStream(Stream):
         self.offset = 0  # This is the position of the current message in the stream.
         self.waiting = b""  # These bytes have been received but not decoded yet.
         self._recorded_bytes = 0
+        self._passage = Passage()  # This belongs to the current message.
 
     def has_recorded(self, size: int) -> bool:
         """Return whether the first `size` bytes are recorded, or the stream cannot get that far at present."""
@@ -331,15 +338,31 @@ class _TappedStream(Stream):
                 for stop in stops:
                     await self.tap.until(stop._released.is_set)
                 if any(stop._cut for stop in stops):
+                    self._show_as_lost(self.waiting + self.source.unread)
                     return
                 if self.sent and (answer := b"".join(map(self.tap.answers, events))):
                     self.tap.show_about(events[0], "responds to {} in place of the server, which never receives it")
+                    self._passage.end(is_lost=True)
                     self.sink.feed_data(answer)
                 else:
+                    self._passage.end(is_lost=self.sink.writer.is_closing())
                     await self.send(self.decoder.rewrite(message))
             self._recorded_bytes += len(data)
         if self.narrator.has_begun and not (self.link.there.over or self.link.back.over):
+            self._passage = Passage()
             self._show(self.tap._transcript.add(self.narrator.describe_close, self.sent))
+
+    def _show_as_lost(self, data: bytes) -> None:
+        """Show the messages that were queued behind a dropped one. No check judges by them."""
+        with contextlib.suppress(Exception):  # Data that is never forwarded need not be valid.
+            for _ in range(MAX_LOST_MESSAGES):
+                size, events = self.decoder.split(data, self.sent) if data else (0, [])
+                if not size:
+                    break
+                self.tap.shown.extend([self.as_shown(event) for event in self._captioned(data[:size], events)])
+                self._passage.end(is_lost=True)
+                self.offset += size
+                data = data[size:]
 
     def _report(self, error: Exception) -> None:
         """Record a decoder's exception. Only a malformed message from the learner's code is the answer's fault."""
@@ -365,6 +388,7 @@ class _TappedStream(Stream):
 
     def _captioned(self, message: bytes, events: list[WireEvent]) -> list[WireEvent]:
         """Return the events of a message with their fields for display. Show a message that has no event."""
+        self._passage = Passage(math.inf)
         self.narrator.has_begun = True
         is_shown = self.narrator.notice(message, self.sent)
         if type(self.narrator) is Narrator:  # The protocol has no narrator, so an event shows its own words.
@@ -390,7 +414,9 @@ class _TappedStream(Stream):
     def _for_display(self, event: WireEvent, caption: Callable[[], Caption] | None) -> WireEvent:
         peer = self.decoder.server_name or self.narrator.peer
         is_own = self.is_own or self.tap.is_own(event)
-        return dataclasses.replace(event, peer=peer, caption=caption, is_own=is_own, origin=self._origin())
+        return dataclasses.replace(
+            event, peer=peer, caption=caption, is_own=is_own, origin=self._origin(), passage=self._passage
+        )
 
     def _origin(self) -> tuple[int, int, int]:
         client, tap = map(self.source.writer.get_extra_info, ("peername", "sockname"))
