@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import errno
 import random
 import textwrap
@@ -26,6 +27,7 @@ from labsupport.node.verdict import proved as proved
 from labsupport.observe.child.failures import ChildEnded, Failure, Gone, Interrupted, Stuck
 from labsupport.observe.child.process import POLL_INTERVAL_S
 from labsupport.observe.child.recording.entries import Detail
+from labsupport.observe.record.output import output_of
 from labsupport.observe.record.scene import Scene
 from labsupport.processes import cancellation
 
@@ -375,6 +377,7 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
     except (Interrupted, cancellation.Canceled):
         return Decided(Outcome.UNKNOWN, "you stopped the check")
     except ChildEnded as ended:
+        run.scene.proof = ended.child
         return _ended(ended)
     except Stuck as stuck:
         return Decided(Outcome.FAIL, f"the check {stuck}, but {NO_PROGRESS}")
@@ -391,6 +394,7 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
         # of another lane, explains nothing.
         for child in answer.children if run.scene.children is None else run.scene.children:
             if child not in run.scene.ended_earlier and not child.running and child.broke_down:
+                run.scene.proof = child
                 return _ended(ChildEnded(child, "a response from it"))
         lines = traceback.format_exception(type(bug), bug, bug.__traceback__)
         return Decided(
@@ -505,6 +509,8 @@ def _recorded(answer: Answer, run: Run, fields: Mapping[str, Any]) -> dict[str, 
     findings = (*fields.get("evidence", ()), *run.scene.describe_inputs())
     try:
         record = assembly.assemble(run.scene, children, findings, got=fields.get("got", ""))
+        if record and answer.detail is Detail.LINES:
+            record = dataclasses.replace(record, output=output_of(answer.children))
         return {"record": record, "evidence": text.as_lines(record)} if record else {}
     except Exception as bug:  # The record is only for display, so a bug here must not cost the verdict.
         return {"evidence": (f"[the run cannot be shown, because the course raised {type(bug).__name__}]", *findings)}
@@ -551,13 +557,15 @@ def _verdict(exercise: Exercise, answer: Answer, run: Run, decided: Decided) -> 
     results = run.results(Outcome.NOT_STARTED if is_unfinished else decided.outcome)
     if run.only is None and run.search is None:
         decided.fields["stages"] = exercise._staircase.results(results, decided.outcome)
+    # The explanation of a failure or an unknown result needs the unchanged output, with the libraries' tracebacks.
+    shows_logs = answer.detail is Detail.LINES and not has_failed and decided.outcome is not Outcome.UNKNOWN
     return Verdict(
         exercise=exercise.id,
         outcome=decided.outcome,
         summary=decided.summary,
         seed=run.seed,
         replay=call,
-        printed=answer.printed,
+        printed=output_of(answer.children) if shows_logs else answer.printed,
         situations=results,
         **decided.fields,
     )

@@ -322,7 +322,7 @@ class Stage:
         got: object = "",
         *more: str,
         evidence: Sequence[str] = (),
-        at: WireEvent | None = None,
+        at: WireEvent | Child | None = None,
         requirement: Cited | None = "",
     ) -> None:
         """Fail the learner's answer unless `holds` is truthy.
@@ -336,7 +336,8 @@ class Stage:
             sentence: What went wrong, for the first line of the verdict.
             expected, got: The two sides of the comparison.
             more, evidence: Additional lines of evidence, by position or by keyword.
-            at: The message or note that shows the failure. The run viewer opens there. See `last_sent`.
+            at: The message or note that shows the failure. The run viewer opens there. See `last_sent`. A process
+                stands for its kill, or else for the last line or return of the learner's code in it.
             requirement: The requirement that this assertion tests, if it is not that of the test case. Pass None if
                 the learner's code raised an exception.
 
@@ -457,6 +458,7 @@ class Stage:
                 sentence=f"the check timed out waiting for {what}",
                 expected=what,
                 evidence=actor.where(),
+                at=actor,
                 requirement=requirement,
             )
         assert value
@@ -502,6 +504,7 @@ class Stage:
                 ),
                 expected="the code keeps waiting for the next message",
                 got=ending[-1],
+                at=actor,
                 requirement=requirement,
             )
 

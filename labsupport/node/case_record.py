@@ -84,7 +84,7 @@ class CaseEvent:
     """One event of a test case.
 
     Attributes:
-        at_s: The time in seconds since the case began.
+        at_s: The time in seconds since the record's first event.
         process: The learner's process that the event belongs to, or "" if there is none.
         text: The message with its values, the printed text, the line's code, or else a sentence.
         peer, label: The other party of a message, and a short name for its arrow.
@@ -96,8 +96,12 @@ class CaseEvent:
         hidden: For a fold, the first few of the sentences that it replaces.
         is_routine: Whether this is a handshake, a heartbeat or an empty poll, or a fold of those or of lines.
         is_relevant: Whether a message mentions what the check was examining.
-        is_lost: Whether the check dropped the message.
+        is_lost: Whether the message was dropped.
         request: For a reply, what identifies its request. Equal replies to different requests are no repetition.
+        ended_s: The time at which the wiretap forwarded or dropped a message. It is infinite if the message was still
+            held when the case ended, and None if it did not pass through the tap.
+        subject: For a note that the check holds, releases or drops a message, that message.
+        last_line: For an event without a `place`, the line that its process was running, or had run last.
     """
 
     at_s: float
@@ -116,6 +120,9 @@ class CaseEvent:
     is_relevant: bool = False
     is_lost: bool = False
     request: tuple[str, ...] = ()
+    ended_s: float | None = None
+    subject: CaseEvent | None = dataclasses.field(default=None, repr=False)
+    last_line: CaseEvent | None = dataclasses.field(default=None, repr=False)
 
     def is_escape(self, nature: Nature) -> bool:
         """Return whether this is an exception of this nature that has left the learner's code."""
@@ -144,6 +151,8 @@ class CaseRecord:
         opening: The event to look at first.
         is_named: Whether `opening` is the failure itself, and not only a place to start looking.
         findings: What the check found at the end, such as the contents of a database.
+        setup: The first events of the processes that an earlier test case has started, such as their subscriptions.
+        output: What the learner's code has printed and logged, in the earlier test cases too.
     """
 
     title: str
@@ -151,3 +160,5 @@ class CaseRecord:
     opening: CaseEvent = dataclasses.field(repr=False)
     is_named: bool
     findings: tuple[str, ...]
+    setup: tuple[CaseEvent, ...] = dataclasses.field(default=(), repr=False)
+    output: str = dataclasses.field(default="", repr=False)

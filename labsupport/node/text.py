@@ -12,6 +12,14 @@ def cut(text: str, most: int) -> str:
     return text if len(text) <= most else text[: most - 3] + "..."
 
 
+def printable(line: str) -> str:
+    """Expand the tabs of a line, and replace its other control characters with their escape sequences."""
+    line = line.expandtabs(4)
+    if line.isprintable():
+        return line
+    return "".join(letter if letter.isprintable() else ascii(letter)[1:-1] for letter in line)
+
+
 def masked(text: str) -> str:
     """Hide the password of each URL in `text`."""
     return _PASSWORD_IN_URL.sub(rf"\1{MASK}@", text) if "@" in text else text

@@ -11,7 +11,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import DEFAULT_SEED
 from labsupport.checks.search import Search
 from labsupport.lessons import catalogue
-from labsupport.node.verdict import Outcome, Verdict
+from labsupport.node.verdict import Verdict
 from labsupport.processes.notebook_kernel import ipython_shell
 
 SEED = DEFAULT_SEED
@@ -58,7 +58,7 @@ class Attempt:
     def call(self) -> str:
         """The Python call that repeats the check."""
         options = f", stage={self.stage}" if self.stage else ""
-        if self.case is not None and self.exercise._is_recorded:
+        if self.case is not None and (self.exercise._is_recorded or self.exercise.replay is None):
             return f"replay({self.arguments}, case={self.case!r}, seed={self.seed})"
         return self._call(f"seed={self.seed}{options}")
 
@@ -80,9 +80,6 @@ class Attempt:
             ]
         if self.in_terminal and (verdict.again or verdict.record):
             return [ASK_FOR_REPORT]
-        if verdict.outcome is Outcome.FAIL and ipython_shell():
-            apply = "run its cell" if self.path is None else "save the file"
-            return [("next", f"Edit your code, {apply}, and run this check again.")]
         if not verdict or self.scope or not is_milestone(self.exercise) or not self.exercise.replay:
             return []
         call = f"from labsupport import search_seeds; search_seeds({self.arguments}, minutes=5)"

@@ -237,7 +237,7 @@ def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
         card.production = ProductionCard(
             production,
             misconception=exercise.misconceptions.get(production.misconception, ""),
-            remarks=[remark for remark in attempt.remarks(production) if remark[0] != "next"],
+            remarks=attempt.remarks(production),
             command=attempt.repeat_command(production),
             viewer=RunViewer.of(production),
             is_run_open=False,
@@ -252,18 +252,19 @@ def _selected_cases(attempt: Attempt) -> list[str] | None:
         return None if attempt.stage is None else _cases_up_to(exercise, attempt.stage)
     if IN_BROWSER and exercise._is_recorded:
         return None  # The verdict explains that this edition has no servers.
-    if not exercise._is_recorded:
+    is_simulated = not exercise._is_recorded and exercise.replay is not None
+    if is_simulated:
         _require_simulator(exercise, "repeated one at a time")
     checker = exercise._checker if not exercise._is_recorded else getattr(load_check(exercise), "__self__", object)
     titles = [title for kind in (checker, *getattr(checker, "further", ())) for title in all_cases(kind)]
     if attempt.case not in titles:
         raise LearnerError(
             f"Exercise {exercise.id} has no test case called {attempt.case!r}.",
-            do=f"choose from {', '.join(map(repr, titles))}",
+            do=f"choose from {', '.join(map(repr, titles))}" if titles else f"run {exercise.call}",
         )
-    if not exercise._is_recorded:
+    if is_simulated:
         return [attempt.case]
-    # On real servers, a case continues with the processes and the data that the earlier ones have left.
+    # Outside the simulator, a case continues with the processes and the data that the earlier ones have left.
     production = production_cases(exercise)
     titles = exercise._staircase.ordered(titles)
     earlier = titles[: titles.index(attempt.case) + 1]
@@ -332,8 +333,8 @@ def _report(attempt: Attempt, verdict: Verdict, notes: Sequence[str]) -> CheckRe
     exercise = attempt.exercise
     if attempt.stage and verdict:
         verdict = dataclasses.replace(verdict, summary=_after_stage(exercise, attempt.stage))
-    if verdict and verdict.record:
-        verdict = dataclasses.replace(verdict, summary=f'your code passes the test case "{verdict.record.title}"')
+    if verdict and attempt.case is not None and exercise.replay is None:
+        verdict = dataclasses.replace(verdict, summary=f'your code passes the test case "{attempt.case}"')
     if not attempt.scope:
         result: dict[str, Any] = {"outcome": verdict.outcome.value, "misconception": verdict.misconception}
         if verdict.stages and verdict.outcome is not Outcome.UNKNOWN:
@@ -372,8 +373,8 @@ def _after_stage(exercise: Exercise, stage: int) -> str:
     return f'your code passes the stage "{done}". {step}'
 
 
-def replay(exercise_id: str, *objects: Any, case: str, seed: int = SEED, fingerprint: str = "") -> Any:
-    """Rerun one test case, so that you can inspect it. Progress is not recorded.
+def replay(exercise_id: str, *objects: Any, case: str | None = None, seed: int = SEED, fingerprint: str = "") -> Any:
+    """Run one test case, so that you can inspect it. Progress is not recorded.
 
     A simulated case runs in this process, exactly as before. When its check fails, the output shows the call to copy.
     A case on real servers runs after the cases that lead up to it, and its timing can differ from run to run.
@@ -381,17 +382,17 @@ def replay(exercise_id: str, *objects: Any, case: str, seed: int = SEED, fingerp
     Args:
         exercise_id: The exercise, such as "00.2".
         objects: The classes that the exercise asks for, in the stated order, or the path of a file that defines them.
-        case: The title of the test case.
+        case: The title of the test case. By default, it is the first one, which runs the statement's Example.
         seed: The seed that the check reported.
         fingerprint: The hash of the run that the check reported. If this run differs, a warning says so.
 
     Returns:
         The `World` after the run. ``world.trace`` has every event, ``world["n1"]`` is a node in its final state, and
-        ``world.violation`` is the violated property, if any. On real servers, the result is instead a `VerdictCard`,
-        which lets you step through the run even if it has passed.
+        ``world.violation`` is the violated property, if any. Outside the simulator, the result is instead a
+        `VerdictCard`, which lets you step through a run on real servers even if it has passed.
 
     Raises:
-        LearnerError: The exercise or the test case does not exist, or the exercise has no runs to replay.
+        LearnerError: The exercise or the test case does not exist.
 
     >>> from labsupport import Node, replay
     >>> class Silent(Node):
@@ -402,16 +403,13 @@ def replay(exercise_id: str, *objects: Any, case: str, seed: int = SEED, fingerp
     {'echo'}
     """
     exercise = _find(exercise_id)
-    if exercise._is_recorded:
+    if case is None:
+        case = _first_case(exercise)
+    if exercise._is_recorded or exercise.replay is None:
         path = _path_in(objects)
         if path is None:
             _require_objects(exercise, objects)
         return run_attempt(Attempt(exercise, path, seed, case=case), objects)
-    if exercise.replay is None:
-        raise LearnerError(
-            f"Exercise {exercise.id} uses neither the simulator nor servers, so it has no runs to replay.",
-            do=f"run {exercise.call}",
-        )
     if path := _path_in(objects):
         objects = tuple(AnswerFile(path).objects(exercise.takes))
     _require_objects(exercise, objects)
@@ -420,6 +418,14 @@ def replay(exercise_id: str, *objects: Any, case: str, seed: int = SEED, fingerp
     if fingerprint:
         debugger.warn_if_another_run(world.trace, fingerprint)
     return world
+
+
+def _first_case(exercise: Exercise) -> str:
+    if IN_BROWSER and exercise._is_recorded:
+        return ""  # This edition cannot import the check, and the verdict explains that it has no servers.
+    for title in case_requirements(exercise):
+        return title
+    raise LearnerError(f"Exercise {exercise.id} has no separate test cases to replay.", do=f"run {exercise.call}")
 
 
 def debug(exercise_id: str, *objects: Any, case: str, seed: int, step: int, fingerprint: str = "") -> None:
@@ -450,6 +456,8 @@ def debug(exercise_id: str, *objects: Any, case: str, seed: int, step: int, fing
             f"Exercise {exercise.id} is not checked in the simulator, so a debugger cannot stop its runs.",
             do="call `replay` with the same case; it shows the local variables at each line",
         )
+    if exercise.replay is None:
+        _require_simulator(exercise, "debugged")
     step_debugger.debug_step(lambda: replay(exercise_id, *objects, case=case, seed=seed), step, fingerprint)
 
 

@@ -173,9 +173,9 @@ class VerdictCard(Card):
             numbered = re.fullmatch(r"(.+) \(item (\d+(?: of \S+)?)\)", verdict.requirement)
             label = f"requirement {numbered[2]}" if numbered else "requirement"
             lines.append((label, as_sentence(numbered[1] if numbered else verdict.requirement)))
-        # Show "expected" and "got" unless `got` only repeats the summary, as it does if the learner's code raised an
-        # exception.
-        if verdict.got != verdict.summary:
+        # Show "expected" and "got" unless they only repeat the summary, as they do after an exception or a timeout.
+        is_repetition = not verdict.got and " " in verdict.expected and verdict.expected in verdict.summary
+        if verdict.got != verdict.summary and not is_repetition:
             lines += [(label, text) for label, text in (("expected", verdict.expected), ("got", verdict.got)) if text]
         if verdict.misconception:
             lines.append(("diagnosis", self.misconception or verdict.misconception.replace("_", " ")))
@@ -254,9 +254,8 @@ class VerdictCard(Card):
         """
         verdict = self.verdict
         again = self.command or verdict.again or ("" if verdict else verdict.replay)
-        happened, printed = "\n".join(verdict.evidence), verdict.printed.strip()
-        if verdict.record:  # Its events include the output.
-            printed = ""
+        happened = "\n".join(verdict.evidence)
+        printed = (verdict.record.output if verdict.record else verdict.printed).strip()
         details = {HAPPENED: happened, "Run it again": again, "What your code printed": printed}
         return {title: text for title, text in details.items() if text}
 

@@ -175,7 +175,7 @@ class ConsumerStage(Stage):
         return self.store.facts(marks[0])
 
     def must_be_right(
-        self, misconception: Misconception, what: str, at: WireEvent | None = None, *, requirement: Cited = ""
+        self, misconception: Misconception, what: str, at: WireEvent | Child | None = None, *, requirement: Cited = ""
     ) -> None:
         """Fail the learner's answer unless the database shows that every job has been applied exactly once.
 

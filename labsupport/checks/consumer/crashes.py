@@ -205,7 +205,8 @@ class CrashCases(ConsumerStage):
             version = self.version()
 
     def _crash_at(self, job: Job, held: Stop, not_atomic: Misconception) -> None:
-        self.kill(self.worker, held, "its earlier messages have arrived, but this one never does")
+        killed = self.worker
+        self.kill(killed, held, "its earlier messages have arrived, but this one never does")
         is_gone = self.settlement(job) and not self.source.waiting(self.queue)
         if is_gone:
             self.must_be_right(
@@ -222,6 +223,7 @@ class CrashCases(ConsumerStage):
             self.must_be_right(
                 "" if has_expired_keys else not_atomic,
                 f"the worker was killed {when} {job}, and the redelivery left the store wrong",
+                at=killed,
             )
 
     def _wait_for_redelivery(self, job: Job) -> bool:

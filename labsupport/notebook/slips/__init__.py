@@ -17,10 +17,12 @@ import dataclasses
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import production_cases
+from labsupport.node.case_record import CaseRecord, EventKind
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook.slips import exceptions, names, recorded, statements, values
 from labsupport.notebook.slips.code import Code, Slip
 from labsupport.notebook.slips.vocabulary import Vocabulary
+from labsupport.observe.child.failures import display_name
 from labsupport.view.cards import as_sentence
 
 MAX_SLIPS = 3
@@ -59,7 +61,17 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
         requirement="" if certain else verdict.requirement,
         expected=expected,
         got=got,
+        record=_opened_at(record, slips[0]) if record and (certain or causes) and not has_lead else record,
     )
+
+
+def _opened_at(record: CaseRecord, slip: Slip) -> CaseRecord:
+    """Return the record with the first run of a slip's line as its opening, if that line has run."""
+    wanted = (display_name(slip.file), slip.line)
+    for event in (*record.events, *record.setup):
+        if event.kind is EventKind.LINE and event.place and (event.place.function.file, event.place.line) == wanted:
+            return dataclasses.replace(record, opening=event, is_named=True)
+    return record
 
 
 def in_source(exercise: Exercise, code: Code) -> list[Slip]:

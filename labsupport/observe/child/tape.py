@@ -62,8 +62,10 @@ class Tape:
         """Return whether the process had exited or been killed by this time."""
         return any(action.kind in (EventKind.KILL, EventKind.EXIT) and action.at < at for action in self.actions)
 
-    def entries(self) -> Iterator[entries.Entry]:
-        """Parse the entries, and leave out the lines that are malformed."""
+    def entries(self, only: type | None = None) -> Iterator[entries.Entry]:
+        """Parse the entries, or only those of one class, and leave out the lines that are malformed."""
+        start = f'["{only.__name__}"'.encode() if only else b""
         for line in bytes(self._data).splitlines():
-            with contextlib.suppress(*MALFORMED_REPORT_ERRORS):
-                yield entries.decode(line)
+            if line.startswith(start):
+                with contextlib.suppress(*MALFORMED_REPORT_ERRORS):
+                    yield entries.decode(line)

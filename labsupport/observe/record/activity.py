@@ -6,19 +6,19 @@ The learner's code can write anything to its tape. Every value is therefore chec
 from __future__ import annotations
 
 import bisect
-import collections
 import dataclasses
 import signal
 from collections.abc import Mapping
 from typing import Any
 
 from labsupport.node.case_record import CaseEvent, EventKind, Nature, Place, Raised, Source
-from labsupport.node.text import cut, masked
+from labsupport.node.text import cut, masked, printable
 from labsupport.observe.child.failures import display_name
 from labsupport.observe.child.recording import entries
 from labsupport.observe.child.recording.entries import Lost
 from labsupport.observe.child.recording.snapshots import MAX_DEPTH, TYPE, inline
 from labsupport.observe.child.tape import Action, Tape
+from labsupport.observe.record.output import other_output
 
 MAX_LINE_LENGTH = 300
 MAX_OUTPUT_LINES = 6  # Of one longer piece of output, only the first and the last lines are shown.
@@ -68,16 +68,25 @@ class Activity:
         self._running: dict[int, CaseEvent] = {}  # This is the current line of each open call, with the latest last.
         self._timeline: list[tuple[float, CaseEvent | None]] = []
         self._thrown: dict[int, CaseEvent] = {}
-        self._described = collections.Counter[str]()
+        self._written: list[entries.Wrote] = []
         for entry in tape.entries():
             self._read(entry)
-        self._add_other_output(tape)
+        for at, line in other_output(tape, self._written):
+            self._add(at, EventKind.OUTPUT, f"prints: {_clean(line)}")
         self._timeline.sort(key=lambda moment: moment[0])
+        self._lines = sorted(
+            ((event.at_s, event) for event in self.events if event.kind is EventKind.LINE), key=lambda line: line[0]
+        )
 
     def line_at(self, at: float) -> CaseEvent | None:
         """Return the latest line that had begun at a time, among the calls that had not ended."""
         index = bisect.bisect_right(self._timeline, at, key=lambda moment: moment[0])
         return self._timeline[index - 1][1] if index else None
+
+    def last_line_at(self, at: float) -> CaseEvent | None:
+        """Return the line that was running at a time, or else the last one that had run by then."""
+        index = bisect.bisect_right(self._lines, at, key=lambda line: line[0])
+        return self.line_at(at) or (self._lines[index - 1][1] if index else None)
 
     def _read(self, entry: entries.Entry) -> None:
         match entry:
@@ -130,8 +139,7 @@ class Activity:
 
     def _wrote(self, entry: entries.Wrote) -> None:
         lines = entry.text.split("\n")
-        if entry.is_on_stream:
-            self._described.update(map(_clean, lines))
+        self._written.append(entry)
         if entry.verb:
             text = f"{_clean(entry.verb)[:MAX_VERB_LENGTH]}: {_excerpt(lines)}"
             self._add(entry.at, EventKind.OUTPUT, text, place=self._place(entry), during=self._line_of(entry))
@@ -147,14 +155,6 @@ class Activity:
         event.raised = Raised(kind, message, has_escaped, Nature(entry.nature % len(Nature)))
         event.text = f"{'raises' if has_escaped else 'raises and catches'} {kind}{f': {message}' if message else ''}"
 
-    def _add_other_output(self, tape: Tape) -> None:
-        """Add the lines of standard output that no entry describes, each at the time at which it was read."""
-        for at, line in tape.output:
-            text = _clean(line.decode(errors="replace"))
-            self._described[text] -= 1
-            if self._described[text] < 0 and text.strip():
-                self._add(at, EventKind.OUTPUT, f"prints: {text}")
-
 
 def _action(name: str, action: Action) -> CaseEvent:
     if action.kind is not EventKind.EXIT:
@@ -168,10 +168,7 @@ def _action(name: str, action: Action) -> CaseEvent:
 
 def _clean(text: object) -> str:
     """Return a bounded line of text without passwords or control characters."""
-    line = masked(str(text)[: 4 * MAX_LINE_LENGTH]).expandtabs(4)
-    if not line.isprintable():
-        line = "".join(letter if letter.isprintable() else ascii(letter)[1:-1] for letter in line)
-    return cut(line, MAX_LINE_LENGTH)
+    return cut(printable(masked(str(text)[: 4 * MAX_LINE_LENGTH])), MAX_LINE_LENGTH)
 
 
 def _excerpt(lines: list[str]) -> str:

@@ -6,22 +6,34 @@ import bisect
 import dataclasses
 import itertools
 import math
-import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
-from labsupport.node.case_record import ACTIONS, MESSAGES, CaseEvent, CaseRecord, EventKind, Nature
+from labsupport.node.case_record import ACTIONS, CaseEvent, CaseRecord, EventKind, Nature
 from labsupport.node.text import masked
 from labsupport.observe.child import Child
 from labsupport.observe.record import folding
-from labsupport.observe.record.activity import Activity, Write
+from labsupport.observe.record.activity import SIGNALS, Activity, Write
 from labsupport.observe.record.calls import calls_of
+from labsupport.observe.record.opening import choose_opening, ending_of
 from labsupport.observe.record.scene import Scene
 from labsupport.observe.wiretap import WireEvent
 
 MAX_EVENTS = 2_000
+MAX_SETUP_EVENTS = 200
 MAX_EARLIER_MISTAKES = 2
 # The clients of these servers write in the calling thread. A write from elsewhere is a framework's, such as Celery's.
 SENT_BY_CALLER = ("RabbitMQ",)
+CLEAN_EXIT = "exits with status 0"
+END_OF_SETUP = "check: begins a later test case; the steps above are the setup from an earlier one"
+
+
+class _Found(NamedTuple):
+    """An event, with the process that it belongs to and the wiretap's event that it shows, as far as there are any."""
+
+    event: CaseEvent
+    owner: Activity | None
+    message: WireEvent | None = None
 
 
 def assemble(scene: Scene, children: Sequence[Child], findings: Sequence[str], got: str) -> CaseRecord | None:
@@ -34,36 +46,108 @@ def assemble(scene: Scene, children: Sequence[Child], findings: Sequence[str], g
         findings, got: The check's own evidence, and what the verdict says that the code did.
     """
     cases = scene.cases or [("", -math.inf)]
-    activities: dict[Child, Activity] = {}
+    named_at = scene.proof.at if isinstance(scene.proof, WireEvent) else math.inf
+    known: dict[Child, Activity] = {}
     for _, began_at in reversed(cases):
         for child in children:
-            if child.tape and child not in activities and not child.tape.has_ended_before(began_at):
-                activities[child] = Activity(child.name, child.tape)
-        in_order = [activities[child] for child in children if child in activities]
-        calls = [call for child in activities for call in calls_of(child)]
-        messages = list(_messages(scene, in_order, calls, began_at))
-        own = [event for activity in in_order for event in activity.events if began_at <= event.at_s <= scene.ended_at]
-        events = sorted([*own, *(event for _, event in messages)], key=lambda event: event.at_s)
-        is_active = any(event.kind not in (*ACTIONS, EventKind.FOLD) and not event.is_routine for event in events)
-        if is_active and (scene.proof is None or scene.proof.at >= began_at):
+            if child.tape and child not in known and not child.tape.has_ended_before(began_at):
+                known[child] = Activity(child.name, child.tape)
+        activities = {child: known[child] for child in children if child in known}
+        found = _between(scene, activities, began_at, scene.ended_at)
+        if any(_is_work(one.event) for one in found) and named_at >= began_at:
             break
-    if not events:
+    setup = _setup(scene, activities, found, began_at)
+    found = _with_separate_lives(setup, found)
+    if not found:
         return None
-    proof = next((event for message, event in messages if scene.proof and message.at == scene.proof.at), None)
-    opening, is_named = _opening(events, proof, got, scene.expects_exceptions)
-    start = events[0].at_s
+    events = [one.event for one in found]
+    if isinstance(scene.proof, WireEvent):
+        proof = next((one.event for one in found if one.message and one.message.at == named_at), None)
+    else:
+        named = activities.get(scene.proof) if scene.proof else None
+        proof = ending_of([one.event for one in found if named and one.owner is named])
+    opening, is_named = choose_opening(events, proof, got, scene.expects_exceptions)
+    earlier = _shortened_setup(setup, began_at)
+    start = (earlier or events)[0].at_s
     if not scene.expects_exceptions:
-        events = [*_earlier_mistakes(in_order, began_at), *events]
-    for event in events:
-        event.at_s = max(0.0, event.at_s - start)
+        events = [*_earlier_mistakes(list(activities.values()), began_at), *events]
     events = folding.shortened(folding.folded(events, opening), opening, MAX_EVENTS)
-    return CaseRecord(cases[-1][0], tuple(events), opening, is_named, tuple(map(masked, findings)))
+    for event in (*earlier, *events):
+        event.at_s = max(0.0, event.at_s - start)
+        if event.ended_s is not None:
+            event.ended_s -= start
+    return CaseRecord(cases[-1][0], tuple(events), opening, is_named, tuple(map(masked, findings)), tuple(earlier))
+
+
+def _is_work(event: CaseEvent) -> bool:
+    return event.kind not in (*ACTIONS, EventKind.FOLD) and not event.is_routine
+
+
+def _between(scene: Scene, activities: Mapping[Child, Activity], began_at: float, ended_at: float) -> list[_Found]:
+    """Return the events of a period, in order."""
+    own = [_Found(event, one) for one in activities.values() for event in one.events]
+    found = [one for one in own if began_at <= one.event.at_s <= ended_at]
+    found += _messages(scene, activities, began_at, ended_at)
+    for event, owner, _ in found:
+        if owner and not event.place:
+            event.last_line = owner.last_line_at(event.at_s)
+    return sorted(found, key=lambda one: one.event.at_s)
+
+
+def _setup(
+    scene: Scene, activities: Mapping[Child, Activity], found: Sequence[_Found], began_at: float
+) -> list[_Found]:
+    """Return what each surviving process did in the test case that started it, before it received its first job."""
+    working = {owner for event, owner, _ in found if _is_work(event) and event.kind is not EventKind.EXIT}
+    ending = {owner for event, owner, _ in found if event.kind in (EventKind.EXIT, EventKind.KILL)}
+    setup: list[_Found] = []
+    for activity in activities.values():
+        if activity.began_at < began_at and (activity in working or activity not in ending):
+            ended_at = next(at for _, at in scene.cases if at > activity.began_at)
+            own = (one for one in _between(scene, activities, activity.began_at, ended_at) if one.owner is activity)
+            setup += itertools.takewhile(lambda one: not one.message or one.message.kind != "deliver", own)
+    return sorted(setup, key=lambda one: one.event.at_s)
+
+
+def _shortened_setup(setup: Sequence[_Found], began_at: float) -> list[CaseEvent]:
+    if not setup:
+        return []
+    start = setup[0].event
+    events = folding.shortened(folding.folded([one.event for one in setup], start), start, MAX_SETUP_EVENTS)
+    return [*events, CaseEvent(began_at, EventKind.NOTE, "", END_OF_SETUP)]
+
+
+def _with_separate_lives(setup: Sequence[_Found], found: Sequence[_Found]) -> list[_Found]:
+    """Return `found`, after renaming each process that is still active when another one starts under its name.
+
+    A process that only has to exit by then keeps its name, and its exit is left out.
+    """
+    lives: dict[Activity, list[CaseEvent]] = {}
+    for event, owner, _ in (*setup, *found):
+        if owner and event.process == owner.name:
+            lives.setdefault(owner, []).append(event)
+    omitted: set[CaseEvent] = set()
+    for life, events in lives.items():
+        starts = [other.began_at for other in lives if other.name == life.name]
+        replaced_at = min((at for at in starts if at > life.began_at), default=math.inf)
+        late = [event for event in events if event.at_s > replaced_at]
+        if all(event.is_routine or event.text == CLEAN_EXIT for event in late):
+            omitted.update(late)
+            continue
+        name = f"{life.name} #{sorted(starts).index(life.began_at) + 1}"
+        for event in events:
+            event.process = name
+            if event.kind in SIGNALS:
+                event.text = event.text.replace(SIGNALS[event.kind].format(life.name), SIGNALS[event.kind].format(name))
+    return [one for one in found if one.event not in omitted]
 
 
 def _earlier_mistakes(activities: Sequence[Activity], began_at: float) -> list[CaseEvent]:
     """Return the last exceptions of earlier test cases that may have left a running process unable to do its work."""
     mistakes = {
-        event.text: dataclasses.replace(event, text=f"{event.text} (in an earlier test case)", during=None)
+        event.text: dataclasses.replace(
+            event, at_s=began_at, text=f"{event.text} (in an earlier test case)", during=None
+        )
         for activity in activities
         for event in activity.events
         if event.at_s < began_at and event.is_escape(Nature.MISTAKE)
@@ -71,23 +155,23 @@ def _earlier_mistakes(activities: Sequence[Activity], began_at: float) -> list[C
     return list(mistakes.values())[-MAX_EARLIER_MISTAKES:]
 
 
-def _messages(
-    scene: Scene, activities: Sequence[Activity], calls: Sequence[WireEvent], began_at: float
-) -> Iterator[tuple[WireEvent, CaseEvent]]:
-    """Yield each message, call and note since `began_at`, with the event that shows it."""
-    writes = {ports: (activity, found) for activity in activities for ports, found in activity.writes.items()}
-    dropped = {message.at for wire in scene.wires for message in wire.dropped}
-    for message in itertools.chain(*(wire.shown for wire in scene.wires), calls):
-        if message.is_own or not began_at <= message.at <= scene.ended_at:
+def _messages(scene: Scene, activities: Mapping[Child, Activity], began_at: float, ended_at: float) -> Iterator[_Found]:
+    """Yield each message, call and note of a period."""
+    writes = {ports: (one, found) for one in activities.values() for ports, found in one.writes.items()}
+    shown: dict[float, _Found] = {}
+    for message in itertools.chain(*(wire.shown for wire in scene.wires), *map(calls_of, activities)):
+        if message.is_own or not began_at <= message.at <= ended_at:
             continue
-        if message.kind == "note":
-            yield message, CaseEvent(message.at, EventKind.NOTE, "", masked(message.text))
-            continue
-        event = _event(message, scene.about)
-        event.is_lost = message.at in dropped
-        started = [one for one in activities if one.name == message.who and one.began_at <= message.at]
+        started = [one for one in activities.values() if one.name == message.who and one.began_at <= message.at]
         sender, found = writes.get(message.origin[:2], (started[-1] if started else None, []))
-        write = _write_with(found, message.origin[2]) if found else None
+        if message.kind == "note":
+            note = CaseEvent(message.at, EventKind.NOTE, "", masked(message.text))
+            if message.subject and message.subject.at in shown:
+                note.subject, sender, _ = shown[message.subject.at]
+            yield _Found(note, sender, message)
+            continue
+        event = _event(message, scene)
+        write = _write_with(found, message.origin[2]) if message.sent else None
         if write and began_at <= write.at <= message.at:
             event.at_s = write.at
         if write and write.place:
@@ -98,10 +182,14 @@ def _messages(
             event.place = line.place
             event.during = line
             event.is_written_there = message.kind == "command" and not any(message.origin)  # This is a function call.
-        yield message, event
+        shown[message.at] = _Found(event, sender, message)
+        yield shown[message.at]
 
 
-def _event(message: WireEvent, about: Sequence[str]) -> CaseEvent:
+def _event(message: WireEvent, scene: Scene) -> CaseEvent:
+    about = scene.about
+    ended_at = message.passage.ended_at
+    is_in_flight = ended_at is not None and ended_at > scene.ended_at  # The clean-up releases all held messages.
     return CaseEvent(
         message.at,
         EventKind.SEND if message.sent else EventKind.RECEIVE,
@@ -112,6 +200,8 @@ def _event(message: WireEvent, about: Sequence[str]) -> CaseEvent:
         is_routine=message.is_routine,
         is_relevant=message.concerns(about) or any(text in message.text for text in about),
         request=() if message.sent else message.words,
+        ended_s=math.inf if is_in_flight else ended_at,
+        is_lost=message.passage.is_lost and not is_in_flight,
     )
 
 
@@ -119,26 +209,3 @@ def _write_with(writes: Sequence[Write], offset: int) -> Write | None:
     """Return the write that sent the byte at `offset` of a connection, if it was recorded."""
     index = bisect.bisect_right(writes, offset, key=lambda write: write.start)
     return writes[index - 1] if index and offset < writes[index - 1].end else None
-
-
-def _opening(
-    events: Sequence[CaseEvent], proof: CaseEvent | None, got: str, expects_exceptions: bool
-) -> tuple[CaseEvent, bool]:
-    """Return the event at which to start reading, and whether it is known to show the failure."""
-    escaped = [event for event in events if event.raised and event.raised.has_escaped]
-    mistakes = [event for event in escaped if event.is_escape(Nature.MISTAKE) and not expects_exceptions]
-    cited = [event for event in escaped if event.raised and re.match(rf"{re.escape(event.raised.kind)}\b", got)]
-    if expects_exceptions:
-        cited = [event for event in cited if event.is_escape(Nature.MISTAKE)]
-    elif proof:  # An exception that signals a result, such as a declared one of Thrift, is the reply and not the cause.
-        cited = [event for event in cited if not event.is_escape(Nature.DELIBERATE)]
-    if mistakes or cited:
-        return (cited[-1:] or mistakes)[0], True
-    if proof:
-        return proof, True
-    messages = [event for event in events if event.kind in MESSAGES and not event.is_routine]
-    sent = [event for event in messages if event.kind is EventKind.SEND]
-    relevant = [event for event in sent if event.is_relevant]
-    outputs = [event for event in events if event.kind is EventKind.OUTPUT]
-    faults = [event for event in escaped if event.is_escape(Nature.FAULT)]
-    return (faults or relevant or sent or outputs or events)[-1], False

@@ -22,10 +22,14 @@ def folded(events: Sequence[CaseEvent], opening: CaseEvent) -> list[CaseEvent]:
 
 
 def _without_routine(events: Sequence[CaseEvent], opening: CaseEvent) -> list[CaseEvent]:
-    """Replace the routine messages between a process and a server, up to the next other message, by one fold."""
+    """Replace the routine messages between a process and a server, up to the next other message, by one fold.
+
+    A single one is left out, because its fold would save nothing.
+    """
+    held = {event.subject for event in events}
 
     def is_routine(event: CaseEvent) -> bool:
-        return event.is_routine and event.kind in MESSAGES and event is not opening
+        return event.is_routine and event.kind in MESSAGES and event is not opening and event not in held
 
     groups: list[list[CaseEvent]] = []
     unfinished: dict[tuple[str, str], list[CaseEvent]] = {}
@@ -38,6 +42,7 @@ def _without_routine(events: Sequence[CaseEvent], opening: CaseEvent) -> list[Ca
             unfinished[event.process, event.peer].append(event)
         else:
             groups.append(unfinished.setdefault((event.process, event.peer), [event]))
+    groups = [group for group in groups if len(group) > 1 or not is_routine(group[0])]
     return [_routine(group) if is_routine(group[0]) else group[0] for group in groups]
 
 
@@ -124,12 +129,14 @@ def shortened(events: Sequence[CaseEvent], opening: CaseEvent, limit: int) -> li
             by_line.setdefault((event.kind, event.place.function.name, event.place.line), []).append(event)
     telling = {event for group in by_line.values() for event in (group[0], group[-1])}
 
+    held = {event.subject for event in events}
+
     def rank(index: int) -> tuple[int, int]:
         event = events[index]
         distance = abs(index - center)
         if distance <= NEIGHBORS or event in telling:
             return 0, distance
-        if event.kind in (*ACTIONS, EventKind.EXIT) or event.is_relevant:
+        if event.kind in (*ACTIONS, EventKind.EXIT) or event.is_relevant or event in held:
             return 1, distance
         return 3 if event.kind is EventKind.LINE or event.is_routine else 2, distance
 
@@ -150,7 +157,9 @@ def _summary(events: Sequence[CaseEvent], template: str) -> CaseEvent:
 
 
 def _fold(first: CaseEvent, hidden: Sequence[CaseEvent], text: str) -> CaseEvent:
-    return CaseEvent(first.at_s, EventKind.FOLD, first.process, text, hidden=tuple(map(str, hidden[:MAX_HIDDEN])))
+    sentences = tuple(map(str, hidden[:MAX_HIDDEN]))
+    last_line = first if first.kind is EventKind.LINE else first.during or first.last_line
+    return CaseEvent(first.at_s, EventKind.FOLD, first.process, text, hidden=sentences, last_line=last_line)
 
 
 def _counted(count: int, noun: str) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
 
 from labsupport.node.case_record import CaseEvent, CaseRecord, EventKind, Place
 from labsupport.observe.record.folding import shortened, without_series
@@ -16,9 +17,12 @@ FAILURE = "  <-- the failure"
 
 def as_lines(record: CaseRecord) -> tuple[str, ...]:
     """Return the events and the findings. Of the learner's lines, only those that sent a message are included."""
+    has_code = any(event.kind is EventKind.LINE for event in record.events)
+    if not has_code and any(event.kind is EventKind.LINE for event in record.setup):
+        record = dataclasses.replace(record, events=record.setup + record.events)  # The mistake must be in the setup.
     returns = collections.Counter(event.text for event in record.events if event.kind is EventKind.RETURN)
-    # Each process gets one line about its handshakes and polls with each server. One message is not worth a line.
-    routine = [event for event in record.events if event.is_routine and len(event.hidden) > 1]
+    # Each process gets one line about its handshakes and polls with each server.
+    routine = [event for event in record.events if event.is_routine and event.hidden]
     first_routine = {(event.process, event.peer): event for event in reversed(routine)}
 
     def is_shown(event: CaseEvent) -> bool:

@@ -63,7 +63,7 @@ class WireEvent:
         has_status: Whether `words` begins with an HTTP status such as "200 OK" instead of the request's arguments.
         server_name: The server's name in the evidence, for a check that has several servers of one kind.
         peer: The other party: a server such as "Redis", the check, or a party that the check plays.
-        origin: For a sent message, the client's port, the tap's port and the message's offset in their connection.
+        origin: The client's port, the tap's port and the message's offset in its direction of their connection.
         is_own: Whether this is the check's own query or its response, although it passed through the tap.
         caption: The event's `Caption`, or a function that returns it. The default is made from `words` and `bodies`.
         passage: When the tap forwarded or dropped the message, for display.

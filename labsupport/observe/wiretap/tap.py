@@ -419,5 +419,5 @@ class _TappedStream(Stream):
         )
 
     def _origin(self) -> tuple[int, int, int]:
-        client, tap = map(self.source.writer.get_extra_info, ("peername", "sockname"))
-        return (client[1], tap[1], self.offset) if self.sent and client and tap else (0, 0, 0)
+        client, tap = map(self.link.near.writer.get_extra_info, ("peername", "sockname"))
+        return (client[1], tap[1], self.offset) if client and tap else (0, 0, 0)

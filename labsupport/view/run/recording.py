@@ -34,7 +34,7 @@ class Step:
         sender: The index of the step that sent the message which this step delivers or loses.
         is_cause: Whether the step led to the failure. See `causes.mark_causes`.
         marks: The kind, node, peer, message number and label of each event, from which the diagram is drawn.
-        line: On real servers, the number of the line that this step runs, or during which it happens.
+        line: On real servers, the number of the line that this step runs, or that its process has reached.
         during: The index of the step with which that line began.
     """
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import itertools
 import logging
 import socket
 import sys
@@ -16,7 +15,7 @@ from typing import Any
 from labsupport.node.text import masked
 from labsupport.observe.child.recording.entries import MAX_TEXT_LENGTH, Sent, Wrote
 from labsupport.observe.child.recording.recorder import Recorder, Where, text_of
-from labsupport.observe.child.recording.snapshots import MAX_ITEMS, inline, snapshot
+from labsupport.observe.child.recording.snapshots import inline, is_standard_value, snapshot
 
 PRINTS = "prints"
 LOGS = "logs"
@@ -141,7 +140,7 @@ def _logging_method(recorder: Recorder, name: str) -> Callable[..., None]:
     """
     original = getattr(logging.Logger, name)
 
-    def record(arguments: tuple[Any, ...], exc_info: Any, caller: FrameType) -> str:
+    def record(logger: logging.Logger, arguments: tuple[Any, ...], exc_info: Any, caller: FrameType) -> str:
         """Record a call, and return the verb for the output that it may produce."""
         while caller.f_back and caller.f_code.co_filename == logging.__file__:
             caller = caller.f_back
@@ -150,20 +149,30 @@ def _logging_method(recorder: Recorder, name: str) -> Callable[..., None]:
             return SILENT if error and recorder.exception(error, has_escaped=True) else LOGS
         if error:
             recorder.exception(error, has_escaped=False)
-        level = logging.getLevelName(arguments[0]) if name == "log" else name.upper()
-        template, *values = arguments[name == "log" :]
-        values = list(map(_plain, values))
-        text = logging.LogRecord("", 0, "", 0, _plain(template), tuple(values), None).getMessage()
-        _write(recorder, recorder.where(caller), f"{LOGS} {level}", text, is_on_stream=False)
+        level = arguments[0] if name == "log" else getattr(logging, name.upper())
+        text = _message(arguments[name == "log" :], is_enabled=logger.isEnabledFor(level))
+        _write(recorder, recorder.where(caller), f"{LOGS} {logging.getLevelName(level)}", text, is_on_stream=False)
         return SILENT
 
     @functools.wraps(original)
     def log(logger: logging.Logger, *arguments: Any, stacklevel: int = 1, **options: Any) -> None:
-        verb = recorder.guarded(record, arguments, options.get("exc_info"), sys._getframe(1))
+        verb = recorder.guarded(record, logger, arguments, options.get("exc_info"), sys._getframe(1))
         with _Describing(LOGS if verb is None else verb):
             original(logger, *arguments, stacklevel=stacklevel + 1, **options)
 
     return log
+
+
+def _message(arguments: tuple[Any, ...], is_enabled: bool) -> str:
+    """Return the text of a logging call. The values' own methods run only if `logging` is about to run them anyway."""
+
+    def formatted(template: Any, *values: Any) -> str:
+        return logging.LogRecord("", 0, "", 0, template, values, None).getMessage()
+
+    if is_enabled:
+        with contextlib.suppress(Exception):  # `logging` does not raise the errors of formatting either.
+            return formatted(*arguments)
+    return formatted(*map(_plain, arguments))
 
 
 class _Shown(str):
@@ -174,10 +183,12 @@ class _Shown(str):
 
 def _plain(value: Any) -> Any:
     """Return a stand-in for an argument of a logging call, whose formatting runs none of the learner's code."""
-    if value is None or type(value) in (str, bytes, int, float, bool):
+    if value is None or type(value) in (str, bytes, int, float, bool) or is_standard_value(value):
         return value
-    if type(value) is dict:
-        return {_plain(key): _plain(item) for key, item in itertools.islice(value.items(), MAX_ITEMS)}
+    if type(value) in (list, tuple, set) and len(value) <= MAX_TEXT_LENGTH:
+        return type(value)(map(_plain, value))
+    if type(value) is dict and len(value) <= MAX_TEXT_LENGTH:
+        return {_plain(key): _plain(item) for key, item in value.items()}
     return _Shown(text_of(value) if issubclass(type(value), BaseException) else inline(snapshot("", value)))
 
 

@@ -1,7 +1,7 @@
 """Copy a variable's value into a small tree of text, in the format of `view.run.values`.
 
 The code is running against real servers meanwhile, so a snapshot must be quick and have no effect. It therefore calls
-no `__repr__` or property, and shows a large object, such as a client, only by the name of its class.
+none of the learner's methods, and shows a large object, such as a client, only by the name of its class.
 """
 
 from __future__ import annotations
@@ -24,12 +24,23 @@ MAX_INLINE_LENGTH = 300
 MAX_ATTRIBUTES = 16
 SECRET = re.compile("password|passwd|secret", re.IGNORECASE)
 CODE = (type, types.ModuleType, types.FunctionType, types.MethodType, types.BuiltinFunctionType)
+KAFKA_MODULES = ("cimpl", "confluent_kafka.cimpl")  # The name depends on the version of confluent-kafka.
+# The classes of these modules are plain values, whose text is quick to compute and has no effect.
+VALUE_MODULES = ("datetime", "decimal", "fractions", "ipaddress", "pathlib", "uuid")
 _CONTAINERS: tuple[Any, ...] = (list, tuple, set, frozenset, deque)
 
 
 def snapshot(name: str, value: Any) -> Any:
     """Return the tree of a variable's value."""
     return _Snapshot().named(name, value, depth=0)
+
+
+def is_standard_value(value: Any) -> bool:
+    """Return whether a value has a library's plain type, such as `datetime` or `UUID`, so that its text is safe."""
+    kind = type(value)
+    if kind.__module__ in KAFKA_MODULES:
+        return kind.__name__ in ("KafkaError", "TopicPartition")
+    return kind in (complex, range) or str(kind.__module__).partition(".")[0] in VALUE_MODULES
 
 
 def inline(tree: Any) -> str:
@@ -85,7 +96,7 @@ def _leaf(value: Any) -> str | None:
         if issubclass(kind, base):
             start = base.__getitem__(value, slice(4 * MAX_LEAF_LENGTH))
             return cut(masked(repr(start)), MAX_LEAF_LENGTH)
-    return None
+    return cut(repr(value), MAX_LEAF_LENGTH) if is_standard_value(value) else None
 
 
 def _parts(value: Any) -> dict[str, Any] | None:
@@ -104,7 +115,7 @@ def _parts(value: Any) -> dict[str, Any] | None:
         return {".args": value.args}
     if kind.__module__.endswith("_pb2") and hasattr(kind, "ListFields"):
         return {f".{field.name}": item for field, item in value.ListFields()}
-    if kind.__module__ == "cimpl" and kind.__name__ == "Message":  # confluent-kafka's records have only methods.
+    if kind.__module__ in KAFKA_MODULES and kind.__name__ == "Message":  # Its records have only methods.
         return {f".{name}()": getattr(value, name)() for name in ("key", "value", "partition", "offset")}
     return None if issubclass(kind, CODE) else _attributes(value)
 

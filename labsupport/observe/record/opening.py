@@ -1,0 +1,39 @@
+"""Choose the event of a test case at which the learner starts reading."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from labsupport.node.case_record import MESSAGES, CaseEvent, EventKind, Nature
+
+
+def ending_of(events: Sequence[CaseEvent]) -> CaseEvent | None:
+    """Return the event that shows how far one process got: its kill, or else the last step of the learner's code."""
+    kills = [event for event in events if event.kind is EventKind.KILL]
+    steps = [event for event in events if event.kind in (EventKind.LINE, EventKind.RETURN)]
+    exits = [event for event in events if event.kind is EventKind.EXIT]
+    return next(reversed(kills or steps or exits), None)
+
+
+def choose_opening(
+    events: Sequence[CaseEvent], proof: CaseEvent | None, got: str, expects_exceptions: bool
+) -> tuple[CaseEvent, bool]:
+    """Return the event at which to start reading, and whether it is known to show the failure."""
+    escaped = [event for event in events if event.raised and event.raised.has_escaped]
+    mistakes = [event for event in escaped if event.is_escape(Nature.MISTAKE) and not expects_exceptions]
+    cited = [event for event in escaped if event.raised and re.match(rf"{re.escape(event.raised.kind)}\b", got)]
+    if expects_exceptions:
+        cited = [event for event in cited if event.is_escape(Nature.MISTAKE)]
+    elif proof:  # An exception that signals a result, such as a declared one of Thrift, is the reply and not the cause.
+        cited = [event for event in cited if not event.is_escape(Nature.DELIBERATE)]
+    if mistakes or cited:
+        return (cited[-1:] or mistakes)[0], True
+    if proof:
+        return proof, True
+    messages = [event for event in events if event.kind in MESSAGES and not event.is_routine]
+    sent = [event for event in messages if event.kind is EventKind.SEND]
+    relevant = [event for event in sent if event.is_relevant]
+    outputs = [event for event in events if event.kind is EventKind.OUTPUT]
+    faults = [event for event in escaped if event.is_escape(Nature.FAULT)]
+    return (faults or relevant or sent or outputs or events)[-1], False
