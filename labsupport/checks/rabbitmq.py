@@ -249,6 +249,7 @@ class QueueConsumer(Consumer):
                 sentence=sentence,
                 expected=expected,
                 got=failure.kind,
+                at=ended.child,
             )
         times = max(map(self.delivered, poison))
         self.must(

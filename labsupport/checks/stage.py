@@ -97,6 +97,7 @@ from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, p
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import Interrupted
 from labsupport.observe.child.peer import Peer, run_with_peer
+from labsupport.observe.record.scene import Proof
 from labsupport.observe.wiretap import Kind, Stop, WireEvent, Wiretap
 from labsupport.processes.stalls import MAX_UPDATE_GAP_S
 
@@ -322,7 +323,7 @@ class Stage:
         got: object = "",
         *more: str,
         evidence: Sequence[str] = (),
-        at: WireEvent | Child | None = None,
+        at: Proof = None,
         requirement: Cited | None = "",
     ) -> None:
         """Fail the learner's answer unless `holds` is truthy.
@@ -336,8 +337,9 @@ class Stage:
             sentence: What went wrong, for the first line of the verdict.
             expected, got: The two sides of the comparison.
             more, evidence: Additional lines of evidence, by position or by keyword.
-            at: The message or note that shows the failure. The run viewer opens there. See `last_sent`. A process
-                stands for its kill, or else for the last line or return of the learner's code in it.
+            at: The event that shows the failure, at which the run viewer opens. It can be a message (see `last_sent`).
+                A process stands for its kill, or else for its last line. A string or a tuple of strings selects the
+                last message, action or return whose line of evidence contains them, such as " from update()".
             requirement: The requirement that this assertion tests, if it is not that of the test case. Pass None if
                 the learner's code raised an exception.
 

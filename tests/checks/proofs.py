@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from labsupport.node.verdict import Verdict
 from labsupport.observe.record.text import FAILURE
+from labsupport.view.run.viewer import RunViewer
 
 
 class Proof(NamedTuple):
@@ -84,6 +85,17 @@ PROOFS = {
         "basic.publish (?!.*tracestate).*traceparent=",
     ),
 }
+# For these default answers, the check names no event, or none of the answer's functions has run before it.
+OPEN_ELSEWHERE = set()
+
+
+def opens_at_named_code(verdict: Verdict) -> bool:
+    """Return whether the viewer opens at the event that the verdict names, and shows a line of a function there."""
+    run = RunViewer.of(verdict).run
+    step = run.steps[run.opening]
+    functions = [run.functions[call[0]] for call in step.calls]
+    has_line = any(one.name != "<module>" and 0 <= step.line - one.first < len(one.lines) for one in functions)
+    return has_line and not run.is_fallback
 
 
 def assert_proved(verdict: Verdict, proof: Proof) -> None:

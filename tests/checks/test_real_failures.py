@@ -44,7 +44,8 @@ def test_the_result_shows_what_explains_the_failure_and_no_librarys_traceback(ju
     assert verdict.outcome is Outcome.FAIL and [one for one in patterns if not re.search(one, text)] == [], text
     assert "Traceback" not in text and "org.apache.spark.scheduler" not in text, text
     if exercise_id == "13.1":  # Celery would repeat both in its own log.
-        assert text.count("MARK read") == text.count("raises NameError") and "raised unexpected" not in text, text
+        events = "\n".join(verdict.evidence)
+        assert events.count("MARK read") == events.count("raises NameError") and "raised unexpected" not in text, text
 
 
 FAILING_UPDATE = """import redis

@@ -1,7 +1,9 @@
 """The record of a test case shows what the learner's code did, and never changes the verdict."""
 
 import json
+import os
 import random
+import signal
 import textwrap
 
 import pytest
@@ -15,14 +17,17 @@ from labsupport.node.verdict import Outcome
 from labsupport.notebook import slips
 from labsupport.observe.child import tape
 from labsupport.observe.child.fork_server import ForkServer
-from labsupport.observe.child.recording import entries
+from labsupport.observe.child.recording import entries, snapshots
 from labsupport.observe.record import assembly, folding, text
 from labsupport.services import Redis
 from labsupport.view.cards import VerdictCard
+from labsupport.view.run import diagram
 from labsupport.view.run.viewer import RunViewer
+from tests.checks import forwarding
 from tests.checks.own_exercises import own
 
 BOTH_DETAILS = pytest.mark.parametrize("has_lines", [True, False], ids=["notebook", "grading"])
+observed = forwarding.observed
 
 
 def call_it(given, tell, url=""):
@@ -111,7 +116,90 @@ def test_requests_replies_output_and_the_kill_form_one_list_with_their_lines(jud
     assert run.states(run.opening)["worker"][".work()"][".got"] == "True"
     password = redis.Redis.from_url(store.url).get_connection_kwargs()["password"]
     assert password not in json.dumps([vars(run), verdict.evidence], default=vars)
-    assert "What your code printed" not in VerdictCard(verdict).text()
+    assert "What your code printed:\n    got True None" in VerdictCard(verdict).text()
+    assert run.states(run.opening)["worker"][".work()"].keys() == {"", ".got", ".again"}
+    assert [step.line for step in run.steps if step.kind == "crash"] == [8]
+
+
+PIPELINE = """
+    import socket
+    address = ("127.0.0.1", int(url.rpartition(":")[2].partition("/")[0]))
+    slow, fast = socket.create_connection(address), socket.create_connection(address)
+    slow.sendall(b"GET held\\r\\nDEL queued\\r\\n")
+    fast.sendall(b"TTL other\\r\\n")
+    time.sleep(60)
+"""
+
+
+@pytest.mark.parametrize(
+    ("action", "arrows"),
+    [
+        ("release", [("TTL", "arrives"), ("GET", "late"), ("DEL", "late")]),
+        ("cut", [("TTL", "arrives"), ("GET", "lost"), ("DEL", "lost")]),
+        ("", [("TTL", "arrives"), ("GET", "under way")]),
+    ],
+)
+def test_a_held_message_and_those_behind_it_end_when_the_tap_lets_them_go(judge, store, observed, action, arrows):
+    def overtake(stage, worker):
+        stage.until(lambda: stage.held.reached and stage.last_sent(about="other"), "both writes", by=worker)
+        worker.sync()
+        if action:
+            getattr(stage.held, action)()
+            stage.until(lambda: any(event.concerns(["queued"]) for event in stage.wire.shown), "the DEL", by=worker)
+            worker.sync()
+        stage.must(False, misconception="", sentence="it is wrong")
+
+    verdict = judge(PIPELINE, overtake, store.url, hold="held")
+    drawn = diagram.content(RunViewer.of(verdict).run)
+    assert drawn["lanes"] == ["worker", "Redis"]
+    assert [(flight.label, flight.fate) for flight in drawn["flights"] if flight.source == 0] == arrows
+    observed.assert_drawn(verdict.record)
+
+
+@pytest.mark.parametrize(("ending", "lanes"), [("exit", ["worker"]), ("kill", ["worker #1", "worker"])])
+def test_the_end_of_a_process_does_not_end_its_successor_of_the_same_name(judge, ending, lanes):
+    def overlap(stage, first):
+        stage.until(lambda: "up" in first.printed, "its output", by=first)
+        second = stage.launch("worker", call_it)
+        stage.until(lambda: "up" in second.printed, "its output", by=second)
+        if ending == "kill":
+            first.kill()
+        else:
+            os.kill(first.pid, signal.SIGTERM)
+        first.wait(60)
+        stage.must(False, misconception="", sentence="it is wrong", at=second)
+
+    body = "signal.signal(signal.SIGTERM, eval('lambda *_: os._exit(0)')); print('up'); time.sleep(60)"
+    run = RunViewer.of(judge(body, overlap)).run
+    assert run.lanes == lanes and run.states(len(run.steps))["worker"]["(status)"] == "up"
+    assert (run.steps[run.opening].node, run.steps[run.opening].line, run.is_fallback) == ("worker", 3, False)
+
+
+def test_the_viewer_opens_at_the_line_that_a_slip_names(judge):
+    verdict = judge("token = 'a'\nis_mine = b'a' == token\nreturn is_mine")
+    run = RunViewer.of(verdict).run
+    assert verdict.summary.startswith("First fix line 4") and run.steps[run.opening].line == 4
+
+
+@pytest.mark.parametrize("passes", [True, False])
+def test_a_card_shows_the_real_values_of_log_messages_at_any_level(judge, passes):
+    def finish(stage, worker):
+        stage.must(worker.result() or passes, misconception="", sentence="it is wrong")
+
+    body = """
+        import datetime, decimal
+        class Job:
+            def __str__(self): return "job 7"
+        logging.info("%s %.1f %s", datetime.date(2030, 1, 2), decimal.Decimal("1.50"), list(range(20)))
+        logging.warning("took %s", Job())
+    """
+    printed = f"printed:\n    INFO: 2030-01-02 1.5 {list(range(20))}\n    WARNING: took job 7"
+    assert VerdictCard(judge(body, finish)).text().endswith(printed)
+
+
+def test_a_kafka_message_shows_its_fields():
+    message = pytest.importorskip("confluent_kafka").Message(value=b"job A", offset=3)
+    assert {".value()": "b'job A'", ".offset()": "3"}.items() <= snapshots.snapshot("message", message).items()
 
 
 def test_a_message_belongs_to_the_line_that_wrote_it_even_if_the_tap_sees_it_later(judge, store):
@@ -314,7 +402,8 @@ def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_l
         "check: sends SIGTERM to ann",
         "ann, line 3 prints: late",
     )
-    assert verdict.printed == "early\nlate\n"
+    assert verdict.printed == verdict.record.output == "early\nlate\n"
+    assert "ann, line 5 prints: early" in [step.events[0][0] for step in RunViewer.of(verdict).run.steps]
 
 
 @pytest.mark.parametrize("loop", ["count += 1", "count += 1; print(count)", "count = step(count)"])

@@ -11,6 +11,7 @@ from labsupport.lessons import catalogue
 from labsupport.notebook import cells, record
 from labsupport.services import Redis
 from labsupport.view.cards import PRODUCTION
+from tests.judging import TESTS
 
 SOURCE = """import redis
 def store(url, number):
@@ -71,6 +72,26 @@ def test_a_passing_replay_opens_the_viewer_at_its_case_and_is_not_progress():
     card = replay("08.9", store, case="positive")
     assert card and card.viewer and card.is_run_open and card.production is None
     assert "can differ" in card.text() and "SET size 2" in card.text() and "SET size 1" not in card.text()
+    assert not record.entries("check")
+
+
+def test_a_replay_without_a_case_runs_only_the_first(answer):
+    card = replay("08.9", answer())
+    assert card.verdict.situations == (("negative", "passed"),)
+    assert card.viewer.run.steps[card.viewer.run.opening].line == 4
+
+
+@pytest.mark.parametrize("exercise_id", ["00.2", "07.1"])
+def test_a_replay_without_a_case_runs_the_example_of_an_exercise_without_servers(monkeypatch, exercise_id):
+    [exercise] = [one for one in catalogue.lesson(exercise_id[:2]).exercises if one.id == exercise_id]
+    monkeypatch.setattr(catalogue, "find", lambda _: exercise)
+    path = min(TESTS.glob(f"right_answers/{exercise_id}/*.py"))
+    example = next(iter(exercise.stages.values()))[0]
+    result = replay(exercise_id, path)
+    if exercise.replay:
+        assert result.trace.digest() == replay(exercise_id, path, case=example).trace.digest()
+    else:
+        assert result.verdict.situations == ((example, "passed"),) and example in result.verdict.summary
     assert not record.entries("check")
 
 

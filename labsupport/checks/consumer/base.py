@@ -14,6 +14,7 @@ from labsupport.checks.run import Cited, Misconception, Run
 from labsupport.checks.stage import LOOK_S, Stage
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.clock import MUCH_LATER_S
+from labsupport.observe.record.scene import Proof
 from labsupport.observe.wiretap import Kind, Stop, WireEvent
 
 T = TypeVar("T")
@@ -175,7 +176,7 @@ class ConsumerStage(Stage):
         return self.store.facts(marks[0])
 
     def must_be_right(
-        self, misconception: Misconception, what: str, at: WireEvent | Child | None = None, *, requirement: Cited = ""
+        self, misconception: Misconception, what: str, at: Proof = None, *, requirement: Cited = ""
     ) -> None:
         """Fail the learner's answer unless the database shows that every job has been applied exactly once.
 
@@ -188,9 +189,15 @@ class ConsumerStage(Stage):
                 misconception=misconception,
                 sentence=f"{what}: {fault}",
                 expected="each job is applied exactly once",
-                at=at,
+                at=at or self._proof_of_fault(),
                 requirement=requirement or (NOT_LOST if self.store.lacks_any(self.jobs) else ""),
             )
+
+    def _proof_of_fault(self) -> WireEvent | None:
+        """Return the acknowledgement of a job that the database lacks, or else the last command about the story."""
+        missing = (self.settlement(job) or self.delivery(job) for job in self.jobs if not self.has(job))
+        commands = (event for event in reversed(self.events) if event.kind == "command" and event.concerns(self.about))
+        return next(filter(None, missing), None) or next(commands, None)
 
     # ---------------------------------------------------------------- workers
 
@@ -283,6 +290,11 @@ class ConsumerStage(Stage):
         """Return the story's last message that acknowledges or rejects `job`."""
         settlements = (event for event in reversed(self.events) if event.kind in ("ack", "refuse"))
         return next((event for event in settlements if job.body in event.bodies), None)
+
+    def delivery(self, *jobs: Job) -> WireEvent | None:
+        """Return the story's last message that delivers one of these jobs."""
+        deliveries = (event for event in reversed(self.events) if event.kind == "deliver")
+        return next((event for event in deliveries if any(job.body in event.bodies for job in jobs)), None)
 
     def delivered(self, job: Job, to: Child | None = None) -> int:
         """Return how often a job has been delivered to the worker `to`, or to all workers by default."""

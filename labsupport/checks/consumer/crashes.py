@@ -123,6 +123,7 @@ class CrashCases(ConsumerStage):
             sentence=sentence,
             expected="every job is applied and acknowledged",
             got=sentence,
+            at=self.delivery(job),
             requirement=ACKNOWLEDGED,
         )
 

@@ -40,6 +40,7 @@ class ShutdownCases(DuplicateCases):
             expected="the worker shuts down",
             got="the worker is still running",
             evidence=worker.where(),
+            at="sends SIGTERM",
         )
         self.settles(lambda: self.wire.is_over(self._names[worker]), what="the worker's connections to close")
         return bool(self.said(worker, "leave"))
@@ -66,6 +67,7 @@ class ShutdownCases(DuplicateCases):
             self.worker.wait(SHUTDOWN_TIMEOUT_S),
             misconception=kept_running,
             sentence=f"{context}, and was still running {SHUTDOWN_TIMEOUT_S:g} s later",
+            at="sends SIGTERM",
         )
         if self.worker.failure and self.worker.failure.kind not in ("SystemExit", "KeyboardInterrupt"):
             raise ChildEnded(self.worker, "the worker to shut down after SIGTERM")
@@ -76,6 +78,7 @@ class ShutdownCases(DuplicateCases):
             misconception=abandoned_job,
             sentence=f"{context}, and exited without finishing that job",
             expected="the worker finishes the job and then exits",
+            at=self.worker,
         )
         self.must(
             self.said(self.worker, "leave"),
@@ -83,6 +86,7 @@ class ShutdownCases(DuplicateCases):
             sentence="the worker exited without canceling its consumer, so the broker saw only a broken connection",
             expected="the worker cancels its consumer or closes the connection",
             got="the connection was dropped",
+            at=self.worker,
         )
         self._must_leave_unfinished_jobs_queued()
         if not self._was_idle_exit_clean:
@@ -100,6 +104,7 @@ class ShutdownCases(DuplicateCases):
             sentence="an idle worker exited after SIGTERM without canceling its consumer or closing its connection",
             expected="the worker cancels its consumer or closes the connection",
             got="the connection was dropped",
+            at=worker,
         )
 
     def _terminate_during_write(self, took_new_jobs: Misconception) -> Job:
@@ -141,6 +146,7 @@ class ShutdownCases(DuplicateCases):
                     ),
                     expected=f"the worker stops after the jobs it has prefetched (at most {MAX_UNACKED})",
                     got=f"{done} more jobs",
+                    at="sends SIGTERM",
                 )
                 wait_for_refill()
         return job
@@ -156,6 +162,7 @@ class ShutdownCases(DuplicateCases):
             sentence=f"one worker held {unacked} unacknowledged jobs",
             expected=f"at most {MAX_UNACKED}",
             got=unacked,
+            at=self.delivery(*batch),
             requirement=PREFETCH_LIMITED,
         )
 
@@ -180,5 +187,6 @@ class ShutdownCases(DuplicateCases):
                 f"{len(unfinished)} jobs were not processed before the shutdown, but the queue holds {queued} for the "
                 "next worker"
             ),
+            at="sends SIGTERM",
             requirement=NOT_LOST,
         )

@@ -83,6 +83,7 @@ class NatsDrivers:
                 expected="the code waits with await",
                 got="a blocking call",
                 evidence=stack,
+                at=actor,
             )
         actor.sync()
         self.is_flushing = False

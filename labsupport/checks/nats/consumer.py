@@ -108,6 +108,7 @@ class StreamConsumer(Consumer):
             misconception=acknowledged_automatically,
             sentence=f"{job} is still being processed, but the server already treats it as acknowledged",
             expected="the message stays pending until your code acknowledges it",
+            at=self.delivery(job),
             requirement=ACKNOWLEDGED,
         )
         if not extended and self.delivered(job) == 1:
@@ -119,6 +120,7 @@ class StreamConsumer(Consumer):
             self.settled(job),
             misconception=never_acknowledged,
             sentence=f"{job} was processed but never acknowledged, so the server keeps redelivering it",
+            at=self.delivery(job),
             requirement=ACKNOWLEDGED,
         )
         first = self.said(self.worker, "command", "ack", "refuse")[0]

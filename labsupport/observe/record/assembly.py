@@ -15,8 +15,8 @@ from labsupport.observe.child import Child
 from labsupport.observe.record import folding
 from labsupport.observe.record.activity import SIGNALS, Activity, Write
 from labsupport.observe.record.calls import calls_of
-from labsupport.observe.record.opening import choose_opening, ending_of
-from labsupport.observe.record.scene import Scene
+from labsupport.observe.record.opening import choose_opening, ending_of, last_mention
+from labsupport.observe.record.scene import Proof, Scene
 from labsupport.observe.wiretap import WireEvent
 
 MAX_EVENTS = 2_000
@@ -61,22 +61,34 @@ def assemble(scene: Scene, children: Sequence[Child], findings: Sequence[str], g
     if not found:
         return None
     events = [one.event for one in found]
-    if isinstance(scene.proof, WireEvent):
-        proof = next((one.event for one in found if one.message and one.message.at == named_at), None)
-    else:
-        named = activities.get(scene.proof) if scene.proof else None
-        proof = ending_of([one.event for one in found if named and one.owner is named])
+    proof = _proof_in(found, setup, scene.proof, activities)
     opening, is_named = choose_opening(events, proof, got, scene.expects_exceptions)
-    earlier = _shortened_setup(setup, began_at)
+    earlier = _shortened_setup(setup, opening, began_at)
     start = (earlier or events)[0].at_s
     if not scene.expects_exceptions:
         events = [*_earlier_mistakes(list(activities.values()), began_at), *events]
-    events = folding.shortened(folding.folded(events, opening), opening, MAX_EVENTS)
+    events = _shortened(events, opening, MAX_EVENTS)
     for event in (*earlier, *events):
         event.at_s = max(0.0, event.at_s - start)
         if event.ended_s is not None:
             event.ended_s -= start
     return CaseRecord(cases[-1][0], tuple(events), opening, is_named, tuple(map(masked, findings)), tuple(earlier))
+
+
+def _proof_in(
+    found: Sequence[_Found], setup: Sequence[_Found], proof: Proof, activities: Mapping[Child, Activity]
+) -> CaseEvent | None:
+    if isinstance(proof, WireEvent):
+        return next((one.event for one in found if one.message and one.message.at == proof.at), None)
+    if isinstance(proof, str | tuple):
+        return last_mention([one.event for one in (*setup, *found)], [proof] if isinstance(proof, str) else proof)
+    named = [activity for child, activity in activities.items() if child is proof]
+    return ending_of([one.event for one in found if one.owner in named])
+
+
+def _shortened(events: Sequence[CaseEvent], opening: CaseEvent, limit: int) -> list[CaseEvent]:
+    center = opening if opening in events else events[0]
+    return folding.shortened(folding.folded(events, center), center, limit)
 
 
 def _is_work(event: CaseEvent) -> bool:
@@ -109,11 +121,10 @@ def _setup(
     return sorted(setup, key=lambda one: one.event.at_s)
 
 
-def _shortened_setup(setup: Sequence[_Found], began_at: float) -> list[CaseEvent]:
+def _shortened_setup(setup: Sequence[_Found], opening: CaseEvent, began_at: float) -> list[CaseEvent]:
     if not setup:
         return []
-    start = setup[0].event
-    events = folding.shortened(folding.folded([one.event for one in setup], start), start, MAX_SETUP_EVENTS)
+    events = _shortened([one.event for one in setup], opening, MAX_SETUP_EVENTS)
     return [*events, CaseEvent(began_at, EventKind.NOTE, "", END_OF_SETUP)]
 
 

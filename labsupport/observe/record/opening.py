@@ -12,8 +12,14 @@ def ending_of(events: Sequence[CaseEvent]) -> CaseEvent | None:
     """Return the event that shows how far one process got: its kill, or else the last step of the learner's code."""
     kills = [event for event in events if event.kind is EventKind.KILL]
     steps = [event for event in events if event.kind in (EventKind.LINE, EventKind.RETURN)]
-    exits = [event for event in events if event.kind is EventKind.EXIT]
-    return next(reversed(kills or steps or exits), None)
+    others = [event for event in events if event.kind is EventKind.EXIT or event.place or event.last_line]
+    return next(reversed(kills or steps or others), None)
+
+
+def last_mention(events: Sequence[CaseEvent], texts: Sequence[str]) -> CaseEvent | None:
+    """Return the last event whose sentence contains all of `texts`. The learner's source and output do not count."""
+    searched = (event for event in reversed(events) if event.kind not in (EventKind.LINE, EventKind.OUTPUT))
+    return next((event for event in searched if all(text in str(event) for text in texts)), None)
 
 
 def choose_opening(

@@ -5,11 +5,15 @@ from __future__ import annotations
 import dataclasses
 import math
 import time
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 if TYPE_CHECKING:
     from labsupport.observe.child import Child
+    from labsupport.observe.child.failures import EndedProcess
     from labsupport.observe.wiretap import WireEvent, Wiretap
+
+# This names the event that a verdict is about. See the argument `at` of `Stage.must`.
+Proof: TypeAlias = "WireEvent | EndedProcess | str | tuple[str, ...] | None"
 
 
 @dataclasses.dataclass
@@ -21,7 +25,7 @@ class Scene:
         cases: The title of each case so far, with the time at which it began. The first includes the preparations.
         ended_at: The time at which the last case was decided. What happens later is only the clean-up.
         about: Messages that mention one of these strings are those that the check was examining.
-        proof: The event or the process that the verdict is about, if the check has named one.
+        proof: The event that the verdict is about, if the check has named one.
         expects_exceptions: Whether the last case demands exceptions. Only a mistake that the verdict cites is blamed.
         inputs: The inputs that were generated for the last case, by name.
         ended_earlier: The processes that had already ended when the last case began.
@@ -32,7 +36,7 @@ class Scene:
     cases: list[tuple[str, float]] = dataclasses.field(default_factory=list)
     ended_at: float = math.inf
     about: tuple[str, ...] = ()
-    proof: WireEvent | Child | None = None
+    proof: Proof = None
     expects_exceptions: bool = False
     inputs: dict[str, str] = dataclasses.field(default_factory=dict)
     ended_earlier: list[Child] = dataclasses.field(default_factory=list)

@@ -17,9 +17,8 @@ FAILURE = "  <-- the failure"
 
 def as_lines(record: CaseRecord) -> tuple[str, ...]:
     """Return the events and the findings. Of the learner's lines, only those that sent a message are included."""
-    has_code = any(event.kind is EventKind.LINE for event in record.events)
-    if not has_code and any(event.kind is EventKind.LINE for event in record.setup):
-        record = dataclasses.replace(record, events=record.setup + record.events)  # The mistake must be in the setup.
+    if record.opening in record.setup:
+        record = dataclasses.replace(record, events=record.setup + record.events)
     returns = collections.Counter(event.text for event in record.events if event.kind is EventKind.RETURN)
     # Each process gets one line about its handshakes and polls with each server.
     routine = [event for event in record.events if event.is_routine and event.hidden]

@@ -185,14 +185,21 @@ class ShopStage(GrpcStage):
             }
             is_correct = earliest_deadline_s > MAX_TIMEOUT_S - MARGIN_S and longest_s < MAX_TIMEOUT_S + 0.01
             got = ", ".join(_seconds(call_timeout_s) for _, call_timeout_s, _ in self.depot_timeouts())
-            self.must(deadlines_s, misconception="", sentence="Buy did not call the depot", got=call, requirement=1)
+            self.must(
+                deadlines_s,
+                misconception="",
+                sentence="Buy did not call the depot",
+                got=call,
+                at=call.ending,
+                requirement=1,
+            )
             self.must(
                 is_correct,
                 misconception=misconceptions,
                 sentence="your Shop called the depot with the wrong timeout",
                 expected="about 10 s for each call",
                 got=got,
-                at=self.depot_call_with(longest_s) if longest_s > MAX_TIMEOUT_S else None,
+                at=self.depot_call_with(longest_s) if longest_s > MAX_TIMEOUT_S else "-> Depot: ",
             )
             self.must_be_sold(call)
 
@@ -256,6 +263,7 @@ class ShopStage(GrpcStage):
             sentence="the timeout of a call to the depot was much shorter than the customer's remaining time",
             expected="the remaining time",
             got=f"{shortfall_s:.1f} s less",
+            at="-> Depot: ",
             requirement=2,
         )
 
@@ -287,6 +295,7 @@ class ShopStage(GrpcStage):
                 sentence="Price failed with UNAVAILABLE, and your Shop did not call self.sleep and then retry",
                 expected="self.sleep before each retry",
                 got=f"attempts: {len(attempt_times)}, no self.sleep, result: {call}",
+                at=call.ending,
             )
             # If an earlier purchase succeeded, a failure now points to state that is shared between calls.
             self.must_be_sold(call, misconception="state_shared_between_calls" if delays else "")
@@ -308,6 +317,7 @@ class ShopStage(GrpcStage):
             sentence=f"the retry delays of {CUSTOMERS} customers do not follow exponential backoff with jitter",
             expected=f"random, up to {', '.join(map(_seconds, BACKOFF_LIMITS_S))}",
             got=f"{'up to' if has_jitter else 'always'} {', '.join(map(_seconds, longest))}",
+            at=": sleep(",
         )
         if self.calls_of("random"):  # The delays of a Shop with its own random numbers are not predictable.
             self.must_have_exact_backoff(delays)
@@ -325,6 +335,7 @@ class ShopStage(GrpcStage):
             sentence="the retry delays were never close to zero, although the random numbers were",
             expected="a random time between zero and the limit",
             got=f"at least {', '.join(map(_seconds, shortest))}",
+            at=": sleep(",
         )
         expected = [HALF * BACKOFF_LIMITS_S[0] * 2**number for number in range(8)]
         call = self.buy_promptly(HALF, failures=len(expected))
@@ -336,6 +347,7 @@ class ShopStage(GrpcStage):
             sentence=f"every random number was {HALF}, but the retry delays were not half of their limits",
             expected=", ".join(map(_seconds, expected)),
             got=", ".join(map(_seconds, waits)),
+            at=": sleep(",
         )
         self.must(
             len(self.calls_of("random")) >= len(expected),
@@ -343,6 +355,7 @@ class ShopStage(GrpcStage):
             sentence="your Shop used one random number for several retry delays",
             expected=f"{len(expected)} random numbers",
             got=len(self.calls_of("random")),
+            at=": sleep(",
         )
         longest_s = max(call_timeout_s for _, call_timeout_s, _ in self.depot_timeouts())
         self.must(
@@ -409,6 +422,7 @@ class ShopStage(GrpcStage):
             sentence="other customers' purchases changed the backoff or the receipt of a purchase in progress",
             expected=f"a fourth delay of {_seconds(FOURTH_DELAY_S)}, and price={price}, then OK",
             got=f"{_seconds(wait)}, and {call}",
+            at=call.ending,
         )
 
     def after_prices(self, count: int, name: str) -> Callable[[WireEvent], bool]:
@@ -435,6 +449,7 @@ class ShopStage(GrpcStage):
                 sentence="your Shop called the depot or slept again after the customer's deadline had passed",
                 expected="no further calls or sleeps",
                 got=later_calls,
+                at=self.last_sent(about=f"{later_calls[0]}(") if later_calls else None,
             )
         self.must_not_take_after_deadline()
         self.must_count_delay_against_timeout()

@@ -297,6 +297,7 @@ class BankStage(GrpcStage):
             sentence="a deposit failed during a long series of valid deposits",
             expected="OK",
             got=batch,
+            at=batch.ending,
             requirement=2,
         )
         return batch.replies[0].balance

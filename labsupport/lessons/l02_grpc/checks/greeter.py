@@ -167,7 +167,12 @@ class Greetings(GrpcStage):
         call = self.start_call(method, request)
         call.close_requests()
         sentence = f"{method} never looked up its second language{' while other calls were blocked' if others else ''}"
-        self.must(self.happens(lambda: held.reached), misconception={"one_caller_at_a_time": others}, sentence=sentence)
+        self.must(
+            self.happens(lambda: held.reached),
+            misconception={"one_caller_at_a_time": others},
+            sentence=sentence,
+            at=f": {method}",
+        )
         return call, request, held
 
     @situation("concurrent calls with slow lookups", requirement=8)
@@ -203,6 +208,7 @@ class Greetings(GrpcStage):
                 sentence=f"SayHelloInEach did not send greeting {number} while it was looking up the next one",
                 expected="each response as soon as its lookup finishes",
                 got="no response",
+                at=held.event,
             )
         self.must_greet(call, request)
 
@@ -221,6 +227,7 @@ class Greetings(GrpcStage):
             misconception="bidi_reads_everything_first",
             sentence=f"Chat did not respond to request {unanswered} until the client had sent more",
             expected="a response to each request as it arrives",
+            at=": Chat response",
         )
 
     @situation("a client that cancels a call in progress", requirement=7)
@@ -249,4 +256,5 @@ class Greetings(GrpcStage):
                 sentence=sentence,
                 expected="no further lookups",
                 got=f"{after} lookups",
+                at=": phrase(",
             )

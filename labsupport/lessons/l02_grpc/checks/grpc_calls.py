@@ -172,6 +172,7 @@ class GrpcStage(RpcStage):
             sentence=sentence,
             expected="a response or an error status",
             got="nothing",
+            at=self.worker,
         )
         return call
 

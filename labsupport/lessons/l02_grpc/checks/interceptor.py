@@ -226,6 +226,7 @@ class Gate(GuardStage):
                 misconception="",
                 sentence="no log line contains both the method name and the status code",
                 expected=", ".join(expected),
+                at=call.ending,
                 requirement=5,
             )
         if len(calls) == 1:
@@ -237,6 +238,7 @@ class Gate(GuardStage):
                 sentence="your Guard logged the end of one call more than once",
                 expected="1 line",
                 got=lines,
+                at=": log(",
                 requirement=5,
             )
         self.must(
@@ -361,6 +363,7 @@ class Gate(GuardStage):
                 sentence=sentence,
                 expected="UNAUTHENTICATED immediately",
                 got="the call is still open",
+                at=self.worker,
             )
             self.must(
                 ended is StatusCode.UNAUTHENTICATED,
@@ -368,6 +371,7 @@ class Gate(GuardStage):
                 sentence="an unauthenticated client opened a stream without sending a request and got the wrong status",
                 expected="UNAUTHENTICATED",
                 got=idle_call,
+                at=idle_call.ending,
             )
             self.must_be_recorded(idle_call)  # A late record would otherwise be attributed to the next call.
 
@@ -381,6 +385,7 @@ class Gate(GuardStage):
             sentence="Chat sent no response while the request stream was open",
             expected="each response as it is yielded",
             got="no response",
+            at=self.worker,
         )
         self.must_be_unrecorded(chat)
         self.must_be_recorded(chat)
@@ -515,6 +520,7 @@ class Gate(GuardStage):
             sentence="your Guard sent the secret token to a client in an error",
             expected="no token",
             got=errors[:1],
+            at=next((call.ending for call in self.calls if self.token in call.details), None),
             requirement=6,
         )
         self.must(

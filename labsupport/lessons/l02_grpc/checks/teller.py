@@ -145,6 +145,7 @@ class TellerStage(RpcStage):
             sentence="an attempt did not use timeout_s",
             expected=timeout_s,
             got=timeouts_s,
+            at=last_attempt,
             requirement="timeout",
         )
         wrong_orders = [order for _, order, _ in calls if order != expected]
@@ -154,6 +155,7 @@ class TellerStage(RpcStage):
             sentence="your Teller omitted or changed its client ID, or sent the wrong account or amount",
             expected=expected,
             got=wrong_orders,
+            at=last_attempt,
             requirement="request",
         )
         misconception = "timeout_taken_as_did_not_happen" if "silent" in faults else "new_request_id_per_retry"
@@ -302,6 +304,7 @@ class TellerStage(RpcStage):
             sentence=f"your Teller made {made} attempts, although `attempts` was {attempts}",
             expected=len(faults),
             got=made,
+            at=": Deposit(",
             requirement=7,
         )
         self.must(
@@ -323,6 +326,7 @@ class TellerStage(RpcStage):
             sentence="two Tellers with different names sent the same client ID, so the bank would mix up their numbers",
             expected="a different ID for each client",
             got=client_id,
+            at=": Deposit(",
         )
         # Tellers that share a counter or a client ID now send a wrong request.
         self.ask("switch_back")
@@ -338,6 +342,7 @@ class TellerStage(RpcStage):
             sentence="after a restart, a new deposit reused an earlier request ID, so the bank did not apply it",
             expected=f"a new client ID, or a number higher than {self.last_number}",
             got=f"client {client_id!r}, number {number}",
+            at=": Deposit(",
         )
 
     def first_request_of(self, name: str) -> tuple[str, int]:
@@ -347,6 +352,6 @@ class TellerStage(RpcStage):
         earlier = len(self.calls_of("Deposit"))
         self.ask("deposit", "acc-2", 500, 8, 5.0)
         calls = self.calls_of("Deposit")[earlier:]
-        self.must(calls, misconception="", sentence="a new Teller did not send its first deposit")
+        self.must(calls, misconception="", sentence="a new Teller did not send its first deposit", at=self.last_reply)
         number, (client_id, _, _), _ = calls[-1]
         return client_id, number

@@ -136,7 +136,13 @@ class CallerStage(RpcStage):
 
     def must_not_have_retried(self, cause: str) -> None:
         requests = len(self.calls_of("find"))
-        self.must(requests, misconception="", sentence="your Caller did not send its request", requirement=3)
+        self.must(
+            requests,
+            misconception="",
+            sentence="your Caller did not send its request",
+            at=self.last_reply,
+            requirement=3,
+        )
         self.must(
             requests == 1,
             misconception="calls_again_without_a_reply",
@@ -201,6 +207,7 @@ class CallerStage(RpcStage):
                     sentence='call("note", "sold") did not call the note method on the server',
                     expected="note('sold')",
                     got="no such call",
+                    at=self.last_reply,
                 )
                 self.must_find(caller, sentence="a call after a oneway call did not return the requested item")
                 self.ask("close", caller)
@@ -211,6 +218,7 @@ class CallerStage(RpcStage):
                         f"your Caller opened {len(server.connections)} connections for a series of successful calls"
                     ),
                     expected="1 connection",
+                    at=": find(",
                 )
 
     def call_another_service(self, timeout_s: float, *divisions: tuple[int, int, str]) -> None:
@@ -258,6 +266,7 @@ class CallerStage(RpcStage):
             misconception="",
             sentence=f"a server had accepted {len(server.connections)} connections when {when}",
             expected=f"{count} connections",
+            at=": find(",
             requirement=4,
         )
 
@@ -281,6 +290,7 @@ class CallerStage(RpcStage):
             sentence=sentence,
             expected="an exception",
             got="still waiting",
+            at=self.worker,
         )
         return future
 

@@ -44,6 +44,7 @@ class EvolutionStage(Stage):
             sentence="new_version did not return a string",
             expected="the IDL as a string",
             got=repr(text),
+            at=" from new_version()",
         )
         self.text = str(text)
 
@@ -79,6 +80,7 @@ class EvolutionStage(Stage):
                 sentence=f"the new server read an old client's coupon as {name}",
                 expected="the coupon is ignored",
                 got=value,
+                at=" server reads ",
                 requirement=2,
             )
 
@@ -102,6 +104,7 @@ class EvolutionStage(Stage):
                 expected="a valid Order struct and Orders service",
                 got=error,
                 evidence=[error],
+                at=" from new_version()",
             )
         self.fields = report["fields"]
         self.results = report["met"]
@@ -115,6 +118,7 @@ class EvolutionStage(Stage):
             sentence=f"your Order struct still has the field {name}",
             expected=f"no field {name}",
             got=self.field_list,
+            at=" from new_version()",
             requirement=requirement,
         )
 
@@ -128,6 +132,7 @@ class EvolutionStage(Stage):
             sentence=f"your Order struct is missing these fields: {', '.join(missing)}",
             expected=", ".join(requirements),
             got=self.field_list,
+            at=" from new_version()",
             requirement=requirements[missing[0]] if missing else "",
         )
 
@@ -154,6 +159,7 @@ class EvolutionStage(Stage):
             sentence="the server did not receive the order that the client placed",
             expected="an order",
             got="none",
+            at=" client <- ",
             requirement=6 if old_client else self.blamed_requirement(),
         )
         for field_id, (old, new, kind) in KEPT_FIELDS.items():
@@ -169,6 +175,7 @@ class EvolutionStage(Stage):
                 sentence=f"the {old} field of version 1 is not compatible with your {new} field",
                 expected=f"{field_id}: {kind} {new}",
                 got=f"{new_id}: {new_kind} {new}",
+                at=" server reads ",
             )
 
     @situation("an old client and a new server", requirement=6)
@@ -184,6 +191,7 @@ class EvolutionStage(Stage):
             sentence="an old client's order is rejected because it lacks a new required field",
             expected="the order is accepted",
             got=rejection,
+            at=" client <- ",
         )
         self.must_arrive(result, old_client=True)
         note = result["read"]["note"]
@@ -193,6 +201,7 @@ class EvolutionStage(Stage):
             sentence="an old client sent no note, and the new server did not read it as an empty string",
             expected="''",
             got=repr(note),
+            at=" server reads ",
             requirement=4,
         )
 
@@ -209,6 +218,7 @@ class EvolutionStage(Stage):
             sentence="an old client's order was rejected for omitting a field that version 1 did not require",
             expected="the order is accepted",
             got=rejection,
+            at=" client <- ",
         )
         invented = {name: value for name, value in result["read"].items() if value not in (None, "")}
         self.must(
@@ -217,6 +227,7 @@ class EvolutionStage(Stage):
             sentence="the new server read values for fields that the old client did not send",
             expected="None or an empty string",
             got=_format_order(invented),
+            at=" server reads ",
         )
 
     @situation("a new client and an old server", requirement=6)
@@ -229,6 +240,7 @@ class EvolutionStage(Stage):
             sentence="an old server read one of your new fields as the coupon",
             expected="no coupon",
             got=result["read"]["coupon"],
+            at=" server reads ",
         )
         shared = {name: result["sent"][name] for _, name, _ in KEPT_FIELDS.values()}
         self.must(
@@ -273,6 +285,7 @@ class EvolutionStage(Stage):
             sentence="no comment in your schema mentions the coupon's field ID",
             expected="a comment that mentions ID 3",
             got=self.field_list,
+            at=" from new_version()",
         )
 
 

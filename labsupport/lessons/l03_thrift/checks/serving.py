@@ -122,6 +122,7 @@ class ServerStage(RpcStage):
                     sentence="your serve function returned instead of serving forever",
                     expected="it keeps running",
                     got="it returned",
+                    at=" from serve()",
                 )
                 if not served:
                     self.wire.show("check: tries every combination, to find out which one your server uses")
@@ -131,6 +132,7 @@ class ServerStage(RpcStage):
                     misconception="",
                     sentence="a client made two calls on one connection and did not receive both replies",
                     expected="a reply to each call",
+                    at=" clients succeeded",
                 )
 
     @starts_lane()
@@ -150,6 +152,7 @@ class ServerStage(RpcStage):
                 misconception="",
                 sentence="your server stopped serving after clients had disconnected",
                 expected="the next client is served",
+                at=" clients succeeded",
                 requirement=1,
             )
 
@@ -164,6 +167,7 @@ class ServerStage(RpcStage):
                 misconception="one_slow_client_blocks",
                 sentence="one client stalled in the middle of a request, and your server stopped serving other clients",
                 expected="the next client is served",
+                at=" clients succeeded",
             )
             for _ in range(IDLE_CLIENTS):
                 stack.enter_context(socket.create_connection((HOST, port)))
@@ -174,4 +178,5 @@ class ServerStage(RpcStage):
                 misconception="silent_clients_fill_the_pool",
                 sentence=sentence,
                 expected="the next client is served",
+                at=" clients succeeded",
             )

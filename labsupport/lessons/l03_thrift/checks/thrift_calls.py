@@ -154,4 +154,5 @@ def must_use_pair(stage: Stage, detected: Pair | None, pair: Pair, who: str) -> 
         sentence=f"{who} did not use the requested protocol and transport",
         expected=pair,
         got=detected or "no recognizable combination",
+        at=(f"{who} -> ", *(detected or ())) if who == "your server" else stage.worker,
     )

@@ -22,6 +22,7 @@ from labsupport.node.text import cut
 from labsupport.observe.child import Child, ChildEnded, Tell
 from labsupport.observe.child.peer import Peer
 from labsupport.observe.record.calls import call_in, shown_as
+from labsupport.observe.record.scene import Proof
 from labsupport.observe.wiretap import WireEvent
 
 ACK_WAIT_S = 1.0
@@ -166,6 +167,7 @@ class Billing(StreamConsumer):
             received,
             misconception={"only_new_orders": config.get("deliver_policy") == "new"},
             sentence="your consumer never priced an order that was in the stream before it started",
+            at=self.worker,
             requirement=1,
         )
         limit = config.get("max_deliver", -1)
@@ -185,6 +187,7 @@ class Billing(StreamConsumer):
             sentence=f"your consumer has the deliver policy {policy}, so it skips older orders in the stream",
             expected="the deliver policy all",
             got=policy,
+            at=("-> NATS", "CONSUMER.", "CREATE"),
             requirement=1,
         )
 
@@ -203,6 +206,7 @@ class Billing(StreamConsumer):
             self.settled(job),
             misconception={"never_acks": expects_ack and not self.store.lacks_any(self.jobs)},
             sentence=f"{job} was never acknowledged",
+            at=self.delivery(job),
         )
         self.happens(self.after_traffic(lambda: not self.store.lacks_any(self.jobs)))
         fault = self.fault()
@@ -265,6 +269,7 @@ class Billing(StreamConsumer):
             misconception="fresh_durable_name",
             sentence=what,
             expected="delivery resumes at the first unacknowledged order",
+            at=self.delivery(*repeated),
         )
         name = self.source.consumer["config"].get("durable_name")
         self.must(
@@ -273,6 +278,7 @@ class Billing(StreamConsumer):
             sentence="your consumer is not the durable consumer `billing`",
             expected="billing",
             got=name,
+            at=("-> NATS", "CONSUMER.", "CREATE"),
             requirement=1,
         )
 
@@ -344,6 +350,7 @@ class Billing(StreamConsumer):
             misconception="work_longer_than_ack_wait",
             sentence="your consumer uses the default ack wait of 30 s",
             expected="ack_wait_s",
+            at=("-> NATS", "CONSUMER.", "CREATE"),
         )
         self._must_price_backlog_once()
 
@@ -367,6 +374,7 @@ class Billing(StreamConsumer):
                 misconception="work_longer_than_ack_wait",
                 sentence=f"{job} waited in your process during a slow price() call, and was priced {times} times",
                 expected="once",
+                at=f": price({job})",
             )
         self._must_have_billed_backlog(backlog, events)
 
@@ -402,9 +410,7 @@ class Billing(StreamConsumer):
         self.jobs += orders
         return orders
 
-    def must_be_right(
-        self, misconception: str, what: str, at: WireEvent | None = None, *, requirement: Cited = ""
-    ) -> None:
+    def must_be_right(self, misconception: str, what: str, at: Proof = None, *, requirement: Cited = "") -> None:
         """Require the right totals, and do not blame double billing when a total is too low."""
         if misconception in BOOKED_TWICE and self.store.lacks_any(self.jobs):
             misconception = ""

@@ -120,6 +120,7 @@ class Listening(NatsStage):
             len(delivered) == len(inside),
             misconception="",
             sentence="your subscriber received some messages more than once",
+            at=self._subscription(),
             requirement=3,
         )
         self._must_handle([payloads[subject] for subject in subjects if subject in inside])
@@ -166,6 +167,7 @@ class Listening(NatsStage):
             misconception={"handles_in_background": running > 2},
             sentence=f"{running} calls to handle() were running at the same time",
             expected="one call at a time",
+            at=": handle(",
         )
         self.command(self.worker, "open")
         self._must_handle(payloads)
@@ -190,6 +192,7 @@ class Listening(NatsStage):
             resumed,
             misconception="silence_ends_it",
             sentence="your subscriber did not handle new messages after a quiet period",
+            at=": MSG ",
         )
         self._must_handle(payloads)
 
@@ -225,6 +228,7 @@ class Listening(NatsStage):
             misconception=misconception,
             sentence=f"your function returned without handling {len(lost)} messages that the server had already sent",
             expected="all messages are handled before it returns",
+            at=" from subscriber()",
         )
         self._must_have_handled_in_turn(buffered + in_flight)
         self._must_outwait_slow_shutdown()
@@ -254,6 +258,7 @@ class Listening(NatsStage):
             misconception="drains_before_the_unsub",
             sentence=f"your subscriber lost {lost} messages that the server sent before it received the UNSUB command",
             expected="all messages are handled before it returns",
+            at=" from subscriber()",
         )
 
     # ---------------------------------------------------------------- helpers
@@ -333,6 +338,7 @@ class Listening(NatsStage):
             misconception="drops_backlog_on_exit",
             sentence=f"a call to handle() was slow, and your function returned without handling {lost} messages",
             expected="all messages are handled before it returns",
+            at=" from subscriber()",
         )
         self._must_have_handled_in_turn(payloads)
 
@@ -366,6 +372,7 @@ class Listening(NatsStage):
             sentence="during the shutdown, the messages were not handled once each, in order and one at a time",
             expected=" ".join(payloads),
             got=" ".join(self._reported("begun", payloads)),
+            at=": handle(",
             requirement=3,
         )
 
@@ -378,6 +385,7 @@ class Listening(NatsStage):
             not self.worker.returned,
             misconception="returns_before_stop",
             sentence="your function returned before stop was set",
+            at=" from subscriber()",
         )
 
     def _publish(self, subject: str, count: int = 1) -> list[str]:
@@ -418,6 +426,7 @@ class Listening(NatsStage):
                 sentence=f"the check timed out waiting for your function to {step} after stop was set",
                 expected="your function handles the remaining messages and returns",
                 evidence=self.worker.where(),
+                at="sets stop",
             )
 
     def _must_handle(self, payloads: list[str]) -> None:
@@ -435,5 +444,6 @@ class Listening(NatsStage):
             sentence=sentence,
             expected=" ".join(payloads),
             got=" ".join(handled),
+            at=": MSG ",
             requirement=3,
         )

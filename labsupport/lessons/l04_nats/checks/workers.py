@@ -156,12 +156,14 @@ class Jobs(NatsStage):
             misconception="no_common_group",
             sentence=f"{deliveries - count} of {count} requests were delivered to both workers",
             expected="each request is delivered to one worker",
+            at=f": SUB {self.serve_subject}",
         )
         self.must(
             len(replies()) == count,
             misconception="",
             sentence=f"your workers sent {len(replies())} replies to {count} requests",
             expected="one reply per request",
+            at=": PUB sums.",
             requirement=2,
         )
         for reply in replies():
@@ -211,6 +213,7 @@ class Jobs(NatsStage):
             sentence=f"the worker never replied, and ask() was still waiting after its {SHORT_TIMEOUT_S} s timeout",
             expected='("unknown", …) after the timeout',
             got="still waiting",
+            at=(": PUB ", "reply="),
         )
         self._must_return_outcome(short_call, "unknown", failed="timeout_means_failed", nobody="timeout_means_failed")
         self.command(self.worker, "flush")  # A repeated request may still be in the client's buffer.
@@ -247,6 +250,7 @@ class Jobs(NatsStage):
             misconception="",
             sentence=f"ask() sent its request {count} times when no worker was subscribed",
             expected="one request",
+            at=(": PUB ", "reply="),
             requirement=4,
         )
 
@@ -308,6 +312,7 @@ class Jobs(NatsStage):
             misconception="error_kills_the_worker",
             sentence="your worker did not reply to a valid request after it had received invalid ones",
             expected="an error reply to each invalid request, and then normal service",
+            at=f"reply={last} ",
         )
         self.must(
             self.answers(last) == [{"sum": 0}],
@@ -315,6 +320,7 @@ class Jobs(NatsStage):
             sentence="your worker sent the wrong reply for the sum of [7, -7]",
             expected=0,
             got=self.answers(last),
+            at=f": PUB {last} ",
         )
         for defect, inbox in inboxes.items():
             replies = self.answers(inbox)
@@ -324,6 +330,7 @@ class Jobs(NatsStage):
                 misconception="" if replies else "error_swallowed",
                 sentence=f"a request with {defect} must get one error reply, but it got {replies or 'no reply'}",
                 expected='{"error": …}',
+                at=f": PUB {inbox} " if replies else f"reply={inbox} ",
                 requirement=2 if len(replies) > 1 else 3,
             )
 
@@ -370,6 +377,7 @@ class Jobs(NatsStage):
             sentence="the request from ask() has no reply subject",
             expected="a reply subject",
             got="none",
+            at=request,
             requirement=4,
         )
         self.command(self.worker, "flush")  # The server may not have registered the inbox yet.
@@ -405,6 +413,7 @@ class Jobs(NatsStage):
             misconception="",
             sentence=f"serve() returned an object of type {served.result()} instead of the subscription",
             expected="the result of nc.subscribe()",
+            at=": serve returns ",
             requirement=1,
         )
         self.command(worker, "flush")

@@ -123,6 +123,7 @@ class Applying(RpcStage):
             sentence=what,
             expected="one group",
             got=", ".join(groups),
+            at=": JoinGroup ",
         )
         at = max(self.topic.committed, done)  # A commit may have been in flight.
         self.must(
@@ -131,6 +132,7 @@ class Applying(RpcStage):
             sentence=f"the committed offset was {at}, but the restarted consumer started with {self.current_job}",
             expected=self.jobs[at],
             got=self.current_job,
+            at=self.held.event,
             requirement=4,
         )
 
@@ -148,7 +150,13 @@ class Applying(RpcStage):
             self.wire.note(f"check: {what}; {MANY} more jobs were then published")
             names = {"never_commits": self.topic.committed < 0, "offset_of_the_last": always_one}
             self.must(
-                False, misconception=names, sentence=what, expected=f"offset {done}", got=f"offset {at}", requirement=3
+                False,
+                misconception=names,
+                sentence=what,
+                expected=f"offset {done}",
+                got=f"offset {at}",
+                at=": OffsetCommit " if at else ": apply(",
+                requirement=3,
             )
         what = f"your consumer finished {self.jobs[0]}, but did not commit it while {self.jobs[1]} was running"
         self.must(
@@ -156,6 +164,7 @@ class Applying(RpcStage):
             misconception="",
             sentence=what,
             expected="a commit within a few seconds of finishing a job",
+            at=f": apply({self.jobs[1]!r})",
             requirement=3,
         )
 
@@ -179,6 +188,7 @@ class Applying(RpcStage):
             misconception="work_longer_than_poll_interval",
             sentence=f"your consumer was removed from its group while {self.current_job} was still being processed",
             expected="the job finishes, then its offset is committed",
+            at=self.held.event,
         )
         # A consumer that polls during a slow job must neither drop the jobs that it receives nor commit them.
         self.start_second_job()
@@ -197,12 +207,14 @@ class Applying(RpcStage):
             self.happens(lambda: self.jobs[-1] in self.ledger),
             misconception="",
             sentence=f"your consumer never applied {self.jobs[-1]}, which came after a gap in the offsets",
+            at=": FetchResponse ",
         )
         self.must(
             self.happens(lambda: self.topic.committed > offset),
             misconception="",
             sentence=f"your consumer finished the job at offset {offset}, but committed only {self.topic.committed}",
             expected="the offset of the finished job, plus one",
+            at=": OffsetCommit ",
         )
 
     # ---------------------------------------------------------------- controlling the consumer
@@ -268,6 +280,7 @@ class Applying(RpcStage):
             misconception="",
             sentence=f"your consumer applied another job while {self.current_job} was still being processed",
             expected="one job at a time",
+            at=self.held.event,
             requirement=1,
         )
 

@@ -197,6 +197,7 @@ class Sending(RpcStage):
             sentence=f"one oversized event among {len(events)} valid ones made `send_events` raise an exception",
             expected="the valid events are stored and returned",
             got=result.exception(),
+            at=self.last_reply,
         )
         self._must_match_log(events, result.result(), required=events)
 
@@ -215,6 +216,7 @@ class Sending(RpcStage):
             sentence="`send_events` raised an exception when the events did not fit into the producer's buffer",
             expected="it waits until there is room",
             got=result.exception(),
+            at=result.reply,
         )
         self._must_match_log(events, result.result(), required=events)
 
@@ -249,6 +251,7 @@ class Sending(RpcStage):
             sentence=f"after one event was rejected, `send_events` never sent {len(events) - sent} of the other events",
             expected=f"{len(events)} events are sent",
             got=sent,
+            at=" from send_events()",
         )
 
     def _records_of(self, events: list[tuple[str, str]]) -> list[LogRecord]:
@@ -275,6 +278,7 @@ class Sending(RpcStage):
                 misconception="",
                 sentence=f"`send_events` was given {(account, text)}, but no stored message has the value {text!r}",
                 expected="a message for each event, with the text as its value",
+                at=": Produce ",
             )
         return records
 
@@ -295,6 +299,7 @@ class Sending(RpcStage):
                 sentence=f"{duplicate!r} of {account} was stored {log.count(duplicate)} times",
                 expected="each event once",
                 got=", ".join(log),
+                at=(": Produce ", f"partition={self.partition_of[account]} "),
                 requirement=3,
             )
             order = [text for name, text in events if name == account and text in log]
@@ -304,6 +309,7 @@ class Sending(RpcStage):
                 sentence=f"the events of {account} were stored out of order",
                 expected=", ".join(order),
                 got=", ".join(log),
+                at=(": Produce ", f"partition={self.partition_of[account]} "),
                 requirement=2,
             )
 
@@ -332,6 +338,7 @@ class Sending(RpcStage):
                 misconception="",
                 sentence=f"`send_events` returned {pair} {reported.count(list(pair))} times",
                 expected="each event once",
+                at=" from send_events()",
                 requirement=5,
             )
             self.must(
@@ -340,6 +347,7 @@ class Sending(RpcStage):
                 sentence="`send_events` returned an item that is not one of the given (account, text) pairs",
                 expected=", ".join(events[0]),
                 got=", ".join(map(str, pair)),
+                at=" from send_events()",
                 requirement=5,
             )
         stored = {(record.partition, record.value) for record in new_records}
@@ -356,6 +364,7 @@ class Sending(RpcStage):
             sentence=sentence,
             expected="only acknowledged events",
             got=", ".join(unstored[:3]),
+            at=" from send_events()",
             requirement=5 if new_records else 1,
         )
         unreported = [
@@ -369,6 +378,7 @@ class Sending(RpcStage):
             sentence=f"{len(unreported)} events are in the log, but `send_events` did not return them",
             expected="every stored event is returned",
             got=f"missing: {unreported[:3]}",
+            at=" from send_events()",
             requirement=5,
         )
         missing = sum(list(event) not in reported for event in required)
@@ -378,6 +388,7 @@ class Sending(RpcStage):
             sentence=(
                 f"`send_events` did not return {missing} of {len(events)} events, although the broker would accept them"
             ),
+            at=" from send_events()",
         )
 
     def _reject_misplaced(
@@ -401,5 +412,6 @@ class Sending(RpcStage):
             sentence=sentence,
             expected="one partition for each account",
             got=f"{len(misplaced)} events in the wrong partition, with keys such as {keys}",
+            at=(": Produce ", f"partition={misplaced[0].partition} "),
             requirement=1,
         )

@@ -75,6 +75,7 @@ class Orders(QueueStage):
             sentence=sentence,
             expected=queued,
             got=", ".join(reported) or "[]",
+            at=" from publish_orders()",
         )
         self.must(
             self.publish_count(unroutable) == 1,
@@ -126,6 +127,7 @@ class Orders(QueueStage):
             sentence=sentence,
             expected=expected,
             got=", ".join(reported),
+            at=" from publish_orders()",
         )
 
     @situation("the broker restarts after the orders are published", requirement=4)
@@ -137,6 +139,7 @@ class Orders(QueueStage):
             before > earlier,
             misconception="",
             sentence="`publish_orders` removed orders that an earlier call had reported as queued",
+            at=" from publish_orders()",
         )
         self.restart_broker()
         # A quorum queue looks empty until it has elected a leader, and this call waits for the election.
@@ -149,6 +152,7 @@ class Orders(QueueStage):
             sentence=f"the queue held {before} orders before the broker restarted, but {after} afterwards",
             expected=before,
             got=after,
+            at=": basic.publish " if misconception == "forgets_persistence" else ": queue.declare ",
         )
         expiring = [str(event) for event in self.wire.events if event.concerns(EXPIRY_ARGUMENTS)]
         self.must(
@@ -156,6 +160,7 @@ class Orders(QueueStage):
             misconception="",
             sentence="your queue or its messages expire, so a returned order does not stay in the queue",
             evidence=expiring[:1],
+            at=next((event for event in self.wire.events if event.concerns(EXPIRY_ARGUMENTS)), None),
         )
 
     @situation("the connection breaks and the broker restarts while orders are in flight", requirement=6)
@@ -200,6 +205,7 @@ class Orders(QueueStage):
                 sentence="`publish_orders` stopped after a connection error instead of reconnecting",
                 expected="a new connection, then the remaining orders",
                 got=lines[-1],
+                at=child,
             )
         stored = set(self.drain("orders"))
         lost = ", ".join(sorted({*reported} - stored))
@@ -210,6 +216,7 @@ class Orders(QueueStage):
             sentence=f"`publish_orders` reported {lost} as queued, but the queue has no such order after the restart",
             expected="every returned order is in the queue",
             got=f"missing: {lost}",
+            at=" from publish_orders()",
             requirement=4,
         )
         missing = [order for order in orders if order not in reported]
@@ -224,6 +231,7 @@ class Orders(QueueStage):
             ),
             expected=expected,
             got=", ".join(reported),
+            at=" from publish_orders()",
         )
         self.must(
             sorted(reported) == sorted([*orders, first]),
@@ -235,6 +243,7 @@ class Orders(QueueStage):
             ),
             expected=expected,
             got=", ".join(reported),
+            at=" from publish_orders()",
             requirement=3,
         )
 
@@ -270,6 +279,7 @@ class Orders(QueueStage):
             sentence="`publish_orders` returned None instead of a list",
             expected="a list",
             got="None",
+            at=" from publish_orders()",
             requirement=3,
         )
         return reported or []
@@ -281,6 +291,7 @@ class Orders(QueueStage):
             self.queues.exists("orders"),
             misconception="",
             sentence="`publish_orders` returned without declaring a queue named `orders`",
+            at=" from publish_orders()",
             requirement=1,
         )
         for event in (event for event in self.events if event.kind == "publish"):
@@ -298,6 +309,7 @@ class Orders(QueueStage):
             sentence=f"the queue `orders` should hold {description}, but it holds {waiting}",
             expected=count,
             got=waiting,
+            at=" from publish_orders()",
             requirement=2 if self.is_bound_first() else 1,
         )
 

@@ -120,6 +120,7 @@ class Departments(QueueStage):
             misconception="",
             sentence="your queue or its messages expire, so events are lost if the next worker starts too late",
             evidence=expiring[:1],
+            at=next((event for event in self.wire.events if event.concerns(EXPIRY_ARGUMENTS)), None),
         )
 
     # ---------------------------------------------------------------- workers and events
@@ -139,6 +140,7 @@ class Departments(QueueStage):
                 misconception="",
                 sentence=f"`subscribe` returned {event['returned']} for {event['department']}, which names no queue",
                 expected="the name of a queue that it has declared",
+                at=" from subscribe()",
                 requirement=2,
             )
         self.processes.append(process)
@@ -174,6 +176,7 @@ class Departments(QueueStage):
             any(name == "events" for name, _ in exchanges),
             misconception="",
             sentence="`subscribe` did not declare an exchange named `events`",
+            at=" from subscribe()",
             requirement=1,
         )
         if len(set(self.worker_queues)) < len(self.worker_queues):  # Two departments consume from the same queue.
@@ -207,6 +210,9 @@ class Departments(QueueStage):
             lambda: self.count_deliveries()[END_MARKER.decode()] == len(self.worker_queues), what="all events to arrive"
         )
         deliveries = {name: self.count_deliveries(name) for name in self.departments}
+        declaration = (
+            "queue.declare " if if_missing in ("gone_with_its_readers", "one_queue_for_all") else "queue.bind "
+        )
         for (body, key), name in itertools.product(events.items(), self.departments):
             expected = int(SUBSCRIPTIONS[name](*key.split(".")))
             got = deliveries[name][body]
@@ -223,7 +229,7 @@ class Departments(QueueStage):
                 expected=expected,
                 got=got,
                 evidence=evidence,
-                at=self.last_delivery(body, name) if got > expected else None,
+                at=self.last_delivery(body, name) if got > expected else (declaration, name),
                 requirement=4 if expected and got > 1 else "",
             )
 

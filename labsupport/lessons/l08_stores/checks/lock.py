@@ -125,6 +125,7 @@ class LockCheck(Stage):
                 any(event.concerns(["lock", "EVAL", "FCALL"]) for event in self.events),
                 misconception="",
                 sentence="`update` wrote the document without acquiring the lock",
+                at=("-> Redis", "document"),
             )
             self.must(
                 not self.store.exists("lock"),
@@ -132,6 +133,7 @@ class LockCheck(Stage):
                 sentence="`update` returned without releasing the lock",
                 expected="no lock",
                 got=self.store.get("lock"),
+                at=" from update()",
             )
         self.went_well()
         # If only scripts access the document, no command names it.
@@ -146,6 +148,7 @@ class LockCheck(Stage):
             sentence="`change` returned the empty string, but `update` did not write it",
             expected="''",
             got=repr(self.store.get("document")),
+            at=" from update()",
         )
         self.lines.clear()
 
@@ -232,6 +235,7 @@ class LockCheck(Stage):
                 retried,
                 misconception="",
                 sentence=f"`update` waited more than {MAX_RETRY_INTERVAL_S:g} s between attempts to acquire the lock",
+                at=ann,
             )
             self.sleep(LOOK_AGAIN_S)
         self.must_still_wait(ann)
@@ -239,6 +243,7 @@ class LockCheck(Stage):
             self.store.get("lock") == "another-owner" and self.store.pttl("lock") > WAITING_TTL_MS,
             misconception="",
             sentence="while it was waiting, `update` changed the value or the time to live of another process's lock",
+            at=("ann -> Redis", "lock"),
         )
         self.wire.show("check: the other process appends 'other;', and releases the lock")
         self.lines.append("other")
@@ -265,6 +270,7 @@ class LockCheck(Stage):
             bob_write.reached,
             misconception="",
             sentence="the second process (bob) did not write while holding the lock",
+            at=bob,
             requirement=1,
         )
         document = self.store.get("document")
@@ -294,7 +300,7 @@ class LockCheck(Stage):
             misconception="expires_in_a_second_step" if sets_ttl else "never_expires",
             sentence="the lock has no time to live, so it stays locked forever if its holder is killed at this point",
             expected="a time to live",
-            at=held.event if sets_ttl else None,
+            at=held.event if sets_ttl else ("-> Redis", "SET", "lock"),
         )
         self.must(
             remaining_ms <= ttl_ms,
@@ -302,6 +308,7 @@ class LockCheck(Stage):
             sentence=f"the lock expires in {remaining_ms} ms, although `ttl_ms` is {ttl_ms}",
             expected=f"at most {ttl_ms} ms",
             got=f"{remaining_ms} ms",
+            at=("-> Redis", "SET", "lock"),
             requirement=3,
         )
 
@@ -375,11 +382,13 @@ class LockCheck(Stage):
             misconception="",
             sentence=f"`update` slept for {slept_s:.3g} s between attempts to acquire the lock",
             expected="at most 1 s",
+            at=ann,
         )
         self.must(
             not ann.returned,
             misconception="",
             sentence="`update` returned while another process still held the lock",
+            at=" from update()",
         )
 
     def has_continued(self, child: Child, event_count: int) -> bool:
@@ -413,6 +422,7 @@ class LockCheck(Stage):
             ),
             expected=lock,
             got=current_lock,
+            at=("ann -> Redis", "lock"),
         )
 
     def must_contain_all_lines(
@@ -440,5 +450,6 @@ class LockCheck(Stage):
             sentence=f"the change {wrong_line!r} {problem} the document after {after}",
             expected=self.lines,
             got=found,
+            at=(f"{wrong_line[:3]} -> Redis", wrong_line),
             requirement=requirement,
         )

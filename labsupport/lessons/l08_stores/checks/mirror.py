@@ -176,6 +176,7 @@ class MirrorCheck(Stage):
             misconception="ends_at_a_break",
             sentence="`mirror` stopped because etcd was unreachable from its start",
             expected="it keeps retrying",
+            at=early_mirror,
         )
         for outage in early_mirror.heard("outage"):
             self.must(
@@ -183,6 +184,7 @@ class MirrorCheck(Stage):
                 misconception="",
                 sentence=f"after {outage['attempts']} failed attempts, `mirror` slept for {outage['paused_s']:.2g} s",
                 expected=f"at most {MAX_PAUSE_S:g} s, so that it catches up in time",
+                at=early_mirror,
                 requirement=4,
             )
 
@@ -217,6 +219,7 @@ class MirrorCheck(Stage):
             misconception={"trusts_a_silent_watch": not self.said(self.mirror, "command")},
             sentence=f"your table does not catch up within {SILENT_WATCH_S:g} s after its connection goes silent",
             expected="a new connection, and then the same contents as etcd",
+            at="connections go silent",
         )
 
     # Helpers
@@ -300,6 +303,7 @@ class MirrorCheck(Stage):
                 sentence=f"`mirror` stopped running after {after}",
                 expected="it keeps running",
                 got=lines[-1],
+                at=self.mirror,
                 requirement=requirement if ended.child.failure else 1,
             )
         if table == in_etcd:
@@ -319,6 +323,6 @@ class MirrorCheck(Stage):
             sentence=f"your table did not catch up with etcd within 3 s after {after}",
             expected="the same contents as etcd",
             got=f"wrong keys: {', '.join(wrong_keys[:5])}",
-            at=self.last_sent(about="watch") if misconception == "watches_from_now" else None,
+            at=self.last_sent(about="watch") if misconception == "watches_from_now" else f"check: {after}",
             requirement=requirement,
         )

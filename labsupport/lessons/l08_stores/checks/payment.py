@@ -188,6 +188,7 @@ class TransferCheck(Stage):
                 sentence=f"after {after}, `move` had returned False for {', '.join(declined[:3])}",
                 expected=True,
                 got=False,
+                at="returns False from move()",
                 requirement=2 if is_retry else 3,
             )
             self.must(
@@ -196,6 +197,7 @@ class TransferCheck(Stage):
                 sentence=f"after {after}, the balances are wrong",
                 expected=_describe(expected),
                 got=_describe(self.balances()),
+                at="-> DynamoDB",
             )
 
         must_move(moves, after="transfers with similar IDs in all directions")
@@ -288,6 +290,7 @@ class TransferCheck(Stage):
             sentence="`move` returned False for a covered or completed transfer while another call was in progress",
             expected=True,
             got=False,
+            at="returns False from move()",
             requirement=requirement,
         )
 
@@ -367,7 +370,7 @@ class TransferCheck(Stage):
             sentence=f"{summary}, and the balances are wrong: {_describe(balances)}",
             expected=_describe(expected),
             got=_describe(balances),
-            at=self.last_sent("command", about="accounts") if succeeded and not should_succeed else None,
+            at=self.last_sent("command", about="accounts") if succeeded and not should_succeed else "-> DynamoDB",
             requirement=(if_declined or 3) if wrongly_declined and balances == self.initial else "",
         )
         self.must(
@@ -376,5 +379,6 @@ class TransferCheck(Stage):
             sentence=summary,
             expected=should_succeed,
             got=succeeded,
+            at=child,
             requirement=(if_declined or 2) if wrongly_declined else 3,
         )

@@ -204,6 +204,7 @@ class BookingCheck(Stage):
             sentence=f"after ann requested the free seat 12A, {_describe_violation('ann', owner, returned, '')}",
             expected="owner: ann; result: True",
             got=f"owner: {owner}; result: {returned}",
+            at=" from book()",
         )
 
     @situation("one seat is taken and another is free", requirement=1)
@@ -401,6 +402,7 @@ class BookingCheck(Stage):
             not (row and row.ttl_s),
             misconception="",
             sentence="`book` wrote a booking with a time to live, so the seat will be free again",
+            at=("-> Cassandra", "TTL"),
             requirement=1,
         )
         self.must(
@@ -410,5 +412,5 @@ class BookingCheck(Stage):
             expected=f"owner: {rightful_owner}; result: {rightful_owner == person}",
             got=f"owner: {owner}; result: {returned}",
             requirement=requirement or "",
-            at=self.last_sent("command", about=person) if earlier_owner and owner == person else None,
+            at=self.last_sent("command", about=person) if earlier_owner and owner == person else " from book()",
         )

@@ -132,6 +132,7 @@ class LeaseLeaderCheck(Stage):
             sentence="lead() returned, but the key 'schedule' does not hold the result of work()",
             expected=repr(EXAMPLE_SCHEDULE),
             got=repr(schedule),
+            at=" from lead()",
         )
 
     @situation("a healthy leader runs for longer than the TTL", requirement=3)
@@ -145,6 +146,7 @@ class LeaseLeaderCheck(Stage):
                 sentence="ann lost her leadership although she was healthy and working",
                 expected="ann keeps her lease",
                 got=self.leader_name() or "no leader",
+                at=": lease/grant",
             )
 
     @starts_lane(setup=count_requests)
@@ -171,6 +173,7 @@ class LeaseLeaderCheck(Stage):
                 sentence=f"{context} deleted his leader key",
                 expected=expected,
                 got="no leader",
+                at=("ann -> etcd", "delete", "leader"),
             )
             self.must(
                 leader == "bob",
@@ -178,6 +181,7 @@ class LeaseLeaderCheck(Stage):
                 sentence=f"{context} replaced his leader key",
                 expected=expected,
                 got=leader,
+                at=("ann -> etcd", "put", "leader"),
             )
             self.must(
                 earlier_work_calls or not self.work_times,
@@ -185,6 +189,7 @@ class LeaseLeaderCheck(Stage):
                 sentence=f"{context} called work()",
                 expected="ann waits",
                 got="ann calls work()",
+                at=": work()",
                 requirement=2,
             )
             misconception = "asks_then_writes" if checked_first else "no_fencing"
@@ -212,6 +217,7 @@ class LeaseLeaderCheck(Stage):
             self.leader_is_stable(TAKEOVER_POLLS),
             misconception="",
             sentence="ann removed or replaced the leader key while bob's lease was valid",
+            at=("ann -> etcd", "leader"),
             requirement=5,
         )
         self.ann.skip_sleeps(0)
@@ -223,6 +229,7 @@ class LeaseLeaderCheck(Stage):
             sentence="ann was still calling work() several seconds after bob had become the leader",
             expected="ann waits",
             got="ann calls work()",
+            at=": work()",
             requirement=2,
         )
         for sleep in self.ann.sleeps:
@@ -231,6 +238,7 @@ class LeaseLeaderCheck(Stage):
                 misconception="",
                 sentence=f"ann slept for {sleep.seconds:.2g} s on standby, so she can take over too late",
                 expected=f"at most {MAX_STANDBY_PAUSE_S} s, because the leader's lease lasts {TTL_S} s",
+                at=self.ann,
                 requirement=4,
             )
         campaign_reply = self.wire.stop_at(lambda event: event.kind == "reply" and event.name in ("kv/range", "kv/txn"))
@@ -256,6 +264,7 @@ class LeaseLeaderCheck(Stage):
             sentence="lead() returned, but the key 'leader' still exists",
             expected="no leader",
             got=leader,
+            at=" from lead()",
         )
         self.must(
             schedule == "",
@@ -266,6 +275,7 @@ class LeaseLeaderCheck(Stage):
             ),
             expected=repr(""),
             got=repr(schedule),
+            at=" from lead()",
             requirement=2,
         )
         self.must_have_resigned(ann)
@@ -294,6 +304,7 @@ class LeaseLeaderCheck(Stage):
                     misconception={"stops_at_a_failed_request": ann.failure.kind.startswith(CONNECTION_ERRORS)},
                     sentence=f"lead() raised {ann.failure.kind} after its {held.event.name} request failed",
                     expected="ann keeps running",
+                    at=ann,
                 )
             self.must(
                 len(self.work_times) == FEW_SCHEDULES + 1,
@@ -301,6 +312,7 @@ class LeaseLeaderCheck(Stage):
                 sentence="after a failed request, lead() did not return exactly when work() first returned None",
                 expected=f"{FEW_SCHEDULES + 1} calls to work()",
                 got=len(self.work_times),
+                at=" from lead()",
             )
 
     # Helpers
@@ -314,6 +326,7 @@ class LeaseLeaderCheck(Stage):
             sentence="the key 'leader' does not hold the leader's name",
             expected="'ann'",
             got=repr(leader),
+            at=("ann -> etcd", "put", "leader"),
             requirement=1,
         )
         lease_info = etcd.ask(self.url, "lease/timetolive", ID=lease) if lease else {"grantedTTL": 0}
@@ -324,6 +337,7 @@ class LeaseLeaderCheck(Stage):
             sentence=f"the key 'leader' must be attached to a lease with a TTL of {TTL_S} s",
             expected=f"{TTL_S} s",
             got=f"{ttl_s} s" if lease else "no lease",
+            at=": lease/grant",
             requirement=1,
         )
 
@@ -348,6 +362,7 @@ class LeaseLeaderCheck(Stage):
             sentence="lead() did not return exactly when work() first returned None",
             expected=f"{self.schedules + 1} calls to work()",
             got=len(self.work_times),
+            at=" from lead()",
             requirement=7,
         )
         self.must(
@@ -355,6 +370,7 @@ class LeaseLeaderCheck(Stage):
             # On a busy machine, the lease can expire between her return and the check's look at the key.
             misconception={"keeps_the_place": ann.returned[-1]["at"] < self.work_times[-1] + TTL_S / 2},
             sentence="work() returned None, but ann waited for her lease to expire instead of giving it up",
+            at=" from lead()",
             requirement=7,
         )
 
@@ -369,6 +385,7 @@ class LeaseLeaderCheck(Stage):
             sentence="ann had been paused, and did not resign and return when work() first returned None",
             expected=f"{FEW_SCHEDULES + 1} calls to work(), and no key 'leader' of hers",
             got=f"{len(self.work_times)} calls",
+            at=" from lead()",
             requirement=7,
         )
 
@@ -408,6 +425,7 @@ class LeaseLeaderCheck(Stage):
             written or (ann.returned and len(self.work_times) > self.schedules),
             misconception={"waits_with_an_old_lease": used_expired_lease, "never_runs_again": not campaigned},
             sentence=f"ann did not write a schedule within five seconds of {cause}",
+            at=ann,
             requirement=2 if len(self.work_times) > len(stale) else 4,
         )
         outdated = [schedule for schedule in written if schedule in stale]
@@ -417,6 +435,7 @@ class LeaseLeaderCheck(Stage):
             sentence="ann was re-elected and wrote a schedule that she had computed before that election",
             expected="only schedules from new calls to work()",
             got=outdated,
+            at=("ann -> etcd", "schedule", *outdated[:1]),
             requirement=6,
         )
 

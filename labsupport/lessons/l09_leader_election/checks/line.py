@@ -128,6 +128,7 @@ class ElectionQueueCheck(Stage):
             not is_persistent,
             misconception="outlives_its_owner",
             sentence="bob crashed, but his znode is not ephemeral and will never be deleted",
+            at="kills bob",
         )
         self.settles(lambda: znode not in self.znodes(), what="bob's session to expire")
         self.wire.show("check: bob's session has expired, and ZooKeeper has deleted his znode")
@@ -139,6 +140,7 @@ class ElectionQueueCheck(Stage):
             requests <= MAX_REQUESTS_WHILE_WAITING + REQUESTS_PER_RECONNECTION * reconnections,
             misconception="",
             sentence=f"dot sent {requests} requests to ZooKeeper while waiting for cid, instead of relying on a watch",
+            at="dot -> ZooKeeper",
             requirement=3,
         )
 
@@ -154,6 +156,7 @@ class ElectionQueueCheck(Stage):
             misconception="",
             sentence="cid modified his own znode, which triggered dot's watch although it was not dot's turn",
             expected="dot is not notified",
+            at=notifications[0] if notifications else None,
         )
         self.must(
             not notifications,
@@ -245,6 +248,7 @@ class ElectionQueueCheck(Stage):
             sentence=(
                 "fay never took over: she kept waiting for gus's znode, which was deleted before she set her watch"
             ),
+            at=watch_request.event,
         )
         self.empty_queue()
         self.expire_waiting_session()
@@ -289,6 +293,7 @@ class ElectionQueueCheck(Stage):
             not self.candidates["cid"].heard("unasked"),
             misconception="",
             sentence="cid called work() again after it had returned False",
+            at="cid -> check: work()",
             requirement=7,
         )
         self.must_lead_with_one_znode()
@@ -373,11 +378,13 @@ class ElectionQueueCheck(Stage):
             misconception="takes_a_second_place",
             sentence=f"hal owned {self.most_hal_znodes} znodes at the same time",
             expected="1 znode",
+            at="hal -> ZooKeeper: create",
         )
         self.must(
             not (self.predecessor and hal.heard("worked")),
             misconception="",
             sentence=f"hal called work() although {self.predecessor} was first in the queue",
+            at="hal -> check: work()",
             requirement=2,
         )
         if self.predecessor and self.is_hal_waiting():
@@ -388,18 +395,21 @@ class ElectionQueueCheck(Stage):
             self.has_resigned(hal),
             misconception="",
             sentence="hal's function returned although work() had not returned False",
+            at=hal,
             requirement=requirement,
         )
         self.must(
             not hal.heard("unasked"),
             misconception="",
             sentence="hal called work() again after it had returned False",
+            at="hal -> check: work()",
             requirement=7,
         )
         self.must(
             not self.znodes(),
             misconception="",
             sentence="hal's function returned, but his znode still exists",
+            at=hal,
             requirement=7,
         )
         return True
@@ -444,6 +454,7 @@ class ElectionQueueCheck(Stage):
             sentence=f"eve is the only candidate left, but the queue contains {len(znodes)} znodes",
             expected="1 znode",
             got=f"{len(znodes)} znodes",
+            at="eve -> ZooKeeper: create",
         )
         self.must_be_sole_leader("eve")
 
@@ -473,6 +484,7 @@ class ElectionQueueCheck(Stage):
             znode not in self.znodes(),
             misconception="",
             sentence=f"{candidate}'s function returned, but the znode {znode} still exists",
+            at=self.candidates[candidate],
             requirement=7,
         )
 

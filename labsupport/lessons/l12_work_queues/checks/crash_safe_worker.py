@@ -79,6 +79,7 @@ class Sums(QueueConsumer):
             misconception="never_acks",
             sentence=f"{job} was recorded but never acknowledged",
             expected="the job is acknowledged",
+            at=self.last_sent("refuse") or self.delivery(job),
         )
         # The later cases find a job's messages by its name and its sum, for which "job-1" and "5" are too short.
         self.kill(self.worker, None, why="the test case is over")

@@ -150,6 +150,7 @@ class Labels(Stage):
             misconception={"takes_accepted_for_done": not reported_failure},
             sentence="send_labels returned before any worker had started",
             expected="it waits for the result",
+            at=" from send_labels()",
         )
         self.supervise()
         self.until(self.attempts, what="the worker to call label()", by=self.workers[0], requirement=1)
@@ -161,6 +162,7 @@ class Labels(Stage):
             sentence="label() did not receive the text that was submitted",
             expected=sent,
             got=got,
+            at=": label(",
         )
 
     @starts_lane()
@@ -175,6 +177,7 @@ class Labels(Stage):
             sentence="the worker process exited when label() raised an exception",
             expected="the worker keeps running",
             got="it exited",
+            at=("worker", " exits "),
         )
         self.must_finish_correctly(client, "expects_a_retry" if given_up else "takes_failed_for_done")
 
@@ -302,6 +305,7 @@ class Labels(Stage):
                 misconception=names,
                 sentence=f"the label {text!r} was attempted more than {ENDLESS_ATTEMPTS} times",
                 expected=f"at most {MAX_ATTEMPTS} attempts",
+                at=f": label({text!r})",
                 requirement=4,
             )
             self.until(
@@ -332,6 +336,7 @@ class Labels(Stage):
                 event["text"] in self.submitted,
                 misconception="",
                 sentence=f"label() was called with {event['text']!r}, which is not one of the submitted texts",
+                at=f": label({event['text']!r})",
                 requirement=1,
             )
         wanted = [text for text in self.sent if len(failures_of(text)) >= MAX_ATTEMPTS]
@@ -346,6 +351,7 @@ class Labels(Stage):
                 sentence=what,
                 expected=_times(expected),
                 got=_times(attempts),
+                at=f": label({text!r})" if attempts else client,
                 requirement=too_few if attempts < expected else exceeded,
             )
         same = sorted(given_up, key=str) == sorted(wanted)  # The list may contain values that are not strings.
@@ -355,5 +361,6 @@ class Labels(Stage):
             sentence="send_labels must return exactly the texts that failed three times",
             expected=wanted,
             got=given_up,
+            at=" from send_labels()",
             requirement=6,
         )

@@ -91,12 +91,14 @@ class Retries(QueueConsumer):
             self.happens(lambda: self.settled(GOOD)),
             misconception={"auto_ack": not (self.source.in_hand(self.queue) or self.last_sent("retry"))},
             sentence=f"{GOOD} succeeded, but the worker did not acknowledge it",
+            at=self.delivery(GOOD),
         )
         self.must(
             not any(map(self.source.waiting, [*self._declared_queues(), self.queue, self.dead])),
             misconception="",
             sentence=f"{GOOD} succeeded, but a copy of it is still queued",
             expected="no queued copy",
+            at=": basic.publish ",
         )
 
     @situation("a job fails once and then succeeds", requirement=2)
@@ -110,12 +112,14 @@ class Retries(QueueConsumer):
             misconception="",
             sentence=f"{job} was not retried after its first failure",
             expected=f"a retry after {self.delays_ms[0]} ms",
+            at=self.settlement(job) or self.delivery(job),
         )
         self._must_wait_long_enough(job)
         self.must(
             self.happens(lambda: self.settled(job, times=2)),
             misconception={"never_acks": self.source.in_hand(self.queue)},
             sentence=f"the worker left {job} unacknowledged while it was waiting for its retry",
+            at=self.delivery(job),
             requirement=6,
         )
         self._own_queues()  # This tests their names.
@@ -135,6 +139,7 @@ class Retries(QueueConsumer):
             self._reaches_attempts(max(1, self.delivered(job))),
             misconception="",
             sentence=f"handle() was not called with the body and properties of {job} on every delivery",
+            at=self.delivery(job),
             requirement=1,
         )
         self._must_wait_long_enough(job)
@@ -145,6 +150,7 @@ class Retries(QueueConsumer):
             is_dead or count <= allowed,
             misconception="retries_without_limit",
             sentence=f"{what} and was still not dead-lettered",
+            at=self.delivery(job),
         )
 
         def all_deliveries_settled() -> bool:
@@ -156,6 +162,7 @@ class Retries(QueueConsumer):
             settled,
             misconception=name,
             sentence=f"the worker did not acknowledge every delivery of {job} ({count} in total)",
+            at=self.delivery(job),
         )
         names = {"throws_away": count == allowed and not self._copies()}
         missing = f"after attempt {count}, {job} was neither retried nor moved to {self.dead}"
@@ -169,7 +176,12 @@ class Retries(QueueConsumer):
             requirement=3 if count >= allowed else 2,
         )
         self._must_be_dead_lettered_intact(job)
-        self.must(count == allowed, misconception={"off_by_one": count < allowed}, sentence=what)
+        self.must(
+            count == allowed,
+            misconception={"off_by_one": count < allowed},
+            sentence=what,
+            at=self.settlement(job) or self.delivery(job),
+        )
         self._must_not_wait_too_long(job)
 
     @situation("two jobs succeed after different numbers of retries", requirement=1)
@@ -188,6 +200,7 @@ class Retries(QueueConsumer):
                 sentence=f"one of two jobs without a message ID reached {self.dead}, although both succeed in time",
                 expected=f"each job gets its own {len(self.delays_ms) + 1} attempts, and none after it has succeeded",
                 got=", ".join(f"{self._attempts(each)} attempts at {each}" for each in failures),
+                at=": basic.publish ",
             )
         self.worker.sync()
         self.round_trip()
@@ -198,6 +211,7 @@ class Retries(QueueConsumer):
                 misconception="",
                 sentence=f"{job} succeeds on attempt {count + 1}, but it had {attempts} attempts or is still queued",
                 expected="the job is acknowledged after its successful attempt, and no copy remains",
+                at=self.delivery(job),
             )
 
     @situation("a different worker process makes the next attempt", requirement=4)
@@ -234,6 +248,7 @@ class Retries(QueueConsumer):
             sentence=f"{what} never reached {self.dead}",
             expected=expected,
             got=attempts(),
+            at="check: kills ",
         )
         self.must(
             attempts() <= left,
@@ -241,6 +256,7 @@ class Retries(QueueConsumer):
             sentence=f"{what} got too many attempts",
             expected=expected,
             got=f"at least {attempts()}",
+            at=self.delivery(job),
         )
         self.must(
             self.happens(lambda: self._attempts(job) > left),
@@ -248,6 +264,7 @@ class Retries(QueueConsumer):
             sentence=f"{what} got too few attempts",
             expected=expected,
             got=self._attempts(job) - 1,
+            at=self.settlement(job) or self.delivery(job),
         )
         self.source.take(self.dead)
 
@@ -264,6 +281,7 @@ class Retries(QueueConsumer):
             self._reaches_attempts(2),
             misconception="",
             sentence=f"{slow} was not retried after its first failure",
+            at=self.delivery(slow),
             requirement=2,
         )
         self.wire.note(f"check: {slow} must now wait for {LONG_MS} ms; publishes {quick}")
@@ -272,6 +290,7 @@ class Retries(QueueConsumer):
             self._reaches_attempts(3),
             misconception="sleeps_in_the_consumer",
             sentence=f"{quick} was not processed while {slow} was waiting for its retry",
+            at=self.worker,
         )
         again = self.happens(lambda: self.delivered(quick) == 2)
         both = any(self.source.waiting(queue) > 1 for queue in self._own_queues())
@@ -280,12 +299,14 @@ class Retries(QueueConsumer):
             misconception={"one_queue_for_all_delays": both},
             sentence=f"{quick} was not retried after {SHORT_MS} ms while {slow} was waiting for {LONG_MS} ms",
             got="both jobs are in one queue" if both else "",
+            at=self.settlement(quick),
         )
         settled = self.happens(lambda: self.settled(slow, quick, times=2))
         self.must(
             settled,
             misconception="",
             sentence=f"the worker left {slow} or {quick} unacknowledged during a delay of {LONG_MS} ms",
+            at=self.delivery(slow),
         )
 
     @situation("the worker is killed while it moves a job to another queue", requirement=8)
@@ -324,6 +345,7 @@ class Retries(QueueConsumer):
             self.happens(self._dead_letter_of(job)),
             misconception="",
             sentence=f"{job} never reached {self.dead} after {after}",
+            at=self.delivery(job),
         )
         self.must(
             self.happens(lambda: self._attempts(job) > len(self.delays_ms)),
@@ -331,6 +353,7 @@ class Retries(QueueConsumer):
             sentence=f"{job} was dead-lettered too early after {after}",
             expected=f"{len(self.delays_ms) + 1} attempts",
             got=self._attempts(job),
+            at=self.settlement(job) or self.delivery(job),
             requirement=if_too_few,
         )
 
@@ -371,11 +394,13 @@ class Retries(QueueConsumer):
             left > 1,
             misconception="forgets_persistence",
             sentence=f"{left} of the 2 jobs that were waiting for a retry survived the broker restart",
+            at="stops the broker",
         )
         self.must(
             dead_letter.delivery_mode == pika.DeliveryMode.Persistent.value,
             misconception="forgets_persistence",
             sentence="the message in the dead-letter queue was not persistent, so a broker restart would delete it",
+            at=": basic.publish ",
         )
         limited = [
             event
@@ -387,6 +412,7 @@ class Retries(QueueConsumer):
             misconception="",
             sentence="one of your queues has a length limit, at which the broker removes its oldest message",
             evidence=[str(event) for event in limited[:1]],
+            at=limited[0] if limited else None,
         )
 
     @situation("a job with headers and properties is dead-lettered", requirement=5)
@@ -405,6 +431,7 @@ class Retries(QueueConsumer):
             sentence="the dead-lettered message does not have all of the original headers and properties",
             expected=given,
             got=kept,
+            at=": basic.publish ",
         )
 
     @production_case("a message with an expiration is dead-lettered")
@@ -488,6 +515,7 @@ class Retries(QueueConsumer):
             misconception="",
             sentence=f"the worker declared {foreign}, which workers for other queues would also use",
             expected=f"queue names that start with '{self.queue}.'",
+            at=(": queue.declare ", *foreign[:1]),
             requirement=7,
         )
         return sorted(own - {self.queue, self.dead})
@@ -554,4 +582,5 @@ class Retries(QueueConsumer):
             sentence="the dead-lettered message must have the original body and no expiration",
             expected=job.body,
             got=(body, properties.expiration),
+            at=": basic.publish ",
         )

@@ -157,6 +157,7 @@ class Invoices(QueueConsumer):
                     else f"{job} was not read again after its child process was killed"
                 ),
                 expected=f"at least {MIN_ATTEMPTS} attempts",
+                at="SIGKILL to the child",
                 requirement=6,
             )
             self._must_have_retried_in_time(job, held.event.at - killed_at)
@@ -177,6 +178,7 @@ class Invoices(QueueConsumer):
             misconception="",
             sentence=f"{job} crashed its process, and was given up after attempt {readings}",
             expected=f"at least {MIN_ATTEMPTS} attempts for each invoice",
+            at="SIGKILL to the child",
         )
         names = {"tries_for_ever": held.reached}
         self.must(
@@ -184,6 +186,7 @@ class Invoices(QueueConsumer):
             misconception=names,
             sentence=f"{job} was attempted {readings} times although it crashed its process every time",
             expected=f"at most {MAX_ATTEMPTS} attempts",
+            at="SIGKILL to the child",
             requirement="the attempts are limited",
         )
         (valid,) = self.more()
@@ -252,6 +255,7 @@ class Invoices(QueueConsumer):
             reading.reached or not self.invoices_in_broker(),
             misconception="waits_for_minutes",
             sentence=f"{job} was not read again in time after its child process was killed",
+            at="SIGKILL to the child",
         )
 
     def _must_have_retried_in_time(self, job: Job, waited_s: float) -> None:
@@ -262,6 +266,7 @@ class Invoices(QueueConsumer):
             misconception="waits_for_minutes",
             sentence=f"{job} was read again only {waited_s:.1f} s after its child process was killed",
             expected=f"at most {MAX_RETRY_DELAY_S:g} s",
+            at="SIGKILL to the child",
         )
 
     def is_reading(self, job: Job, event: WireEvent) -> bool:
@@ -313,6 +318,7 @@ class Invoices(QueueConsumer):
             made["book"],
             misconception="",
             sentence="the application has no task whose name is exactly 'book'",
+            at=child,
             requirement=1,
         )
         self.until(

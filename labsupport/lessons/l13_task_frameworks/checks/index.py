@@ -266,6 +266,7 @@ class Indexes(Stage):
             misconception="",
             sentence=f"index() returned a {result.type_name} instead of an RDD",
             expected="an RDD",
+            at=" from index()",
         )
         empty = not result.entries and result.has_run
         self.must(
@@ -273,6 +274,7 @@ class Indexes(Stage):
             misconception="changes_a_copy",
             sentence="index() ran a Spark job but returned an empty RDD",
             expected="one entry per word",
+            at=" from index()",
         )
         words = [entry[0] for entry in result.entries if _lists_example_pages(entry)]
         self.must(
@@ -281,6 +283,7 @@ class Indexes(Stage):
             sentence="the example's index does not have exactly one pair (word, list of pages) for each word",
             expected="two pairs, such as ('a', ['p1']) and ('rose', ['p2'])",
             got=[tuple(entry) if isinstance(entry, list) else entry for entry in result.entries],
+            at=" from index()",
         )
 
     @situation("the example's pages are ranked", requirement=2)
@@ -301,6 +304,7 @@ class Indexes(Stage):
             misconception="",
             sentence=f"the number of index entries exceeds the number of words by {extra}",
             expected="one entry per word",
+            at=" from index()",
             requirement=1,
         )
 
@@ -313,6 +317,7 @@ class Indexes(Stage):
             sentence=f"the input has {PARTS[MIXED]} partitions, but it was processed by fewer tasks",
             expected=f"{PARTS[MIXED]} tasks",
             got=result.input_tasks,
+            at=" from index()",
         )
         context = "to index 12 distinct words,"
         self.must_be_small(
@@ -360,6 +365,7 @@ class Indexes(Stage):
                 expected=(word, wanted),
                 got=[(word, *each) for each in got],
                 evidence=evidence,
+                at=" from index()",
                 requirement=2 if len(got) == 1 else 1,
             )
 

@@ -48,6 +48,7 @@ class Outbox(shop.Shop):
             self.charges(self.order),
             misconception="",
             sentence=f"`pay` returned without writing the key `orders/{self.order}`",
+            at=" from pay()",
         )
         # A dual write leaves no pending event. A later case shows the crash that it does not survive.
         api = self.processes[shop.API]
@@ -56,6 +57,7 @@ class Outbox(shop.Shop):
             self._outbox() or self.said(api, "publish"),
             misconception="",
             sentence=f"`pay` stored no event for {self.order} under the prefix `outbox/`",
+            at=" from pay()",
             requirement=3,
         )
 
@@ -144,6 +146,7 @@ class Outbox(shop.Shop):
             any(event.concerns(["outbox/"]) for event in self.said(self.processes[shop.API], "command")),
             misconception="",
             sentence="`pay` did not store its events under the prefix `outbox/`",
+            at=" from pay()",
             requirement=3,
         )
 
@@ -159,6 +162,7 @@ class Outbox(shop.Shop):
             misconception="marked_before_confirmed",
             sentence="the relay removed an event from the outbox without receiving a confirm from the broker",
             expected="a publisher confirm or a committed AMQP transaction",
+            at=("-> etcd", "delete", "outbox/"),
         )
 
     @starts_lane(setup=no_faults)
@@ -181,6 +185,7 @@ class Outbox(shop.Shop):
             sentence="a former leader overwrote the schedule of the new leader",
             expected="etcd rejects the write",
             got="etcd accepted it",
+            at=("-> etcd", "schedule"),
             requirement="leave the fencing of the provided `lead` in place",
         )
 
@@ -230,12 +235,18 @@ class Outbox(shop.Shop):
         if invariant == shop.PACKED and acknowledged:
             name = ""
             what = "although the packer received its event; check that each order has its own event ID"
+        proof: tuple[str, ...] = ("-> etcd", self.order)
+        if invariant == shop.PACKED_ONCE:
+            proof = (": basic.publish ", self.order)
+        elif "crashed" in what:
+            proof = ("check: kills ",)
         self.must(
             False,
             misconception=name,
             sentence=f"{self.order} {VIOLATIONS[invariant]} {what}",
             expected=invariant.sentence,
             got=self.facts()[0],
+            at=proof,
             requirement=REQUIREMENTS.get(invariant, if_unpacked),
         )
 

@@ -374,6 +374,7 @@ class RecoveryCheck(Stage):
                 sentence=f"`recover` raised {failure.kind}",
                 expected="no exception",
                 got=failure.lines[-1],
+                at=child,
                 requirement="" if failure.kind in known else None,
             )
         self.end(child)
@@ -383,6 +384,7 @@ class RecoveryCheck(Stage):
             sentence="`recover` did not return the list of the participants that were unreachable",
             expected=unreachable,
             got=result,
+            at=" from recover()",
             requirement=7 if unreachable else "all reached",
         )
 
@@ -412,6 +414,7 @@ class RecoveryCheck(Stage):
                 f"{'overwritten' if logged else 'deleted'}",
                 expected=transaction.decision,
                 got=logged or "no row",
+                at=("-> log", transaction.txid),
             )
             self.must(
                 outcomes <= {OUTCOME_OF[transaction.decision]},
@@ -449,5 +452,6 @@ class RecoveryCheck(Stage):
                 sentence=f"`recover` returned, but {transaction.gid} is still prepared on {name} and holds its locks",
                 expected=OUTCOME_OF[transaction.decision or "abort"],
                 got=PREPARED,
+                at=" from recover()",
                 requirement=requirement,
             )

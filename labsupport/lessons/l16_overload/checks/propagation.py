@@ -89,6 +89,11 @@ def explain_other_trace(order: Order, api: Handled, relay: Handled, span_id: str
     }
 
 
+def call_of(function: str, handled: Handled) -> str:
+    """Return the text by which `must` finds a call of the learner's function: its call of `pack`, or its return."""
+    return f": pack({handled.packed[0][0]!r})" if handled.packed else f" from {function}()"
+
+
 class PropagationCheck(QueueStage):
     """The test cases of exercise 16.3."""
 
@@ -158,6 +163,7 @@ class PropagationCheck(QueueStage):
                 sentence="a message without a valid trace context was added to the packer's own trace",
                 expected="a CONSUMER span that starts a new trace",
                 got=f"a span with the parent {span.parent_id}",
+                at=call_of("process", packer),
             )
             self.must(
                 span.trace_id not in seen,
@@ -165,6 +171,7 @@ class PropagationCheck(QueueStage):
                 sentence="a message without a valid trace context was added to the trace of an earlier order",
                 expected="a new trace",
                 got=f"the trace {span.trace_id}",
+                at=call_of("process", packer),
                 requirement=6,
             )
             seen.add(span.trace_id)
@@ -185,6 +192,7 @@ class PropagationCheck(QueueStage):
                 misconception={"swallows_the_error": fails},
                 sentence="your function process returned normally although pack had raised an exception",
                 expected="the exception propagates to the packer",
+                at=call_of("process", packer),
             )
             span = self.require_consumer_span(packer, order if headers else None)
             self.must(
@@ -192,6 +200,7 @@ class PropagationCheck(QueueStage):
                 misconception={"error_not_recorded": fails},
                 sentence=f"the CONSUMER span has the wrong status for a call of pack that {outcome}",
                 expected="the status ERROR if and only if pack raised an exception",
+                at=call_of("process", packer),
             )
         self.every_kind_of_message()
 
@@ -215,6 +224,7 @@ class PropagationCheck(QueueStage):
                 misconception={"swallows_the_error": orders[order] and not packer.raised},
                 sentence=f"the outcome of pack({order.name!r}) did not reach the CONSUMER span and the packer",
                 expected="the status ERROR and an exception if and only if pack raised one",
+                at=call_of("process", packer),
             )
 
     @production_case("a traceparent header is not a string")
@@ -269,6 +279,7 @@ class PropagationCheck(QueueStage):
                 misconception="",
                 sentence="your function outbox_record did not return a dictionary that can be stored as JSON",
                 expected="a dictionary that contains only strings, numbers, lists and dictionaries",
+                at=" from outbox_record()",
                 requirement=1,
             )
             self.require_cleanup("outbox_record", api)
@@ -286,6 +297,7 @@ class PropagationCheck(QueueStage):
             sentence=f"the queue {QUEUE} does not hold one message for each of the {len(batch)} published records",
             expected='one message per order, whose body is a JSON object with the field "order"',
             got=f"{len(messages)} messages",
+            at=" from publish()",
             requirement=2,
         )
         return [(relay, properties.headers or {}) for relay, (properties, _) in zip(published, messages, strict=True)]
@@ -366,6 +378,7 @@ class PropagationCheck(QueueStage):
             misconception="",
             sentence="your function publish did not start and end a span of the kind PRODUCER",
             expected="a PRODUCER span that has ended when publish returns",
+            at=" from publish()",
             requirement=3,
         )
         return producers
@@ -379,12 +392,14 @@ class PropagationCheck(QueueStage):
             sentence="the traceparent header does not identify the PRODUCER span",
             expected=f"the span ID {producers[0].span_id}",
             got=f"the span ID {header_span_id}",
+            at=(": basic.publish ", header_span_id),
         )
         self.must(
             descends_from(header_span_id, api.outer_id, [*api.spans, *relay.spans]),
             misconception="",
             sentence="the PRODUCER span is not a child of the span in which the order was paid",
             expected=f"the parent {api.outer_id}",
+            at=(": basic.publish ", header_span_id),
             requirement=3,
         )
 
@@ -402,6 +417,7 @@ class PropagationCheck(QueueStage):
             sentence=f"your function process did not call pack exactly once with the order ID {order.name!r}",
             expected=[order.name],
             got=packed,
+            at=call_of("process", packer),
             requirement=5,
         )
         self.require_cleanup("process", packer)
@@ -422,6 +438,7 @@ class PropagationCheck(QueueStage):
             misconception="",
             sentence="your function process did not start and end a span of the kind CONSUMER",
             expected="a CONSUMER span that has ended when process returns or raises",
+            at=call_of("process", packer),
             requirement=5 if traced else 6,
         )
         span = consumers[-1]
@@ -432,6 +449,7 @@ class PropagationCheck(QueueStage):
                 sentence="the CONSUMER span is not a child of the span in the message's traceparent header",
                 expected=f"the parent {traced.parent_id} in the trace {traced.trace_id}",
                 got=f"the parent {span.parent_id or '(none)'} in the trace {span.trace_id}",
+                at=call_of("process", packer),
                 requirement=5,
             )
         _, current_id = packer.packed[0]
@@ -441,6 +459,7 @@ class PropagationCheck(QueueStage):
             sentence="the CONSUMER span was not the current span while pack was running",
             expected=f"the current span {span.span_id}",
             got=current_id if int(current_id, 16) else "no current span",
+            at=call_of("process", packer),
         )
         return span
 
@@ -452,6 +471,7 @@ class PropagationCheck(QueueStage):
             sentence=f"the trace of {order.name} is not sampled, and the order was packed outside that trace",
             expected=f"a current span in the trace {order.trace_id}",
             got=f"the trace {packer.packed_trace_id}" if int(packer.packed_trace_id, 16) else "no current span",
+            at=call_of("process", packer),
             requirement=5,
         )
         self.must(
@@ -459,6 +479,7 @@ class PropagationCheck(QueueStage):
             misconception="incomplete_context",
             sentence=f"the packer recorded a span for {order.name}, although its trace is not sampled",
             expected="a span that inherits the sampled flag of the traceparent header",
+            at=call_of("process", packer),
         )
 
     def require_cleanup(self, function: str, handled: Handled) -> None:
@@ -468,6 +489,7 @@ class PropagationCheck(QueueStage):
             misconception="context_leaks",
             sentence=f"after the call of {function}, the current span was not the same as before it",
             expected="the function restores the previous context, also when it raises an exception",
+            at=call_of(function, handled),
         )
         self.must(
             not handled.unfinished,
@@ -475,6 +497,7 @@ class PropagationCheck(QueueStage):
             sentence=f"your function {function} started a span and did not end it, so that span is never exported",
             expected="every span has ended when the function returns or raises an exception",
             got=f"the unfinished spans {handled.unfinished}",
+            at=call_of(function, handled),
             requirement=8,
         )
 

@@ -23,6 +23,7 @@ from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapProp
 
 from labsupport.lessons.l16_overload.telemetry import plain_span
 from labsupport.observe.child import Tell
+from labsupport.observe.record.calls import shown_as
 from labsupport.view.diagrams.waterfall import Span
 
 QUEUE = "pack"
@@ -142,6 +143,7 @@ def run_packer(given: Any, tell: Tell, url: str, out_of_stock: list[str], in_own
 
     def process(handled: Handled, properties: pika.BasicProperties, body: bytes) -> None:
         def pack(order: str) -> None:
+            tell("packing", **shown_as(f"pack({order!r})"))
             handled.packed.append((order, current_span_id()))
             handled.packed_trace_id = f"{trace.get_current_span().get_span_context().trace_id:032x}"
             if order in out_of_stock:
