@@ -88,6 +88,7 @@ _HOME_OF = {
 # The view that IPython uses to display each of these classes. The table keeps the classes independent of the views.
 _PICTURE_OF = {
     ("labsupport.node.trace", "Trace"): "view.spacetime.picture.SpaceTime",
+    ("labsupport.sim.world", "World"): "view.cards.SimulatedRun",
     ("labsupport.sim.by_hand", "ByHand"): "view.panels.by_hand.HandView",
     ("labsupport.node.history", "History"): "view.diagrams.history_picture.HistoryPicture",
     ("labsupport.checkers.finding", "Finding"): "view.diagrams.history_picture.HistoryPicture",

@@ -363,6 +363,25 @@ class Explored(Card):
         return super().page() + SpaceTime(self.finding.trace, self.text()).html()
 
 
+class SimulatedRun(Card):
+    """The notebook view of a `World`, such as the result of `replay`: its violation, if any, and its diagram."""
+
+    def __init__(self, world: Any) -> None:
+        violation = world.violation
+        self.sentence = "This run has found no fault." if violation is None else as_sentence(violation.sentence)
+        self.accent = BLUE if violation is None else ORANGE
+        self.picture = SpaceTime(world.trace)
+
+    def html(self) -> str:
+        return f"<p>{prose(self.sentence)}</p>"
+
+    def text(self) -> str:
+        return f"{self.sentence}\n{self.picture.text}"
+
+    def page(self) -> str:
+        return super().page() + self.picture.html()
+
+
 class Table(Card):
     """A table that is displayed as HTML in a notebook and as aligned text elsewhere.
 

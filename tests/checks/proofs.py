@@ -16,10 +16,10 @@ from labsupport.view.run.viewer import RunViewer
 
 
 class Proof(NamedTuple):
-    """Regular expressions for events that occur in this order, and for the opening event if the verdict names one."""
+    """Regular expressions for events that occur in this order, and for the opening event."""
 
     events: list[str]
-    opening: str = ""
+    opening: str
 
 
 PROOFS = {
@@ -39,7 +39,8 @@ PROOFS = {
     ),
     "03.2/removed_without_reserving": Proof(["2: i32 pieces, 4: i32 customer", "sends .*coupon="], "lowest ID .*: 3"),
     "03.3/framed_server_with_buffered_client": Proof(
-        ["calls serve with .* buffered", "0 of 1 clients succeeded", r"Item\(.*binary protocol, framed transport"]
+        ["calls serve with .* buffered", "0 of 1 clients succeeded", r"Item\(.*binary protocol, framed transport"],
+        r"-> client: Item\(.*framed",
     ),
     "04.1/ready_before_flush": Proof(["will hold back all commands", r"ready\(\)$"], r"-> check: ready\(\)"),
     "04.2/ignores_the_timeout": Proof(
@@ -49,12 +50,20 @@ PROOFS = {
     "05.1/trusts_the_leader": Proof([r"send_events\(24 events", "Produce acks=1"], "Kafka: Produce acks=1"),
     "05.2/commits_before_the_work": Proof(["FetchResponse .*offset=0", r"ledger: apply\("], "OffsetCommit .*offset=1"),
     "06.1/one_queue_for_all": Proof(
-        [rf"\({name}\) basic.consume queue=events" for name in ("billing", "europe", "on-call")]
+        [rf"\({name}\) basic.consume queue=events" for name in ("billing", "europe", "on-call")],
+        "queue.declare queue=events",
     ),
     "06.2/asks_the_return_value": Proof(
-        ["basic.publish .*routing_key=order", r"basic.ack .*\(publisher confirm\)", r"returns \[\] from publish_orders"]
+        [
+            "basic.publish .*routing_key=order",
+            r"basic.ack .*\(publisher confirm\)",
+            r"returns \[\] from publish_orders",
+        ],
+        "from publish_orders",
     ),
-    "08.1/keeps_the_lock": Proof(["SET lock .* NX", "EVAL .*ann1;", "Redis -> ann: 1", "lock is '"]),
+    "08.1/keeps_the_lock": Proof(
+        ["SET lock .* NX", "EVAL .*ann1;", "Redis -> ann: 1", "lock is '"], "returns None from update"
+    ),
     "08.2/ends_at_a_break": Proof(["breaks the mirror's connections", r"raises \w+"], r"the mirror, line \d+ raises"),
     "08.3/last_writer_wins": Proof(
         [r"for bob .*\[applied\]=True", "INSERT INTO seats", "returns True from book"], r"'ann'\) consistency="
@@ -62,20 +71,24 @@ PROOFS = {
     "08.4/overdraws": Proof(
         ["ann's balance to 100", "TransactWriteItems", "200 OK", "returns True from move"], r"ADD balance -130\]"
     ),
-    "09.2/keeps_the_place": Proof(["put leader value=ann", "succeeded=true", "returns None from lead", "leader is "]),
+    "09.2/keeps_the_place": Proof(
+        ["put leader value=ann", "succeeded=true", "returns None from lead", "leader is "], "from lead"
+    ),
     "09.3/compares_whole_names": Proof([r"OK \[.*, .*\] \(for getChildren"], r"(bob|cid|dot) -> check: work\(\)"),
     "12.1/unlimited_prefetch": Proof(["basic.consume", "basic.deliver", "24 of 24 jobs had been"], "basic.consume"),
     "12.2/requeues_at_once": Proof(
         [r"handle\(b'flaky-", "basic.nack .*requeue=true", "basic.deliver .*redelivered=true"],
         "basic.nack delivery_tag=2",
     ),
-    "12.3/takes_accepted_for_done": Proof(["SUBMIT_JOB_BG", "JOB_CREATED", r"returns \[\] from send_labels"]),
+    "12.3/takes_accepted_for_done": Proof(
+        ["SUBMIT_JOB_BG", "JOB_CREATED", r"returns \[\] from send_labels"], "from send_labels"
+    ),
     "13.1/acks_early": Proof(["basic.deliver", "kills worker 1", "is missing"], "RabbitMQ: basic.ack"),
     "13.3/collects_everything": Proof(
         ["calls index with 64 lines"], r"executors -> Spark: the results of collect at .*:\d+: [\d,]+ bytes"
     ),
     "14.1/outbox_in_a_second_step": Proof(
-        ["put outbox/order-", "kills api", "drops kv/txn from api", "charges = 1, parcels = 0"]
+        ["put outbox/order-", "kills api", "drops kv/txn from api", "charges = 1, parcels = 0"], "kills api"
     ),
     "15.2/inside_transaction_block": Proof(
         ["bank: BEGIN", "COMMIT PREPARED 'shop:", "ERROR 25001"], "raises ActiveSqlTransaction"
@@ -85,8 +98,8 @@ PROOFS = {
         "basic.publish (?!.*tracestate).*traceparent=",
     ),
 }
-# For these default answers, the check names no event, or none of the answer's functions has run before it.
-OPEN_ELSEWHERE = set()
+# For these default answers, the failure is a measurement, which no single event shows.
+OPEN_ELSEWHERE = {"02.3/table_grows_without_bound", "13.3/one_process_gets_a_common_word"}
 
 
 def opens_at_named_code(verdict: Verdict) -> bool:
@@ -105,9 +118,8 @@ def assert_proved(verdict: Verdict, proof: Proof) -> None:
     assert _has_in_order([*map(str, record.events), *record.findings], proof.events), text
     assert _has_in_order([line.removesuffix(FAILURE) for line in verdict.evidence], proof.events), text
     marked = [line for line in verdict.evidence if line.endswith(FAILURE)]
-    assert record.is_named == bool(proof.opening) == bool(marked), text
-    if proof.opening:
-        assert re.search(proof.opening, str(record.opening)) and re.search(proof.opening, marked[0]), text
+    assert record.is_named and marked, text
+    assert re.search(proof.opening, str(record.opening)) and re.search(proof.opening, marked[0]), text
     assert verdict.summary.startswith(("First fix", "Look at")) == ("raises" in proof.opening), verdict.summary
 
 

@@ -292,6 +292,15 @@ def test_an_exception_that_a_library_catches_leads_the_verdict(judge, where, has
     assert raised == ["worker, line 5 raises KeyError: 'amount'" + text.FAILURE]
 
 
+def test_a_librarys_exception_leads_a_verdict_that_names_only_the_process(judge):
+    def blame_the_process(stage, worker):
+        stage.must(worker.result(), misconception="", sentence="it is wrong", at=worker)
+
+    body = "concurrent.futures.wait([concurrent.futures.ThreadPoolExecutor().submit(lambda: os.close(-1))])"
+    verdict = judge(body, blame_the_process)
+    assert verdict.summary.startswith("Look at line 3") and verdict.record.opening.raised.kind == "OSError"
+
+
 def test_a_callback_with_the_wrong_parameters_is_named(judge):
     body = """
         done = concurrent.futures.Future()

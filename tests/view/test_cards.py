@@ -9,8 +9,9 @@ import json
 import pytest
 from bs4 import BeautifulSoup
 
+from labsupport import Node, replay
 from labsupport.node.verdict import Outcome, Verdict
-from labsupport.view.cards import VERDICT_MIME, Table, VerdictCard
+from labsupport.view.cards import VERDICT_MIME, SimulatedRun, Table, VerdictCard
 from labsupport.view.panels.live import Choices
 
 FAILED = Verdict(
@@ -44,6 +45,22 @@ def test_both_forms_say_all_of_it(said):
     bundle = CARD._repr_mimebundle_()
     assert said in bundle["text/plain"]
     assert said in bundle["text/html"]
+
+
+def test_an_expectation_that_only_repeats_the_summary_is_left_out():
+    timeout = Verdict("12.1", Outcome.FAIL, "the check timed out waiting for 2 jobs", expected="2 jobs")
+    assert "expected" not in VerdictCard(timeout).text()
+    assert "expected: 2 jobs" in VerdictCard(dataclasses.replace(timeout, got="1 job")).text()
+
+
+def test_a_simulated_replay_shows_its_failure_and_its_messages():
+    class Silent(Node):
+        def on_echo(self, message, sender, ctx):
+            pass
+
+    world = replay("00.1", Silent)
+    for shown in SimulatedRun(world)._repr_mimebundle_().values():
+        assert world.violation.sentence[1:] in html.unescape(shown) and "sends echo" in shown
 
 
 def test_programs_read_the_verdict_itself():

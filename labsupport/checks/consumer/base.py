@@ -195,7 +195,8 @@ class ConsumerStage(Stage):
 
     def _proof_of_fault(self) -> WireEvent | None:
         """Return the acknowledgement of a job that the database lacks, or else the last command about the story."""
-        missing = (self.settlement(job) or self.delivery(job) for job in self.jobs if not self.has(job))
+        suspects = self.jobs if self.store.lacks_any(self.jobs) else []
+        missing = (self.settlement(job) or self.delivery(job) for job in suspects if not self.has(job))
         commands = (event for event in reversed(self.events) if event.kind == "command" and event.concerns(self.about))
         return next(filter(None, missing), None) or next(commands, None)
 

@@ -17,7 +17,7 @@ import dataclasses
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import production_cases
-from labsupport.node.case_record import CaseRecord, EventKind
+from labsupport.node.case_record import CaseRecord, EventKind, Nature
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook.slips import exceptions, names, recorded, statements, values
 from labsupport.notebook.slips.code import Code, Slip
@@ -47,6 +47,9 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
         return verdict
     # A library's exception leads too if it is the failure, or if there is no diagnosis. Its line may well be right.
     record = verdict.record
+    if record and not verdict.misconception and record.opening.kind not in (EventKind.SEND, EventKind.EXCEPTION):
+        faults = [event for event in record.events if event.is_escape(Nature.FAULT)]
+        record = dataclasses.replace(record, opening=faults[-1]) if faults else record
     has_lead = bool(record and record.opening.raised and (record.is_named or not verdict.misconception))
     comes_first = bool(certain or causes or has_lead)
     observed = as_sentence(verdict.summary)

@@ -17,9 +17,13 @@ def ending_of(events: Sequence[CaseEvent]) -> CaseEvent | None:
 
 
 def last_mention(events: Sequence[CaseEvent], texts: Sequence[str]) -> CaseEvent | None:
-    """Return the last event whose sentence contains all of `texts`. The learner's source and output do not count."""
+    """Return the last event whose sentence contains all of `texts`, and prefer one that is not routine.
+
+    The learner's source and output do not count.
+    """
     searched = (event for event in reversed(events) if event.kind not in (EventKind.LINE, EventKind.OUTPUT))
-    return next((event for event in searched if all(text in str(event) for text in texts)), None)
+    found = [event for event in searched if all(text in str(event) for text in texts)]
+    return min(found, key=lambda event: event.is_routine, default=None)
 
 
 def choose_opening(
@@ -31,7 +35,8 @@ def choose_opening(
     cited = [event for event in escaped if event.raised and re.match(rf"{re.escape(event.raised.kind)}\b", got)]
     if expects_exceptions:
         cited = [event for event in cited if event.is_escape(Nature.MISTAKE)]
-    elif proof:  # An exception that signals a result, such as a declared one of Thrift, is the reply and not the cause.
+    elif proof and proof.kind is EventKind.SEND:
+        # An exception that signals a result, such as a declared one of Thrift, is the reply and not the cause.
         cited = [event for event in cited if not event.is_escape(Nature.DELIBERATE)]
     if mistakes or cited:
         return (cited[-1:] or mistakes)[0], True

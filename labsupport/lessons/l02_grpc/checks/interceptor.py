@@ -217,7 +217,7 @@ class Gate(GuardStage):
                 sentence=f"{call.name} ended with {expected[1]}, but your Guard recorded {got}",
                 expected=expected[1],
                 got=got,
-                at=self.last_sent(about=f"/{call.name}', '{got}"),
+                at=self.last_sent(about=f"/{call.name}', '{got}") or call.ending,
                 requirement="success" if call.status is StatusCode.OK else 4,
             )
             recorded.remove(expected)
@@ -296,7 +296,7 @@ class Gate(GuardStage):
             sentence=f"calls with a valid token failed or were not recorded: {', '.join(failed)}",
             expected="all succeed and are recorded",
             got=failed,
-            at=mistyped,
+            at=mistyped or next((call.ending for call in calls if call.name in failed), None),
             requirement=4 if all(call.status is StatusCode.OK for call in calls) else 3,
         )
         self.must_be_recorded(*calls)
@@ -530,6 +530,10 @@ class Gate(GuardStage):
             expected="no token",
             got="the token",
             evidence=lines[:1],
+            at=next(
+                (event for event in reversed(self.wire.events) if event.name == "log" and event.concerns([self.token])),
+                None,
+            ),
         )
 
     @situation("a client that cancels a response stream", requirement=4)
