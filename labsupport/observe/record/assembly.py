@@ -114,7 +114,8 @@ def _setup(
     ending = {owner for event, owner, _ in found if event.kind in (EventKind.EXIT, EventKind.KILL)}
     setup: list[_Found] = []
     for activity in activities.values():
-        if activity.began_at < began_at and (activity in working or activity not in ending):
+        is_from_earlier_case = any(at <= activity.began_at < began_at for _, at in scene.cases)
+        if is_from_earlier_case and (activity in working or activity not in ending):
             ended_at = next(at for _, at in scene.cases if at > activity.began_at)
             own = (one for one in _between(scene, activities, activity.began_at, ended_at) if one.owner is activity)
             setup += itertools.takewhile(lambda one: not one.message or one.message.kind != "deliver", own)
