@@ -5,11 +5,15 @@ from __future__ import annotations
 import dataclasses
 import math
 import time
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 if TYPE_CHECKING:
     from labsupport.observe.child import Child
+    from labsupport.observe.child.failures import EndedProcess
     from labsupport.observe.wiretap import WireEvent, Wiretap
+
+# This names the event that a verdict is about. See the argument `at` of `Stage.must`.
+Proof: TypeAlias = "WireEvent | EndedProcess | str | tuple[str, ...] | None"
 
 
 @dataclasses.dataclass
@@ -32,7 +36,7 @@ class Scene:
     cases: list[tuple[str, float]] = dataclasses.field(default_factory=list)
     ended_at: float = math.inf
     about: tuple[str, ...] = ()
-    proof: WireEvent | None = None
+    proof: Proof = None
     expects_exceptions: bool = False
     inputs: dict[str, str] = dataclasses.field(default_factory=dict)
     ended_earlier: list[Child] = dataclasses.field(default_factory=list)

@@ -1,0 +1,50 @@
+"""Choose the event of a test case at which the learner starts reading."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from labsupport.node.case_record import MESSAGES, CaseEvent, EventKind, Nature
+
+
+def ending_of(events: Sequence[CaseEvent]) -> CaseEvent | None:
+    """Return the event that shows how far one process got: its kill, or else the last step of the learner's code."""
+    kills = [event for event in events if event.kind is EventKind.KILL]
+    steps = [event for event in events if event.kind in (EventKind.LINE, EventKind.RETURN)]
+    others = [event for event in events if event.kind is EventKind.EXIT or event.place or event.last_line]
+    return next(reversed(kills or steps or others), None)
+
+
+def last_mention(events: Sequence[CaseEvent], texts: Sequence[str]) -> CaseEvent | None:
+    """Return the last event whose sentence contains all of `texts`, and prefer one that is not routine.
+
+    The learner's source and output do not count.
+    """
+    searched = (event for event in reversed(events) if event.kind not in (EventKind.LINE, EventKind.OUTPUT))
+    found = [event for event in searched if all(text in str(event) for text in texts)]
+    return min(found, key=lambda event: event.is_routine, default=None)
+
+
+def choose_opening(
+    events: Sequence[CaseEvent], proof: CaseEvent | None, got: str, expects_exceptions: bool
+) -> tuple[CaseEvent, bool]:
+    """Return the event at which to start reading, and whether it is known to show the failure."""
+    escaped = [event for event in events if event.raised and event.raised.has_escaped]
+    mistakes = [event for event in escaped if event.is_escape(Nature.MISTAKE) and not expects_exceptions]
+    cited = [event for event in escaped if event.raised and re.match(rf"{re.escape(event.raised.kind)}\b", got)]
+    if expects_exceptions:
+        cited = [event for event in cited if event.is_escape(Nature.MISTAKE)]
+    elif proof and proof.kind is EventKind.SEND:
+        # An exception that signals a result, such as a declared one of Thrift, is the reply and not the cause.
+        cited = [event for event in cited if not event.is_escape(Nature.DELIBERATE)]
+    if mistakes or cited:
+        return (cited[-1:] or mistakes)[0], True
+    if proof:
+        return proof, True
+    messages = [event for event in events if event.kind in MESSAGES and not event.is_routine]
+    sent = [event for event in messages if event.kind is EventKind.SEND]
+    relevant = [event for event in sent if event.is_relevant]
+    outputs = [event for event in events if event.kind is EventKind.OUTPUT]
+    faults = [event for event in escaped if event.is_escape(Nature.FAULT)]
+    return (faults or relevant or sent or outputs or events)[-1], False
