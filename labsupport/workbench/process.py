@@ -218,12 +218,13 @@ class Process:
 
     def _follow(self, child: Child) -> None:
         while not child.wait(REFRESH_INTERVAL_S):
-            self._refresh()
-        self._refresh()
+            self._refresh(only_if_changed=True)
+        self._refresh(only_if_changed=True)
 
-    def _refresh(self) -> None:
+    def _refresh(self, only_if_changed: bool = False) -> None:
+        """Send the card. A cell's call sends it again, because nbclient drops the updates of a cell that has ended."""
         with self._lock:
-            if self._display and (card := self._card()) != self._shown:
+            if self._display and ((card := self._card()) != self._shown or not only_if_changed):
                 self._shown = card
                 self._display.update(card)
 

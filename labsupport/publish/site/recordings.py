@@ -9,7 +9,6 @@ A `Lesson` is not hashable, so functions that take several recordings take a seq
 
 from __future__ import annotations
 
-import contextlib
 import hashlib
 import itertools
 import json
@@ -19,13 +18,12 @@ import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 
 import nbformat
 from jupyter_client.kernelspec import KernelSpecManager
 from jupyter_client.manager import AsyncKernelManager
 from nbclient import NotebookClient
-from nbclient.exceptions import CellExecutionComplete, CellExecutionError, CellTimeoutError, DeadKernelError
+from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
 
 from labsupport import formats, locations
 from labsupport.checks.exercise import Lesson
@@ -42,7 +40,7 @@ WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 TWINS_SETUP = "__import__('importlib').import_module('labsupport.publish.site.twins').install({number!r})"
 # These variables would make the run use the builder's own progress file, or behave as it does under nbgrader.
 UNWANTED_VARIABLES = ("LAB_PROGRESS_FILE", "NBGRADER_EXECUTION")
-OVERWRITTEN_TEXT = re.compile(r".*\r(?=[^\n])")
+OVERWRITTEN_TEXT = re.compile(r"^.*\r(?=[^\n])", re.MULTILINE)
 
 Outputs = dict[str, list[nbformat.NotebookNode]]  # The outputs of each code cell, by the cell's ID.
 
@@ -136,19 +134,6 @@ def _run(lesson: Lesson, solved: nbformat.NotebookNode) -> Outputs:
     return {cell.id: _tidy(cell.outputs, folder) for cell in cells if "exercise" not in cell.metadata.get("tags", [])}
 
 
-class _RecordingClient(NotebookClient):
-    """Also applies the updates that a background process makes to an earlier cell's display, which nbclient drops."""
-
-    async def _async_poll_output_msg(self, parent_msg_id: str, cell: nbformat.NotebookNode, cell_index: int) -> None:
-        kernel: Any = self.kc
-        with contextlib.suppress(CellExecutionComplete):
-            while True:
-                message = await kernel.iopub_channel.get_msg()
-                is_update = message["msg_type"] == "update_display_data"
-                if is_update or message["parent_header"].get("msg_id") == parent_msg_id:
-                    self.process_message(message, cell, cell_index)
-
-
 def _execute(lesson: Lesson, notebook: nbformat.NotebookNode, folder: Path) -> None:
     environment = {name: value for name, value in os.environ.items() if name not in UNWANTED_VARIABLES}
     environment["PYTHONPATH"] = os.pathsep.join(filter(None, [str(locations.PACKAGE.parent), os.getenv("PYTHONPATH")]))
@@ -162,7 +147,7 @@ def _execute(lesson: Lesson, notebook: nbformat.NotebookNode, folder: Path) -> N
             raise DeadKernelError("The build was interrupted.")
         started.append(cell)
 
-    client = _RecordingClient(
+    client = NotebookClient(
         notebook,
         km=manager,
         timeout=CELL_TIMEOUT_S,

@@ -16,8 +16,8 @@ from labsupport.view.run.recording import unpack
 from tests.machine import skip_if_a_program_is_missing
 from tests.publish.site.test_recordings import EXERCISE, Course
 
-IMPORTS = "from labsupport import Redis, clean_up, crash_at_every_message, progress, spawn, watch_messages"
-SETUP = """import redis, labsupport
+IMPORTS = "from labsupport import Redis, crash_at_every_message, spawn, watch_messages"
+SETUP = """import time, redis, labsupport
 server = Redis.shared().start(external=False)
 store = redis.Redis.from_url(server.url)
 
@@ -36,10 +36,10 @@ CELLS = {
         'setup=lambda: store.delete("total"), result=lambda: int(store.get("total")))'
     ),
     "solution": "watch_messages()\nspawn(lambda: (sum_of_squares([1]), count(server.url, ''))).wait()",
-    # A process's card is updated like this, unless a call such as `wait` happens to come first.
-    "earlier": "import contextvars\nhandle = display('old', display_id=True)\ncontext = contextvars.copy_context()",
-    "later": "context.run(handle.update, 'new')",
-    "cleanup": "clean_up()\nprogress()",
+    # This process ends during a later cell, so nbclient drops the update that its background thread sends.
+    "earlier": 'late = spawn(worker, server.url, name="late")',
+    "later": 'store.rpush("jobs", "j2")\nwhile "finished" not in late._shown.text():\n    time.sleep(0.05)',
+    "cleanup": "from labsupport import clean_up, progress\n\nclean_up()\nprogress()",
 }
 
 
@@ -58,7 +58,7 @@ def test_the_browser_edition_replaces_a_cell_that_needs_processes(source):
 
 
 def test_the_browser_edition_has_nothing_to_clean_up_and_shows_the_progress():
-    assert filtered(CELLS["cleanup"]) == (Handling.RUN, ["progress()"])
+    assert filtered(CELLS["cleanup"]) == (Handling.RUN, ["from labsupport import progress", "progress()"])
 
 
 def test_the_book_shows_late_output_diagrams_and_tables_without_private_details(tmp_path):
@@ -74,7 +74,7 @@ def test_the_book_shows_late_output_diagrams_and_tables_without_private_details(
         return BeautifulSoup("".join(parts), "html.parser")
 
     assert outputs["spawn"][0].text == "one\ntwo\n"
-    assert outputs["earlier"][0].data["text/plain"] == "'new'"
+    assert "finished" in shown("earlier").text and "received j2" in shown("earlier").text
     assert "received j1" in shown("spawn").text
     assert "client → Redis: RPUSH jobs j1" in shown("watch").text
     assert "✗ differs" in shown("crash").text
