@@ -182,7 +182,7 @@ class Sweep:
             try:
                 runs.append(self._crash_run(message, position))
             except _NoResult as reason:
-                left_out.append(f"The result of a crash {_moment(message)} is unknown, because {reason}.")
+                left_out.append(f"The result of a crash {_moment(message, messages)} is unknown, because {reason}.")
         crashes = Crashes(expected, runs, left_out, self._notes)
         self._note_doubts(crashes)
         return crashes
@@ -257,7 +257,7 @@ class Sweep:
             tap.drop_and_disconnect(self.name)
             lives = [first, self._live(tap, stack)] if self.restart else [first]
             error = lives[-1].error if self.restart else ""
-            moment = _moment(crash.event)
+            moment = _moment(crash.event, list(tap.shown))
             record = record_of(f"Killed {moment}", tap, [child for life in lives for child in life.children])
         try:
             result = _snapshot(_call(self.result))
@@ -294,8 +294,9 @@ class Sweep:
             usual = set(map(_sort, self._plain.polls))
             retries = [poll for poll in timer.polls if _sort(poll) not in usual]
             if len(retries) > 1 and tap.dropped:
+                moment = _moment(tap.dropped[0], list(tap.shown))
                 self._notes.append(
-                    f"After the crash {_moment(tap.dropped[0])}, the run was ended while {self.name} kept repeating "
+                    f"After the crash {moment}, the run was ended while {self.name} kept repeating "
                     f"{retries[-1].label}. If it was waiting for something to expire, pass a longer idle_s."
                 )
         return life
@@ -374,8 +375,19 @@ def _crash_points(messages: Sequence[WireEvent], limit: int) -> tuple[list[tuple
     return points[:limit], left_out
 
 
-def _moment(event: WireEvent) -> str:
-    return f"before {_describe(event)} reaches {event.peer if event.sent else event.who}"
+def _moment(event: WireEvent, messages: Sequence[WireEvent]) -> str:
+    """Describe the crash at one of a run's messages, and number it if earlier ones read the same."""
+    arrival = _arrival(event)
+    earlier = itertools.takewhile(lambda message: message is not event, messages)
+    count = 1 + sum(_is_crash_point(message) and _arrival(message) == arrival for message in earlier)
+    if count == 1:
+        return f"before {arrival}"
+    suffix = "th" if count % 100 in (11, 12, 13) else {1: "st", 2: "nd", 3: "rd"}.get(count % 10, "th")
+    return f"before {arrival} for the {count}{suffix} time"
+
+
+def _arrival(event: WireEvent) -> str:
+    return f"{_describe(event)} reaches {event.peer if event.sent else event.who}"
 
 
 def _describe(event: WireEvent) -> str:

@@ -70,6 +70,18 @@ def test_a_worker_without_markers_is_killed_at_each_message(broker, server, one_
         assert run.message in [event.text for event in run._record.events if event.is_lost]
 
 
+def test_crashes_at_messages_that_read_the_same_are_numbered(server, store):
+    def worker():
+        store = redis.Redis.from_url(server.url)
+        store.set("a", 1)
+        store.set("b", 1)
+
+    crashes = crash_at_every_message(worker, setup=store.flushdb, result=store.dbsize, restart=False)
+    _, first_reply, request, second_reply = (run.moment for run in crashes.runs)
+    assert request == "before SET b 1 reaches Redis"
+    assert second_reply == f"{first_reply} for the 2nd time"
+
+
 def test_a_pause_within_a_job_is_not_taken_for_its_end(server, store):
     def worker():
         store = redis.Redis.from_url(server.url)
