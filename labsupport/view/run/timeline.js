@@ -1,7 +1,6 @@
 // List the steps. Only the visible rows exist, so a long run scrolls as fast as a short one.
 
 const ROW_PX = 22;
-const VISIBLE_ROWS = 60;
 const FAULTS = ["crash", "restart", "pause", "resume", "partition", "heal", "lose", "note", "finding"];
 const QUIET = ["line", "fold"];
 
@@ -62,7 +61,8 @@ class Timeline {
     if (first === this.first) return;
     this.first = first;
     this.rows.style.paddingTop = `${first * ROW_PX}px`;
-    fill(this.rows, this.listed.slice(first, first + VISIBLE_ROWS).map(index => this.row(index)));
+    const count = Math.ceil(Math.max(screen.height, innerHeight) / ROW_PX); // The list can fill the window.
+    fill(this.rows, this.listed.slice(first, first + count).map(index => this.row(index)));
   }
 
   row(index) {

@@ -56,7 +56,7 @@ class CrashTable(WorkbenchCard):
     def headline(self) -> str:
         """How many of the crashes changed the result."""
         if not self.rows:
-            return "No crash was tried"
+            return "No run with a crash has a result"
         return f"{self._faults} of {len(self.rows)} crash{'es' * (len(self.rows) > 1)} changed the result"
 
     def text(self) -> str:
