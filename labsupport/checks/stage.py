@@ -97,6 +97,7 @@ from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, p
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import Interrupted
 from labsupport.observe.child.peer import Peer, run_with_peer
+from labsupport.observe.record.scene import Proof
 from labsupport.observe.wiretap import Kind, Stop, WireEvent, Wiretap
 from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
 from labsupport.processes.stalls import MAX_UPDATE_GAP_S
@@ -322,7 +323,7 @@ class Stage:
         got: object = "",
         *more: str,
         evidence: Sequence[str] = (),
-        at: WireEvent | None = None,
+        at: Proof = None,
         requirement: Cited | None = "",
     ) -> None:
         """Fail the learner's answer unless `holds` is truthy.
@@ -336,7 +337,9 @@ class Stage:
             sentence: What went wrong, for the first line of the verdict.
             expected, got: The two sides of the comparison.
             more, evidence: Additional lines of evidence, by position or by keyword.
-            at: The message or note that shows the failure. The run viewer opens there. See `last_sent`.
+            at: The event that shows the failure, at which the run viewer opens. It can be a message (see `last_sent`).
+                A process stands for its kill, or else for its last line. A string or a tuple of strings selects the
+                last message, action or return whose line of evidence contains them, such as " from update()".
             requirement: The requirement that this assertion tests, if it is not that of the test case. Pass None if
                 the learner's code raised an exception.
 
@@ -457,6 +460,7 @@ class Stage:
                 sentence=f"the check timed out waiting for {what}",
                 expected=what,
                 evidence=actor.where(),
+                at=actor,
                 requirement=requirement,
             )
         assert value
@@ -502,6 +506,7 @@ class Stage:
                 ),
                 expected="the code keeps waiting for the next message",
                 got=ending[-1],
+                at=actor,
                 requirement=requirement,
             )
 

@@ -24,8 +24,8 @@ class Messages {
       const [, kind, lane] = events[index];
       // A violation is drawn only if it is the failed step itself. Otherwise it is just where the check stopped.
       const isRemark = kind === "violation" && !(failed.includes(stepOf[index]) && steps[stepOf[index]].kind === kind);
-      const isDrawn = !viewer.run.is_real || kind === "lose" || kind in LOOK.marks;
-      return lane !== null && isDrawn && !isRemark && viewer.isListed(stepOf[index]);
+      const isDrawn = viewer.run.is_real ? kind === "lose" || kind in LOOK.marks : viewer.isListed(stepOf[index]);
+      return lane !== null && isDrawn && !isRemark;
     };
     this.diagram = createDiagram({ lanes, events, flights, spans }, LOOK, {
       laneGap: clamp(LANES_PX / lanes.length, 20, 46),
@@ -33,7 +33,8 @@ class Messages {
       isShown,
       // On real servers, the crash that turns a message into a failure comes after it.
       ...(viewer.run.is_real && { pastShare: 0.35, futureMargin: 200 }),
-      isStacked: index => stepOf[index] === stepOf[index - 1], // A broadcast fans out from one point.
+      // A broadcast fans out from one point. On real servers, the deliveries within a step must show their order.
+      isStacked: index => !viewer.run.is_real && stepOf[index] === stepOf[index - 1],
       failures: failed.map(index => this.ranges[index]),
       onSelect: index => viewer.go(stepOf[index]),
     });
@@ -41,7 +42,8 @@ class Messages {
   }
 
   draw() {
-    const { onlyCauses, cursor } = this.viewer;
+    const { stepFilter, cursor, run } = this.viewer;
+    const onlyCauses = !run.is_real && stepFilter === isCause;
     // The filter always keeps the current step, so its result changes with the position.
     if (onlyCauses || this.wasFiltered) this.diagram.layOut();
     this.wasFiltered = onlyCauses;

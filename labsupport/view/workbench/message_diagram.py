@@ -60,10 +60,7 @@ class MessageDiagram(WorkbenchCard):
             parts.append(f'<p class="lab-note">{absence}</p>')
         parts.append(self._notes_html())
         if self.record and self.record.events:
-            run = recording_of(self.record, sentence="")
-            if messages := [event for event in events if event.kind in MESSAGES]:
-                run.opening = self.record.events.index(messages[0])
-            parts.append(folded_run(RunViewer(run).html()))
+            parts.append(folded_run(RunViewer(recording_of(self.record, sentence="")).html()))
         return "".join(parts)
 
 
@@ -106,8 +103,8 @@ def _row(event: CaseEvent, lanes: Sequence[str]) -> str:
     is_fault = event.raised is not None or event.kind is EventKind.KILL
     return (
         f'<li class="lab-marker{" lab-fault" * is_fault}" style="--first:{lanes.index(event.process)}">'
-        f'<i class="lab-spoken">{escape(event.process)}: </i>'
-        f'<span title="{escape(str(event))}">{escape(marker)}</span></li>'
+        f'<i class="lab-spoken">{escape(str(event))} </i>'
+        f'<span aria-hidden="true" title="{escape(str(event))}">{escape(marker)}</span></li>'
     )
 
 
