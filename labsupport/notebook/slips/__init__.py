@@ -17,10 +17,12 @@ import dataclasses
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import production_cases
+from labsupport.node.case_record import CaseRecord, EventKind, Nature
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook.slips import exceptions, names, recorded, statements, values
 from labsupport.notebook.slips.code import Code, Slip
 from labsupport.notebook.slips.vocabulary import Vocabulary
+from labsupport.observe.child.failures import display_name
 from labsupport.view.cards import as_sentence
 
 MAX_SLIPS = 3
@@ -45,6 +47,9 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
         return verdict
     # A library's exception leads too if it is the failure, or if there is no diagnosis. Its line may well be right.
     record = verdict.record
+    if record and not verdict.misconception and record.opening.kind not in (EventKind.SEND, EventKind.EXCEPTION):
+        faults = [event for event in record.events if event.is_escape(Nature.FAULT)]
+        record = dataclasses.replace(record, opening=faults[-1]) if faults else record
     has_lead = bool(record and record.opening.raised and (record.is_named or not verdict.misconception))
     comes_first = bool(certain or causes or has_lead)
     observed = as_sentence(verdict.summary)
@@ -59,7 +64,17 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
         requirement="" if certain else verdict.requirement,
         expected=expected,
         got=got,
+        record=_opened_at(record, slips[0]) if record and (certain or causes) and not has_lead else record,
     )
+
+
+def _opened_at(record: CaseRecord, slip: Slip) -> CaseRecord:
+    """Return the record with the first run of a slip's line as its opening, if that line has run."""
+    wanted = (display_name(slip.file), slip.line)
+    for event in (*record.events, *record.setup):
+        if event.kind is EventKind.LINE and event.place and (event.place.function.file, event.place.line) == wanted:
+            return dataclasses.replace(record, opening=event, is_named=True)
+    return record
 
 
 def in_source(exercise: Exercise, code: Code) -> list[Slip]:

@@ -16,7 +16,7 @@ class Variables {
     this.nodes = viewer.shownNodes();
     const choice = node =>
       button(".chip", `node ${node}`, () => viewer.toggleNode(node), { "aria-pressed": `${viewer.pinned.has(node)}` }, node);
-    fill(this.choices, element("small", {}, "Compare"), viewer.nodes.map(choice));
+    fill(this.choices, viewer.nodes.length > 1 && [element("small", {}, "Compare"), viewer.nodes.map(choice)]);
     const keys = [...new Set(this.nodes.flatMap(node => [...viewer.cursor.variables.get(node)]))];
     const ordered = viewer.run.is_real ? this.scopes(keys, hasMoved) : keys.filter(key => key !== STATUS).sort((a, b) => (a[0] === "(") - (b[0] === "("));
     const headings = this.nodes.map(node => element("th", { scope: "col" }, viewer.label(node)));
@@ -80,7 +80,7 @@ class Variables {
     const is = { changed: difference, focused: focused?.join("") === path.join(""), lost: isLost };
     const title = `${isLost ? "The crash erased this value. " : ""}Go to the step that wrote it`;
     const text = summaryOf(tree, Math.max(18, 60 / this.nodes.length));
-    const value = button(".value", `value ${path.join("")}`, () => this.viewer.goToWriter(path), { is, title }, text);
+    const value = button(".value", `value ${path.join("")}`, () => this.viewer.goToWriter(path), { is, title }, breakable(text));
     return element("td", {}, value, difference && element("small", {}, difference));
   }
 

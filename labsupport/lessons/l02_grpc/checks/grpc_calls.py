@@ -173,6 +173,7 @@ class GrpcStage(RpcStage):
             sentence=sentence,
             expected="a response or an error status",
             got="nothing",
+            at=self.worker,
         )
         return call
 
