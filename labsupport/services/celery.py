@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import contextlib
+import importlib.util
 import os
 import re
 import signal
+import sys
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 from labsupport.errors import LearnerError, ServiceError
@@ -16,7 +19,7 @@ from labsupport.processes import platforms, reaper, user_packages
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services import fault_log
 from labsupport.services.install.pins import Pin
-from labsupport.services.lifecycle.base import Service, start_all
+from labsupport.services.lifecycle.base import Service, running_services, start_all
 from labsupport.services.lifecycle.node import ServiceNode
 from labsupport.services.probes import NotYet
 
@@ -25,6 +28,8 @@ if TYPE_CHECKING:
 
 # A spawned pool process first imports the application. Celery's default of 4 s is too short for that on a busy machine.
 POOL_START_TIMEOUT_S = 60
+
+_task_finalizers: dict[Path, set[Any]] = {}  # The callbacks with which Celery registers each deployed file's tasks.
 
 
 def pool_processes(worker_pid: int, *, recursive: bool = False) -> list[int]:
@@ -124,6 +129,7 @@ class CeleryWorkers(Service):
         self.pool = pool
         self.concurrency = concurrency
         self.variables = dict(variables or {})
+        self._app_location = ("", "")
         self._own: list[Service] = []
         self._app: Any = None  # This Celery application is used only to ping the workers.
 
@@ -132,6 +138,36 @@ class CeleryWorkers(Service):
         self._must_run()
         app.conf.update(broker_url=self._broker_url, result_backend=self._backend_url)
         return app
+
+    def deploy(self) -> ModuleType:
+        """Start the workers on the current code of the application's file, and return that file as a module.
+
+        A worker imports its tasks only once, so this first stops all workers that were started for the same file. The
+        module is imported afresh, and sends its tasks to the new workers.
+
+        Raises:
+            LearnerError: `app` is not the path of a file, or the workers cannot load it.
+        """
+        if not self.app or Path(self.app).suffix != ".py":
+            raise ApplicationError(
+                f"deploy() needs the application's file, but these workers were given {self.app!r}.",
+                do='pass its path, as in CeleryWorkers("tasks.py")',
+            )
+        location = self._locate_app()
+        for other in running_services():
+            if isinstance(other, CeleryWorkers) and other._app_location == location:
+                other.stop()
+        path = Path(self.app).resolve()
+        # Python trusts its cached bytecode after an edit that changes neither the file's size nor its time in seconds.
+        Path(importlib.util.cache_from_source(str(path))).unlink(missing_ok=True)
+        self.start()
+        import celery
+
+        module = _import_afresh(path)
+        for value in vars(module).values():
+            if issubclass(type(value), celery.Celery):  # isinstance would make a lazy task finalize its application.
+                self.connect(value)
+        return module
 
     # ---- Internals
 
@@ -221,6 +257,25 @@ class CeleryWorkers(Service):
             ping = thread.submit(Control(self._app).ping, [self._name_of(node.name)], timeout=max(timeout_s, 0.2))
         if not ping.result():
             raise NotYet(f"{node.name} has not responded to a ping")
+
+
+def _import_afresh(path: Path) -> ModuleType:
+    """Import an application's file as a new module, without the tasks of its previous import."""
+    from celery._state import _on_app_finalizers
+
+    module = ModuleType(path.stem)
+    module.__file__ = str(path)
+    sys.modules[path.stem] = module
+    # Celery adds every task to all later applications, where an old version could take the name of the edited one.
+    _on_app_finalizers.difference_update(_task_finalizers.pop(path, ()))
+    others = set(_on_app_finalizers)
+    sys.path.insert(0, str(path.parent))
+    try:
+        exec(compile(path.read_bytes(), path, "exec", dont_inherit=True), vars(module))
+    finally:
+        sys.path.remove(str(path.parent))
+        _task_finalizers[path] = _on_app_finalizers - others
+    return module
 
 
 def _options_for_spawning(app_name: str) -> list[str]:

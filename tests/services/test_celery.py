@@ -244,3 +244,9 @@ def test_a_worker_is_pinged_where_the_stop_button_cannot_interrupt_the_client(wo
     monkeypatch.setattr(celery.app.control.Control, "ping", recording_ping)
     workers.recover()
     assert threads and threading.main_thread() not in threads
+
+
+@pytest.mark.parametrize("app", [None, "tasks:app", "missing.py"])
+def test_deploying_needs_the_file_of_the_application(app):
+    with pytest.raises(LearnerError, match="file"):
+        CeleryWorkers(app).deploy()
