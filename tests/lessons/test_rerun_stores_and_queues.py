@@ -6,6 +6,7 @@ import pytest
 
 from tests.lessons.kernel import ROOT, scratch  # noqa: F401
 from tests.lessons.rerun import opened_lesson
+from tests.waiting import until
 
 pytestmark = pytest.mark.usefixtures("scratch")
 
@@ -13,7 +14,7 @@ pytestmark = pytest.mark.usefixtures("scratch")
 OWN_WORKER = """
 own_connection = connect()
 own_channel = own_connection.channel()
-for _ in own_channel.consume("orders", inactivity_timeout=0.1):
+for _ in own_channel.consume("jobs", inactivity_timeout=0.1):
     print("waiting", flush=True)
 """
 # This presses stop when the driver's JVM has created its context, but Python has not yet stored it.
@@ -35,15 +36,57 @@ def opened(name, folder):
     return opened_lesson(ROOT / "solutions" / f"{name}.ipynb", folder)
 
 
+def run_edited(lesson, cell_id, old, new):
+    """Edit a cell, run it, and return its output. The edit stays for later runs."""
+    cell = lesson.cells[cell_id]
+    assert old in cell.source
+    cell.source = cell.source.replace(old, new)
+    run = lesson.run(cell_id)
+    assert run.errors == []
+    return run.text
+
+
+def test_edits_of_the_first_workers_and_of_an_answer_take_effect(tmp_path):
+    with opened("12_work_queues", tmp_path) as lesson:
+        lesson.run_cleanly("setup", "services", "document-producer", "document-worker")
+        shown = run_edited(lesson, "document-worker", "{a + b}", "{a * b}")
+        assert "= 24" in shown and "= 10" not in shown
+
+        assert "total: 15" in lesson.run_cleanly("helpers", "x-12-1", "own-12-1")
+        run_edited(lesson, "x-12-1", 'job["a"] + job["b"]', 'job["a"] * job["b"]')
+        assert "total: 36" in run_edited(lesson, "own-12-1", '"a": 4', '"a": 5')
+
+        lesson.run_cleanly("cleanup", "sitting-3-setup", "gearman-first")
+        assert "COMPLETE b'Hello'" in run_edited(lesson, "gearman-first", "upper()", "title()")
+
+
+def test_edits_of_a_celery_task_and_of_an_answer_take_effect(tmp_path):
+    with opened("13_task_frameworks", tmp_path) as lesson:
+        lesson.run_cleanly("setup", "services", "tasks", "first", "unregistered")
+        edited = "def add(a, b, c=0):\n    return a - b + c\n\n@app.task\ndef multiply(a, b):\n    return a * b"
+        run_edited(lesson, "tasks", "def add(a, b):\n    return a + b", edited)
+        # Under another ID, as in an editor that sends none, the cell itself has to stop the old worker.
+        assert lesson.run("copy", lesson.cells["first"].source).text == "-2"
+        assert lesson.run("own", "{tasks.add.delay(4, 6, 3).get(timeout=60) for _ in range(6)}").text == "{1}"
+        assert lesson.run("unregistered").text == "24"
+
+        lesson.run_cleanly("x-13-1", "own-13-1")
+        until(lambda: "total: 42" in lesson.run_cleanly("own-13-1-ledger"))
+        run_edited(lesson, "x-13-1", "= read(invoice)", "= 2 * read(invoice)")
+        run_edited(lesson, "own-13-1", '"B": 12', '"B": 5')
+        until(lambda: "total: 70" in lesson.run_cleanly("own-13-1-ledger"))
+        lesson.run_cleanly("cleanup")
+
+
 @pytest.mark.long
 def test_queue_experiments_recover_from_a_broker_error_and_from_later_cells(tmp_path):
     with opened("12_work_queues", tmp_path) as lesson:
-        lesson.run_cleanly("setup", "services", "send", "worker-file", "start-worker", "two-steps", "script", "script")
-        source = lesson.cells["confirm"].source
-        assert "NOT_FOUND" in str(lesson.run("confirm", source.replace('exchange=""', 'exchange="typo"')).errors)
-        lesson.run_cleanly("confirm", "share-run")
+        lesson.run_cleanly("setup", "services", "helpers", "script", "script")
+        source = lesson.cells["first-try"].source
+        assert "NOT_FOUND" in str(lesson.run("first-try", source.replace('exchange=""', 'exchange="typo"')).errors)
+        lesson.run_cleanly("first-try", "share-run")
         servers = lesson.state().servers
-        lesson.run_cleanly("setup", "services", "drain-run", "drain-run")
+        lesson.run_cleanly("setup", "services", "sitting-2-setup", "two-workers", "drain-run", "drain-run")
         assert lesson.state().servers == servers
 
 
@@ -54,7 +97,6 @@ def test_a_stopped_worker_in_the_notebook_does_not_spoil_the_audit(tmp_path):
         for cell_id in ("real-start", "real-run"):
             assert lesson.run("own", OWN_WORKER, stop_on="waiting").stopped
             lesson.run_cleanly(cell_id)
-        lesson.run_cleanly("real-sum")
 
 
 @pytest.mark.long
@@ -70,8 +112,9 @@ def test_transaction_experiments_recover_from_locks_and_prepared_transactions(tm
 
 
 @pytest.mark.long
-def test_spark_connects_after_a_stop_during_the_first_connection(tmp_path):
+def test_spark_connects_after_a_stop_during_the_first_connection_and_runs_an_edit(tmp_path):
     with opened("13_task_frameworks", tmp_path) as lesson:
         lesson.run_cleanly("sitting-3-setup")
         assert "KeyboardInterrupt" in str(lesson.run("own", STOP_WHILE_CONNECTING).errors)
         assert "328350" in lesson.run_cleanly("spark")
+        assert "9900" in run_edited(lesson, "spark", "number * number", "number + number")

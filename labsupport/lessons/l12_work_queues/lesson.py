@@ -165,7 +165,7 @@ LESSON = Lesson(
                 "roll back. Check the type and range of each field before the first write, and reject an invalid job.",
             },
             hints=(
-                "The table in “When to acknowledge” shows which order never loses a job. The script in “Idempotent "
+                "The tables in “When to acknowledge” show which order never loses a job. The script in “Idempotent "
                 "workers” shows how to make the resulting duplicates harmless.",
                 "Consider a crash after each line of your function. Does the broker still have the job, and what will "
                 "the next worker find in Redis? What happens if two workers reach the same line with the same job?",

@@ -62,7 +62,7 @@ LESSON = Lesson(
                         "two workers process the same invoice concurrently",
                     ],
                     requirements=[3, 4],
-                    hint="Move both writes into one Lua script, as in lesson 12. The script makes them only if "
+                    hint="Replace both writes with a store.eval of the Lua script add_once, which makes them only if "
                     "HEXISTS does not find the invoice in the hash.",
                 ),
                 "Survive a child crash": StagePlan(
@@ -118,7 +118,7 @@ LESSON = Lesson(
             },
             hints=(
                 "The table in “Crashes and late acknowledgement” and the text after it show which options cover which "
-                "crash. For the ledger, reuse the Lua technique from lesson 12.",
+                "crash. For the ledger, run a Lua script as in lesson 12.",
                 "Which option reruns a task after a child crash and also limits the number of attempts? How long does "
                 "Celery wait before such a retry by default? How can the task tell that an invoice has already been "
                 "counted?",
