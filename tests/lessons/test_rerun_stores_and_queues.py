@@ -46,6 +46,7 @@ def run_edited(lesson, cell_id, old, new):
     return run.text
 
 
+@pytest.mark.long
 def test_edits_of_the_first_workers_and_of_an_answer_take_effect(tmp_path):
     with opened("12_work_queues", tmp_path) as lesson:
         lesson.run_cleanly("setup", "services", "document-producer", "document-worker")
@@ -93,7 +94,7 @@ def test_queue_experiments_recover_from_a_broker_error_and_from_later_cells(tmp_
 @pytest.mark.long
 def test_a_stopped_worker_in_the_notebook_does_not_spoil_the_audit(tmp_path):
     with opened("12_work_queues", tmp_path) as lesson:
-        lesson.run_cleanly("sitting-2-setup", "x-12-1", "real-start")
+        lesson.run_cleanly("sitting-2-setup", "send", "x-12-1", "real-start")
         for cell_id in ("real-start", "real-run"):
             assert lesson.run("own", OWN_WORKER, stop_on="waiting").stopped
             lesson.run_cleanly(cell_id)
