@@ -46,7 +46,6 @@ def run_edited(lesson, cell_id, old, new):
     return run.text
 
 
-@pytest.mark.long
 def test_edits_of_the_first_workers_and_of_an_answer_take_effect(tmp_path):
     with opened("12_work_queues", tmp_path) as lesson:
         lesson.run_cleanly("setup", "services", "document-producer", "document-worker")
