@@ -45,7 +45,7 @@ RUN_ANSWERS = {
     "07_key_value": ["real-run"],
     "10_raft": ["whole", "leader"],
     "11_paxos_zab": ["real-run"],
-    "12_work_queues": ["sitting-2-setup", "real-start"],
+    "12_work_queues": ["real-start"],
     "19_time": ["bound-run"],
 }
 
