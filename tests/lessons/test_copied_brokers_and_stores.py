@@ -203,7 +203,9 @@ def test_the_cdc_relay_skips_no_change_wherever_it_crashes():
     transactions = [["a", "b", "c"], ["d"], ["e", "order-3"]]
     orders = [order for transaction in transactions for order in transaction]
     with Etcd().start(external=False) as server:
-        names = executed("14", "cdc-run", etcd_server=server, etcd=etcd, time=time)
+        names = executed(
+            "14", "cdc-run", etcd=server, time=time, read=etcd.read, changes=etcd.changes, write_new=write_new
+        )
         _, start = etcd.read(server.url, "cdc/")
         for transaction in transactions:
             write_new(server.url, {f"cdc/{order}": "paid" for order in transaction})

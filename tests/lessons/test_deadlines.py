@@ -39,8 +39,8 @@ def test_peek_returns_while_the_broker_still_holds_the_request():
 def test_the_celery_experiment_gives_up_if_the_queue_never_empties():
     clock = MagicMock(monotonic=itertools.count().__next__)
     clock.sleep.side_effect = range(1000)  # An endless loop exhausts this, instead of hanging the test.
-    stand_ins = {name: MagicMock() for name in ("queue_depth", "own_workers", "store")}
-    stand_ins["own_workers"]().__enter__.return_value = (MagicMock(), MagicMock())
+    stand_ins = {name: MagicMock() for name in ("queue_depth", "deployed", "store")}
+    stand_ins["deployed"]().__enter__.return_value = (MagicMock(), MagicMock())
     stand_ins["queue_depth"]().unacked = 2
     cell = definitions("13", "deaths", time=clock, TASK_NAMES=(), **stand_ins)
     with pytest.raises(TimeoutError, match="an empty queue"):

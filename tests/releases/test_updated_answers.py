@@ -13,6 +13,7 @@ from labsupport.publish import release
 from labsupport.workspace import folder
 from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
+from tests.lessons.rerun import opened_lesson
 from tests.lessons.shown import complaints, verdicts
 from tests.releases.stored import files_of
 
@@ -25,14 +26,20 @@ def tagged(cells, tag):
     return {cell.id: cell.source for cell in cells if tag in cell.metadata.get("tags", [])}
 
 
-def update(solved, work):
-    """Put the release's answers into its learners' notebook, update that to the current lesson, and return its path."""
+def update(solved, work, added=None):
+    """Put the release's answers into its learners' notebook, update that to the current lesson, and return its path.
+
+    `added` maps a cell's ID to code that the learner has added after that cell.
+    """
     name = f"lessons/{solved.name}"
     answers = tagged(nbformat.read(solved, 4).cells, "exercise")
     received = release.learners_text(solved.read_text("utf-8"))
     lesson = nbformat.reads(received, 4)
     for cell in lesson.cells:
         cell.source = answers.get(cell.id, cell.source)
+    for cell_id, source in (added or {}).items():
+        index = [cell.id for cell in lesson.cells].index(cell_id)
+        lesson.cells.insert(index + 1, nbformat.v4.new_code_cell(source, id=f"after-{cell_id}"))
     with folder.opened(work) as opened_folder:
         opened_folder.update({name: received.encode()})
         nbformat.write(lesson, work / name)
@@ -86,3 +93,25 @@ def test_an_updated_notebook_runs_and_passes_its_checks(solved, tmp_path):
     cells = [cell for cell in book.nb.cells if cell.cell_type == "code"]
     assert complaints(cells) == []
     assert list(verdicts(cells).values()) == ["pass"] * len(tagged(nbformat.read(solved, 4).cells, "check"))
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("scratch")
+@pytest.mark.parametrize(
+    ("name", "cell_id", "source", "expected"),
+    [
+        (
+            "13_task_frameworks",
+            "retry-run",
+            "with own_workers(mail):\n    print(mail.send_email.delay(0).get(timeout=60))",
+            "sent on attempt 1",
+        ),
+        ("14_order_system", "first-order", 'read(etcd.url, "orders/")', "'orders/order-1': 'paid'"),
+    ],
+    ids=["13", "14"],
+)
+def test_the_names_in_an_added_cell_keep_their_meaning(name, cell_id, source, expected, tmp_path):
+    path = update(files_of("57ba8c3f") / f"{name}.ipynb", tmp_path, added={cell_id: source})
+    with opened_lesson(path, tmp_path) as lesson:
+        order = list(lesson.cells)
+        assert expected in lesson.run_cleanly(*order[: order.index(f"after-{cell_id}") + 1])
