@@ -175,6 +175,10 @@ CODE_CELLS_IN_A_ROW = 2  # a longer run of code has no text that explains it
 UNWELCOME = re.compile(r"\b(?:simply|obviously|just)\b", re.IGNORECASE)  # they make a learner feel small
 
 
+def test_every_notebook_says_how_to_start_because_its_imports_fail_in_a_foreign_kernel():
+    assert [path.name for path in notebooks("solutions") if "labsupport lab" not in str(cells(path)[0])] == []
+
+
 def test_there_are_lessons():
     assert len(notebooks("solutions")) >= len(catalogue.lessons()) >= 4
 

@@ -123,8 +123,7 @@ LESSON = Lesson(
                     "basics",
                     ["ann is elected and writes the schedule a1"],
                     requirements=[1, 2, 7],
-                    hint="Call `grant`, `create` and `put` as `scheduler` does. The result of `create` is your "
-                    "token.",
+                    hint="Call `grant`, `create` and `put` as `scheduler` does. The result of `create` is your token.",
                 ),
                 "Keep the lease": StagePlan(
                     "idea",
