@@ -153,7 +153,7 @@ def test_a_passed_milestone_offers_a_search(run, monkeypatch):
         ("check 00.9 FILE --search nan", "above 0"),
         ("check 00 FILE --search", "one exercise"),
         ("check 07.1 FILE --search", "not checked in the simulator"),
-        ("check 07.1 FILE --case x", "not checked in the simulator"),
+        ("check 07.1 FILE --case x", "has no test case called"),
         ("check 08.1 FILE --search", "not checked in the simulator"),
         ("check 08.1 FILE --case x", "no test case called 'x'"),
         ("hint 17", "17.1"),
