@@ -507,9 +507,10 @@ def _recorded(answer: Answer, run: Run, fields: Mapping[str, Any]) -> dict[str, 
 
     children = answer.children if run.scene.children is None else run.scene.children
     findings = (*fields.get("evidence", ()), *run.scene.describe_inputs())
+    has_lines = answer.detail is Detail.LINES
     try:
-        record = assembly.assemble(run.scene, children, findings, got=fields.get("got", ""))
-        if record and answer.detail is Detail.LINES:
+        record = assembly.assemble(run.scene, children, findings, got=fields.get("got", ""), has_setup=has_lines)
+        if record and has_lines:
             record = dataclasses.replace(record, output=output_of(answer.children))
         return {"record": record, "evidence": text.as_lines(record)} if record else {}
     except Exception as bug:  # The record is only for display, so a bug here must not cost the verdict.

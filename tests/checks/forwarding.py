@@ -20,7 +20,7 @@ class Forwarding:
     """The messages and calls that all wiretaps have passed on. `WireEvent.at` serves only to identify them."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self._positions: dict[float, tuple[object, int]] = {}  # This holds each message's stream and its end in it.
+        self._positions: dict[float, tuple[tap._TappedStream, int]] = {}  # This is where each message ends.
         self._writes: dict[tuple[object, int], float] = {}
         self._released: dict[float, float] = {}
         self._admitted: dict[float, float] = {}
@@ -46,7 +46,7 @@ class Forwarding:
                 self._writes[stream, stream.offset] = time.monotonic()
 
         def releasing(stop):
-            if stop.event:
+            if stop.event and not stop._released.is_set():
                 self._released.setdefault(stop.event.at, time.monotonic())
 
         spy(tap._TappedStream, "_for_display", lambda stream, event, _: shown.setdefault(stream, []).append(event))
@@ -62,18 +62,21 @@ class Forwarding:
         events = record.setup + record.events
         event_of_mark = [event for event, step in zip(events, run.steps, strict=False) for _ in step.marks]
         flights = diagram.content(run)["flights"]
-        last_write = last_call = 0.0
+        last_writes: dict[Wiretap, float] = {}  # Each tap has its own thread, so only its own writes have an order.
+        last_call = 0.0
         for flight in sorted(flights, key=lambda flight: (flight.ended is None, flight.ended)):
             message = self._messages[event_of_mark[flight.sent]]
             if message.at in self._positions:
-                written = self._writes.get(self._positions[message.at])
+                stream, end = self._positions[message.at]
+                written = self._writes.get((stream, end))
+                last_write = last_writes.get(stream.tap, 0.0)
                 if flight.ended is None:  # The clean-up may have forwarded it after the verdict.
                     assert written is None or written >= last_write, f"{message} is drawn as still in flight"
                     continue
                 assert (written is None) == (flight.fate == "lost"), f"{message} is drawn as '{flight.fate}'"
                 if written is not None:
                     assert written >= last_write, f"{message} is drawn after a message that was forwarded later"
-                    last_write = written
+                    last_writes[stream.tap] = written
             elif flight.ended is not None and not any(message.origin):
                 # Calls pass in several threads, so only an interval is known for each.
                 assert self._admitted.get(message.at, message.at) >= last_call, f"{message} is drawn too late"

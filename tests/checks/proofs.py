@@ -98,8 +98,6 @@ PROOFS = {
         "basic.publish (?!.*tracestate).*traceparent=",
     ),
 }
-# For these default answers, the failure is a measurement, which no single event shows.
-OPEN_ELSEWHERE = {"02.3/table_grows_without_bound", "13.3/one_process_gets_a_common_word"}
 
 
 def opens_at_named_code(verdict: Verdict) -> bool:
@@ -118,7 +116,7 @@ def assert_proved(verdict: Verdict, proof: Proof) -> None:
     assert _has_in_order([*map(str, record.events), *record.findings], proof.events), text
     assert _has_in_order([line.removesuffix(FAILURE) for line in verdict.evidence], proof.events), text
     marked = [line for line in verdict.evidence if line.endswith(FAILURE)]
-    assert record.is_named and marked, text
+    assert opens_at_named_code(verdict) and marked, text
     assert re.search(proof.opening, str(record.opening)) and re.search(proof.opening, marked[0]), text
     assert verdict.summary.startswith(("First fix", "Look at")) == ("raises" in proof.opening), verdict.summary
 

@@ -27,7 +27,7 @@ from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks import forwarding
 from tests.checks.own_exercises import once_known
-from tests.checks.proofs import OPEN_ELSEWHERE, PROOFS, assert_proved, opens_at_named_code
+from tests.checks.proofs import PROOFS, assert_proved
 from tests.judging import (
     TESTS,
     Judge,
@@ -102,14 +102,6 @@ def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge, 
         assert_proved(verdict, proof)
     if verdict.record:
         observed.assert_drawn(verdict.record)
-    if verdict.record and not full and f"{exercise.id}/{path.stem}" not in OPEN_ELSEWHERE:
-        assert opens_at_named_code(verdict), VerdictCard(verdict).text()
-
-
-def test_nine_in_ten_wrong_answers_on_real_servers_must_open_at_the_named_event_with_their_code():
-    wrong = [path for path in default_answers() if misconception(path) is not None and "." in path.parent.name]
-    real = {f"{path.parent.name}/{path.stem}" for path in wrong if catalogue.find(path.parent.name).needs_servers}
-    assert real >= OPEN_ELSEWHERE and len(OPEN_ELSEWHERE) <= len(real) / 10
 
 
 def test_each_exercise_on_real_servers_has_a_proof_that_the_default_answers_assert():

@@ -197,6 +197,12 @@ def test_a_card_shows_the_real_values_of_log_messages_at_any_level(judge, passes
     assert VerdictCard(judge(body, finish)).text().endswith(printed)
 
 
+def test_a_disabled_log_message_abbreviates_large_and_cyclic_data(judge):
+    body = "ring = []; ring.append(ring); logging.debug('%s %s end', ring, [[[0] * 90] * 90] * 900)"
+    output = judge(body).record.output
+    assert output.startswith("DEBUG: [[") and output.endswith(" end\n")
+
+
 def test_a_kafka_message_shows_its_fields():
     message = pytest.importorskip("confluent_kafka").Message(value=b"job A", offset=3)
     assert {".value()": "b'job A'", ".offset()": "3"}.items() <= snapshots.snapshot("message", message).items()
@@ -385,7 +391,8 @@ def test_a_variable_shows_what_a_callback_did_to_it_but_no_password(judge):
     assert last.variables[".parts"][".netloc"] == "':***@localhost:1'"
 
 
-def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_left(tmp_path):
+@BOTH_DETAILS
+def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_left(tmp_path, has_lines):
     class Trying(Stage):
         @situation("first")
         def first(self):
@@ -405,14 +412,16 @@ def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_l
         "    concurrent.futures.wait([concurrent.futures.ThreadPoolExecutor().submit(lambda: 1 / 0)])\n"
         "    print('early')\n    time.sleep(60)\n"
     )
-    verdict = run_check(own(Trying.check, takes=("work",)), Answer.from_file(("work",), path), seed=1)
+    answer = Answer.from_file(("work",), path)
+    verdict = run_check(own(Trying.check, takes=("work",)), answer, seed=1, has_lines=has_lines)
     assert verdict.evidence[1:] == (
         "ann, line 4 raises ZeroDivisionError: division by zero (in an earlier test case)",
         "check: sends SIGTERM to ann",
         "ann, line 3 prints: late",
     )
-    assert verdict.printed == verdict.record.output == "early\nlate\n"
-    assert "ann, line 5 prints: early" in [step.events[0][0] for step in RunViewer.of(verdict).run.steps]
+    assert verdict.printed == "early\nlate\n" and verdict.record.output == (verdict.printed if has_lines else "")
+    steps = [step.events[0][0] for step in RunViewer.of(verdict).run.steps]
+    assert ("ann, line 5 prints: early" in steps) == has_lines
 
 
 @pytest.mark.parametrize("loop", ["count += 1", "count += 1; print(count)", "count = step(count)"])

@@ -36,7 +36,9 @@ class _Found(NamedTuple):
     message: WireEvent | None = None
 
 
-def assemble(scene: Scene, children: Sequence[Child], findings: Sequence[str], got: str) -> CaseRecord | None:
+def assemble(
+    scene: Scene, children: Sequence[Child], findings: Sequence[str], got: str, has_setup: bool = False
+) -> CaseRecord | None:
     """Return the record of the scene's last test case, or None if nothing has happened.
 
     A case in which the learner's code does nothing only examines what it did before. Its record therefore begins with
@@ -44,6 +46,7 @@ def assemble(scene: Scene, children: Sequence[Child], findings: Sequence[str], g
 
     Args:
         findings, got: The check's own evidence, and what the verdict says that the code did.
+        has_setup: Whether to add `CaseRecord.setup`. Graded feedback leaves it out.
     """
     cases = scene.cases or [("", -math.inf)]
     named_at = scene.proof.at if isinstance(scene.proof, WireEvent) else math.inf
@@ -56,7 +59,7 @@ def assemble(scene: Scene, children: Sequence[Child], findings: Sequence[str], g
         found = _between(scene, activities, began_at, scene.ended_at)
         if any(_is_work(one.event) for one in found) and named_at >= began_at:
             break
-    setup = _setup(scene, activities, found, began_at)
+    setup = _setup(scene, activities, found, began_at) if has_setup else []
     found = _with_separate_lives(setup, found)
     if not found:
         return None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import copy
 import dataclasses
 import functools
 import itertools
@@ -365,8 +366,9 @@ class _TappedStream(Stream):
     def _show_as_lost(self, data: bytes) -> None:
         """Show the messages that were queued behind a dropped one. No check judges by them."""
         with contextlib.suppress(Exception):  # Data that is never forwarded need not be valid.
+            decoder = copy.deepcopy(self.decoder)  # The other direction still needs the unchanged state.
             for _ in range(MAX_LOST_MESSAGES):
-                size, events = self.decoder.split(data, self.sent) if data else (0, [])
+                size, events = decoder.split(data, self.sent) if data else (0, [])
                 if not size:
                     break
                 self.tap.shown.extend([self.as_shown(event) for event in self._captioned(data[:size], events)])

@@ -19,6 +19,7 @@ from labsupport.observe.child.recording.snapshots import inline, is_standard_val
 
 PRINTS = "prints"
 LOGS = "logs"
+MAX_LOGGED_ITEMS = 100
 SILENT = ""  # Another entry already describes the output.
 LEVELS = ("debug", "info", "warning", "error", "critical")
 
@@ -181,14 +182,18 @@ class _Shown(str):
     __repr__ = str.__str__
 
 
-def _plain(value: Any) -> Any:
-    """Return a stand-in for an argument of a logging call, whose formatting runs none of the learner's code."""
+def _plain(value: Any, budget: int = MAX_LOGGED_ITEMS) -> Any:
+    """Return a stand-in for an argument of a logging call, whose formatting runs none of the learner's code.
+
+    Containers are abbreviated beyond `budget` items, so that a disabled message about large data stays cheap.
+    """
     if value is None or type(value) in (str, bytes, int, float, bool) or is_standard_value(value):
         return value
-    if type(value) in (list, tuple, set) and len(value) <= MAX_TEXT_LENGTH:
-        return type(value)(map(_plain, value))
-    if type(value) is dict and len(value) <= MAX_TEXT_LENGTH:
-        return {_plain(key): _plain(item) for key, item in value.items()}
+    if type(value) in (list, tuple, set, dict) and len(value) <= budget:
+        share = budget // (len(value) + 1)
+        if type(value) is dict:
+            return {_plain(key, share): _plain(item, share) for key, item in value.items()}
+        return type(value)(_plain(item, share) for item in value)
     return _Shown(text_of(value) if issubclass(type(value), BaseException) else inline(snapshot("", value)))
 
 
