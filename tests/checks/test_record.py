@@ -175,6 +175,17 @@ def test_the_end_of_a_process_does_not_end_its_successor_of_the_same_name(judge,
     assert (run.steps[run.opening].node, run.steps[run.opening].line, run.is_fallback) == ("worker", 3, False)
 
 
+@pytest.mark.parametrize("name", ["worker", "other"])
+def test_a_process_is_not_shown_with_the_lines_that_an_earlier_one_ran(judge, name):
+    def run_another(stage, first):
+        first.result()
+        first.wait(60)
+        reject_after_return(stage, stage.launch(name, call_it))
+
+    run = RunViewer.of(judge("size = 1\nreturn size", run_another)).run
+    assert [step.calls[0][1] for step in run.steps if step.line == 3] == [[3], [3]]
+
+
 def test_the_viewer_opens_at_the_line_that_a_slip_names(judge):
     verdict = judge("token = 'a'\nis_mine = b'a' == token\nreturn is_mine")
     run = RunViewer.of(verdict).run

@@ -108,9 +108,10 @@ class _Converter:
         self.states: dict[str, Any] = {name: {STATUS: "down" if name in late else "up"} for name in lanes if name}
         self.sources: dict[Source, int] = {}
         self._indexes = {event: index for index, event in enumerate(events)}
-        self._executed: dict[tuple[Source, int], set[int]] = {}
+        self._executed: dict[str, dict[int, set[int]]] = {}  # Each process numbers its own calls.
         self._arrivals = _arrivals(events)
         self._place: Place | None = None
+        self._process = ""
 
     def step(self, event: CaseEvent) -> Step:
         """Return the step for the next event."""
@@ -123,6 +124,9 @@ class _Converter:
         place = event.place or (event.last_line.place if event.last_line else None)
         if place or event.process:  # A note of the check leaves the previous step's code in view.
             self._place = place
+            self._process = event.process
+        if event.kind is EventKind.START:
+            self._executed.pop(event.process, None)
         return Step(
             event.at_s,
             kind,
@@ -158,7 +162,7 @@ class _Converter:
     def _calls(self, place: Place | None) -> list[Call]:
         if place is None:
             return []
-        executed = self._executed.setdefault((place.function, place.call), set())
+        executed = self._executed.setdefault(self._process, {}).setdefault(place.call, set())
         executed.add(place.line)
         return [Call(self.sources.setdefault(place.function, len(self.sources)), sorted(executed), None)]
 
