@@ -175,6 +175,17 @@ def test_the_end_of_a_process_does_not_end_its_successor_of_the_same_name(judge,
     assert (run.steps[run.opening].node, run.steps[run.opening].line, run.is_fallback) == ("worker", 3, False)
 
 
+@pytest.mark.parametrize("name", ["worker", "other"])
+def test_a_process_is_not_shown_with_the_lines_that_an_earlier_one_ran(judge, name):
+    def run_another(stage, first):
+        first.result()
+        first.wait(60)
+        reject_after_return(stage, stage.launch(name, call_it))
+
+    run = RunViewer.of(judge("size = 1\nreturn size", run_another)).run
+    assert [step.calls[0][1] for step in run.steps if step.line == 3] == [[3], [3]]
+
+
 def test_the_viewer_opens_at_the_line_that_a_slip_names(judge):
     verdict = judge("token = 'a'\nis_mine = b'a' == token\nreturn is_mine")
     run = RunViewer.of(verdict).run
@@ -195,6 +206,12 @@ def test_a_card_shows_the_real_values_of_log_messages_at_any_level(judge, passes
     """
     printed = f"printed:\n    INFO: 2030-01-02 1.5 {list(range(20))}\n    WARNING: took job 7"
     assert VerdictCard(judge(body, finish)).text().endswith(printed)
+
+
+def test_a_disabled_log_message_abbreviates_large_and_cyclic_data(judge):
+    body = "ring = []; ring.append(ring); logging.debug('%s %s end', ring, [[[0] * 90] * 90] * 900)"
+    output = judge(body).record.output
+    assert output.startswith("DEBUG: [[") and output.endswith(" end\n")
 
 
 def test_a_kafka_message_shows_its_fields():
@@ -385,7 +402,8 @@ def test_a_variable_shows_what_a_callback_did_to_it_but_no_password(judge):
     assert last.variables[".parts"][".netloc"] == "':***@localhost:1'"
 
 
-def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_left(tmp_path):
+@BOTH_DETAILS
+def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_left(tmp_path, has_lines):
     class Trying(Stage):
         @situation("first")
         def first(self):
@@ -405,14 +423,16 @@ def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_l
         "    concurrent.futures.wait([concurrent.futures.ThreadPoolExecutor().submit(lambda: 1 / 0)])\n"
         "    print('early')\n    time.sleep(60)\n"
     )
-    verdict = run_check(own(Trying.check, takes=("work",)), Answer.from_file(("work",), path), seed=1)
+    answer = Answer.from_file(("work",), path)
+    verdict = run_check(own(Trying.check, takes=("work",)), answer, seed=1, has_lines=has_lines)
     assert verdict.evidence[1:] == (
         "ann, line 4 raises ZeroDivisionError: division by zero (in an earlier test case)",
         "check: sends SIGTERM to ann",
         "ann, line 3 prints: late",
     )
-    assert verdict.printed == verdict.record.output == "early\nlate\n"
-    assert "ann, line 5 prints: early" in [step.events[0][0] for step in RunViewer.of(verdict).run.steps]
+    assert verdict.printed == "early\nlate\n" and verdict.record.output == (verdict.printed if has_lines else "")
+    steps = [step.events[0][0] for step in RunViewer.of(verdict).run.steps]
+    assert ("ann, line 5 prints: early" in steps) == has_lines
 
 
 @pytest.mark.parametrize("loop", ["count += 1", "count += 1; print(count)", "count = step(count)"])
