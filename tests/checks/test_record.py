@@ -519,7 +519,7 @@ def test_a_compiled_library_with_relative_file_names_is_not_the_learners_code(ju
 
 def test_the_stack_of_a_stuck_process_has_only_the_learners_lines(judge):
     def look(stage, worker):
-        stage.until(lambda: "stuck" in worker.printed, "its output", by=worker)
+        stage.until(lambda: "stuck" in worker.printed and worker.is_asleep, "its output", by=worker)
         stage.must(False, misconception="", sentence="it is stuck", evidence=worker.where())
 
     line = "print('stuck'); time.sleep(60)"
