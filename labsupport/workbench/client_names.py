@@ -104,7 +104,7 @@ def _assigned_name(frame: FrameType) -> str | None:
     """Return the variable to which the current line assigns a new client."""
     try:
         tree = ast.parse("".join(linecache.getlines(frame.f_code.co_filename)))
-    except SyntaxError:
+    except (SyntaxError, SystemError):  # Python 3.11 can raise the latter while another thread is parsing.
         return None
     # Python 3.11 and later know the column, which tells two clients on one line apart.
     column = getattr(getattr(inspect.getframeinfo(frame, 0), "positions", None), "col_offset", None) or 0

@@ -194,10 +194,10 @@ class Process:
         self._refresh()
 
     def _stop(self, ending: str) -> None:
+        """End the process, and leave its card to `_follow`. nbclient fails if a repeated cell updates its old card."""
         if self.running:
             self._ending = ending
         self._life.stop()
-        self._refresh()
 
     def _until(self, find: Callable[[], Value | None], action: str, timeout_s: float) -> Value:
         deadline = time.monotonic() + timeout_s

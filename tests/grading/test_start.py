@@ -42,11 +42,11 @@ def test_a_damaged_outdated_or_unusable_template_cache_changes_nothing(size, tmp
     ("added", "is_imported"),
     [
         ("", False),
-        ("Etcd", True),
-        ("eval('Etcd')", True),
+        ("Cluster", True),
+        ("eval('Cluster')", True),
         ("%run -i a.py", True),
         ("import json as j, math", False),
-        ("globals()['etcd'.title()]", True),
+        ("globals()['cluster'.title()]", True),
         ("eval(name)", True),
         ("import json, helpers", True),
         ("from helpers import start", True),
@@ -61,7 +61,7 @@ def test_a_name_in_a_lessons_import_is_loaded_only_if_the_answer_may_use_it(adde
         dataclasses.replace(one, source=f"{one.source}\n{added}") if "exercise" in one.tags else one for one in cells
     ]
     lines = [line for part in pristine.assemble(cells)[1].parts for line in part.source.splitlines()]
-    assert any("Etcd" in line for line in lines if line.startswith("from labsupport")) == is_imported
+    assert any("Cluster" in line for line in lines if line.startswith("from labsupport")) == is_imported
 
 
 @pytest.mark.parametrize(

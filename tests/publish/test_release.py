@@ -197,7 +197,7 @@ def test_the_links_and_commands_in_the_learners_readme_exist_in_the_bundle(tmp_p
     bundle(tmp_path / "course")
     text = (tmp_path / "course/README.md").read_text("utf-8")
     assert [
-        link for link in re.findall(r"\]\((?!https:)(.+?)\)", text) if not (tmp_path / "course" / link).exists()
+        link for link in re.findall(r"\]\((?!https:)([^#)]+)", text) if not (tmp_path / "course" / link).exists()
     ] == []
     shown = subprocess.run(
         [sys.executable, tmp_path / "course/labsupport", "--help"], capture_output=True, text=True, check=True

@@ -6,6 +6,7 @@ import signal
 import sys
 import time
 
+import nbformat
 import psutil
 import pytest
 import redis
@@ -13,6 +14,7 @@ import redis
 from labsupport import LearnerError, spawn
 from labsupport.processes import platforms
 from tests.kernels import lab_variables, started_kernel
+from tests.lessons.kernel import opened
 from tests.waiting import until
 
 
@@ -94,3 +96,12 @@ def test_a_process_ends_with_a_killed_kernel(tmp_path):
         owner.kill()
         until(lambda: not os.path.exists(directory))
         until(lambda: platforms.thread_states(process.pid) <= {"Z"})
+
+
+@pytest.mark.second
+def test_testbook_can_run_a_cell_with_a_process_twice(tmp_path):
+    cell = nbformat.v4.new_code_cell("import time, labsupport\nlabsupport.spawn(time.sleep, 600)")
+    nbformat.write(nbformat.v4.new_notebook(cells=[cell]), tmp_path / "twice.ipynb")
+    with opened(tmp_path / "twice.ipynb", tmp_path) as book:
+        book.execute_cell([0, 0])
+    assert [output.data["text/plain"] for output in book.nb.cells[0].outputs] == ["Process sleep: running"]
