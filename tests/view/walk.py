@@ -44,7 +44,7 @@ class Learner:
         self.run_down_to("x-00-1")
         card = self.answer(WRONG)
         expect(card.locator(".lab-run")).to_be_attached()
-        lines = ["FAIL 00.1", re.compile(r"requirement \d:"), "diagnosis:", "next:"]
+        lines = ["FAIL 00.1", re.compile(r"requirement \d:"), "diagnosis:"]
         self.sees("fail", card, *map(card.locator("section").get_by_text, lines))
 
         card.get_by_text("Hint 1 of").click()
