@@ -91,7 +91,7 @@ def test_every_link_within_the_book_has_a_target(site, pages):
 
 
 def test_links_to_headings_survive_in_every_convention(pages):
-    assert pages[LESSON_PAGES[0]].select('a[href="#what-a-node-can-know"]')
+    assert pages[LESSON_PAGES[0]].select('details a[href="#lost-messages-and-liveness"]')
     assert pages["docs/learning.html"].select('a[href="install.html#updating"]')
     assert pages["lessons/CONCEPTS.html"].select('td a[href="10_raft.html"]')
 
