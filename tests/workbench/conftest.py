@@ -3,9 +3,18 @@
 import pytest
 
 from labsupport import Nats, Redis
+from labsupport.services.lifecycle import base
 from labsupport.workbench.crashes import fork_server
 from labsupport.workbench.kernel_tap import close_kernel_tap
 from labsupport.workbench.process import stop_processes
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _only_own_services():
+    """Hide the servers that other tests share in this process, whose connections would cause notes."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(base._registry, "_started", set())
+        yield
 
 
 @pytest.fixture(autouse=True)
