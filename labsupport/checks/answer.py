@@ -18,9 +18,9 @@ from typing import Any
 from labsupport.copying.packing import pack
 from labsupport.node.contract import Node
 from labsupport.node.messages import learners
-from labsupport.observe.child.failures import ChildEnded, Failure
+from labsupport.observe.child.failures import ChildEnded, Failure, shortened_output
 from labsupport.observe.child.main import StartRequest
-from labsupport.observe.child.process import MAX_OUTPUT_BYTES, Child, launch_process
+from labsupport.observe.child.process import Child, launch_process
 from labsupport.observe.child.recording.entries import Detail
 
 __all__ = ["Answer", "Child", "ChildEnded"]
@@ -160,8 +160,7 @@ class Answer:
     def printed(self) -> str:
         """Return the text that this answer's child processes have printed, oldest process first."""
         text = "".join(child.printed for child in self.children)
-        half = MAX_OUTPUT_BYTES // 2
-        return text if len(text) <= MAX_OUTPUT_BYTES else f"{text[:half]}\n[...]\n{text[-half:]}"
+        return shortened_output(text)
 
     @property
     def is_endless(self) -> bool:

@@ -93,6 +93,12 @@ class Interrupted(Exception):
     """The learner interrupted a running check, for example with the notebook's stop button."""
 
 
+def shortened_output(text: str) -> str:
+    """Return the output that a verdict shows. The middle of a long one is omitted."""
+    half = MAX_OUTPUT_BYTES // 2
+    return text if len(text) <= MAX_OUTPUT_BYTES else f"{text[:half]}\n[...]\n{text[-half:]}"
+
+
 def display_name(file: str) -> str:
     """Return the file name to show in a traceback. A notebook cell's temporary file is shown as "your cell"."""
     return "your cell" if "ipykernel_" in file or file.startswith("<") else pathlib.Path(file).name

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from labsupport.node.text import masked, printable
 from labsupport.observe.child import Child
-from labsupport.observe.child.failures import MAX_OUTPUT_BYTES
+from labsupport.observe.child.failures import shortened_output
 from labsupport.observe.child.recording.entries import Wrote
 from labsupport.observe.child.tape import Tape
 
@@ -23,8 +23,7 @@ def output_of(children: Sequence[Child]) -> str:
     found.sort(key=lambda one: one[0])
     has_names = len({name for _, name, _ in found}) > 1
     text = "".join(f"[{name}] " * has_names + f"{printable(line)}\n" for _, name, line in found)
-    half = MAX_OUTPUT_BYTES // 2
-    return text if len(text) <= MAX_OUTPUT_BYTES else f"{text[:half]}\n[...]\n{text[-half:]}"
+    return shortened_output(text)
 
 
 def _lines(tape: Tape) -> Iterator[tuple[float, str]]:
