@@ -124,15 +124,19 @@ class CaseEvent:
     subject: CaseEvent | None = dataclasses.field(default=None, repr=False)
     last_line: CaseEvent | None = dataclasses.field(default=None, repr=False)
 
+    @property
+    def route(self) -> tuple[str, str]:
+        """Return the sender and the receiver of a message."""
+        return (self.process, self.peer) if self.kind is EventKind.SEND else (self.peer, self.process)
+
     def is_escape(self, nature: Nature) -> bool:
         """Return whether this is an exception of this nature that has left the learner's code."""
         return self.raised is not None and self.raised.has_escaped and self.raised.nature is nature
 
     def __str__(self) -> str:
-        if self.kind is EventKind.SEND:
-            return f"{self.process} -> {self.peer}: {self.text}"
-        if self.kind is EventKind.RECEIVE:
-            return f"{self.peer} -> {self.process}: {self.text}"
+        if self.kind in MESSAGES:
+            source, target = self.route
+            return f"{source} -> {target}: {self.text}"
         if self.kind is EventKind.FOLD:
             return f"[{self.text}]"
         if self.kind in ACTIONS:

@@ -53,8 +53,7 @@ def watch_messages() -> Watch:
     >>> watch.messages
     ['store -> Redis: INCRBY visits 1', 'Redis -> store: 1']
     """
-    for earlier in list(_active):
-        earlier._end()
+    _end_active()
     return Watch(sys._getframe(1))
 
 
@@ -93,7 +92,7 @@ class Watch:
             self._hooks = hooks.pop_all()
         _active.append(self)
         if shell := ipython_shell():
-            shell.events.register("post_run_cell", _end_with_cell)
+            shell.events.register("post_run_cell", _end_active)
 
     def __enter__(self) -> Watch:
         return self
@@ -202,7 +201,7 @@ def _bypassed_servers(pid: int) -> list[str]:
     return sorted({servers[port].title for port in ports & servers.keys()})
 
 
-def _end_with_cell(result: object) -> None:
+def _end_active(cell_result: object = None) -> None:
     for watch in list(_active):
         watch._end()
 

@@ -72,11 +72,6 @@ def _lane(event: CaseEvent) -> str:
     return CHECK if event.kind is EventKind.NOTE else event.process
 
 
-def _route(message: CaseEvent) -> tuple[str, str]:
-    """Return the sender and the receiver of a message."""
-    return (message.process, message.peer) if message.kind is EventKind.SEND else (message.peer, message.process)
-
-
 def _arrivals(events: Sequence[CaseEvent]) -> dict[int, list[CaseEvent]]:
     """Map the index of each step to the messages that are delivered or lost in it, in the order in which they were.
 
@@ -145,7 +140,7 @@ class _Converter:
 
     def _mark(self, event: CaseEvent, kind: str) -> Mark:
         if event.kind in MESSAGES:
-            source, target = _route(event)
+            source, target = event.route
             return "send", source, target, self._indexes[event], event.label
         if event.subject:  # The diagram has no marker of this kind, because the message's arrow shows what happened.
             return "tap", "", "", None, ""
@@ -156,7 +151,7 @@ class _Converter:
         return kind, _lane(event), "", None, "SIGTERM" if event.kind is EventKind.TERMINATE else verb
 
     def _arrival(self, message: CaseEvent) -> Mark:
-        source, target = _route(message)
+        source, target = message.route
         return "lose" if message.is_lost else "deliver", target, source, self._indexes[message], message.label
 
     def _calls(self, place: Place | None) -> list[Call]:

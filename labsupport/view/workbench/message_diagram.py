@@ -109,7 +109,7 @@ def _row(event: CaseEvent, lanes: Sequence[str]) -> str:
 
 
 def _arrow(event: CaseEvent, lanes: Sequence[str]) -> str:
-    source, target = (event.process, event.peer) if event.kind is EventKind.SEND else (event.peer, event.process)
+    source, target = event.route
     start, end = lanes.index(source), lanes.index(target)
     classes = f"lab-arrow{' lab-leftward' * (end < start)}{' lab-fault' * event.is_lost}"
     name = event.label if event.text.startswith(event.label) else ""
