@@ -118,6 +118,7 @@ PINGS_PER_STALL = 6  # `Stage.excusing_stalls` sends this many requests to the s
 GRACE_PERIOD_S = 0.5
 # If a server takes at least this long to respond, a timeout is blamed on the server and not on the learner's code.
 SLOW_SERVER_S = 1.0
+HARMLESS_DELAY_S = 1.0  # If a busy machine delays a child for longer, that can explain its timeout error.
 DRAIN_TIMEOUT_S = 10.0  # After a child process exits, the check waits this long to read its remaining reports.
 
 
@@ -231,6 +232,18 @@ class Stage:
         self._open.__exit__(*error)
         if isinstance(error[1], Exception):
             self._end_if_undecoded()
+            self._end_if_stall_caused_timeout()
+
+    def _end_if_stall_caused_timeout(self) -> None:
+        """End the check as *unknown* if a child has timed out after a stall, also one of the check and its wiretap."""
+        if self.needs_servers and not (self.answer.not_started or self.answer.interrupted.is_set()):
+            for child in self._names:
+                self._excuse_timeout(child, child.longest_stall_s())
+
+    def _excuse_timeout(self, child: Child, lost_s: float) -> None:
+        if child.failure and "Timeout" in child.failure.kind and lost_s > HARMLESS_DELAY_S:
+            last = child.failure.lines[-1]
+            self.run.unknown(f"your code timed out ({last}) while the machine was busy, so run the check again")
 
     def _end_if_undecoded(self) -> None:
         """End the check as *unknown* if the wiretap has missed a message, which could decide the verdict either way."""
@@ -592,9 +605,7 @@ class Stage:
         If the learner's code timed out because the machine was busy, end the check with the verdict *unknown* instead.
         """
         actor.wait(0 if actor.running else DRAIN_TIMEOUT_S)
-        if actor.failure and "Timeout" in actor.failure.kind and timer.starved_s > 1:
-            last = actor.failure.lines[-1]
-            self.run.unknown(f"your code timed out ({last}) while the machine was busy, so run the check again")
+        self._excuse_timeout(actor, timer.starved_s)
         raise ChildEnded(actor, "it to continue")
 
     # ---------------------------------------------------------------- holding messages

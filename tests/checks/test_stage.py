@@ -6,6 +6,7 @@ The examples in the module's docstring are tested in test_stage_manual.py.
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import itertools
 
 import pytest
@@ -21,7 +22,7 @@ from labsupport.observe.wiretap.reader import MalformedMessage, UnreadableMessag
 from labsupport.observe.wiretap.resp import RespDecoder
 from labsupport.processes import platforms
 from labsupport.services import Redis
-from tests.checks.own_exercises import own
+from tests.checks.own_exercises import once_known, own
 
 CONNECT = "import time, redis\ndef work(url):\n    store = redis.Redis.from_url(url)\n"
 
@@ -145,10 +146,23 @@ def test_a_timeout_error_is_unknown_only_if_the_program_was_starved_of_cpu(tmp_p
     lines = "time.sleep(0.5); raise TimeoutError('no answer')"
     play = lambda actors, worker: actors.until(lambda: False, "a key", by=worker)  # noqa: E731
     monkeypatch.setattr(platforms.CpuWait, "read_s", lambda self: 0.0)
-    assert verdict_on(tmp_path, store, lines, play).outcome is Outcome.FAIL
+    assert once_known(lambda: verdict_on(tmp_path, store, lines, play)).outcome is Outcome.FAIL
     starved_s = itertools.count(0, 2)
     monkeypatch.setattr(platforms.CpuWait, "read_s", lambda self: next(starved_s))
     assert verdict_on(tmp_path, store, lines, play).outcome is Outcome.UNKNOWN
+
+
+@pytest.mark.parametrize(("error", "outcome"), [("TimeoutError", Outcome.UNKNOWN), ("KeyError", Outcome.FAIL)])
+def test_a_stall_of_the_check_excuses_a_timeout_error_and_no_other(tmp_path, store, error, outcome):
+    def play(actors, worker):
+        ctypes.PyDLL(None).usleep(1_200_000)  # Like a garbage collection, this stops all threads of the process.
+        with redis.Redis.from_url(store.url) as client:
+            client.rpush("resumed", 1)
+        worker.wait(60)
+        actors.must(False, misconception="", sentence="the worker has stopped")
+
+    lines = f"list(iter(lambda: store.lpop('resumed') or time.sleep(0.05), b'1')); raise {error}"
+    assert verdict_on(tmp_path, store, lines, play).outcome is outcome
 
 
 def test_an_error_reaches_the_context_managers_that_the_stage_entered():
