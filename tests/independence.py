@@ -63,6 +63,13 @@ def pytest_sessionfinish() -> None:
     gc.freeze()
 
 
+@pytest.fixture(scope="module", autouse=True)
+def short_collections() -> None:
+    """Exempt what earlier files have cached from garbage collection, which would stall a check for seconds."""
+    gc.collect()
+    gc.freeze()
+
+
 @pytest.fixture(autouse=True)
 def messages_of_its_file(request: pytest.FixtureRequest) -> None:
     """A test knows the messages of its own file, as a notebook does, whatever other files call theirs."""
