@@ -236,8 +236,8 @@ class Stage:
 
     def _end_if_stall_caused_timeout(self) -> None:
         """End the check as *unknown* if a child has timed out after a stall, also one of the check and its wiretap."""
-        if self.needs_servers and not (self.answer.not_started or self.answer.interrupted.is_set()):
-            for child in self._names:
+        for child in self._names:
+            if self.needs_servers and not (self.answer.not_started or self.answer.interrupted.is_set()):
                 self._excuse_timeout(child, child.longest_stall_s())
 
     def _excuse_timeout(self, child: Child, lost_s: float) -> None:
