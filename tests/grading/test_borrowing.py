@@ -15,8 +15,8 @@ from labsupport.grading.assembly.notebooks import read
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft import raft
 from tests import given
-from tests.judging import TESTS, answer_files, misconception
-from tests.releases.stored import files_of
+from tests.judging import answer_files, misconception
+from tests.releases.stored import all_notebooks
 
 RAFT = "labsupport.lessons.l10_raft.raft"
 SUPPLIED = "labsupport.lessons.l18_sharded_store.supplied_raft"
@@ -65,8 +65,8 @@ def test_no_stored_right_answer_and_no_released_solution_is_listed():
     for exercise in [*PART_OF, "17.1"]:
         right = [path for path in answer_files(exercise) if misconception(path) is None]
         assert right and [path for path in right if reason(exercise, path.read_text("utf-8"))] == []
-    folders = [*(files_of(path.name) for path in TESTS.glob("releases/*/")), TESTS.parent / "solutions"]
-    for path in [path for folder in folders for path in folder.glob("1[07]_*.ipynb")]:
+    notebooks = [*all_notebooks(), *catalogue.SOLUTIONS.glob("*.ipynb")]
+    for path in [path for path in notebooks if path.match("1[07]_*")]:
         answers = Pristine.of(catalogue.lesson(path.name[:2])).assemble(read(path.read_bytes())[0])
         assert set(map(borrowed, answers)) == {""}, path
 

@@ -5,14 +5,15 @@ import json
 import linecache
 import pathlib
 
+from tests.releases.stored import notebook_of
+
 TESTS = pathlib.Path(__file__).resolve().parents[1]
-RELEASE = TESTS / "releases" / "aa70063"
+RELEASE = "aa70063"
 
 
 def edited(cell_id, name, *replacements):
     """Return the class `name` of an exercise cell, after replacing each `(old, new)` pair in its source."""
-    (notebook,) = RELEASE.glob(f"{cell_id.split('-')[1]}_*.ipynb")
-    cells = json.loads(notebook.read_bytes())["cells"]
+    cells = json.loads(notebook_of(RELEASE, cell_id.split("-")[1]))["cells"]
     source = next("".join(cell["source"]) for cell in cells if cell["id"] == cell_id)
     namespace = {"__name__": "edited_solution_cell"}
     run_source(_replaced(cell_id, source, replacements), "edited_solution_cell.py", namespace)

@@ -19,9 +19,10 @@ from labsupport.node.faults import Crash, Faults
 from labsupport.node.image import Image
 from labsupport.node.verdict import Outcome
 from labsupport.sim.world import World
+from tests.releases.stored import files_of
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-RELEASED = ROOT / "tests" / "releases" / "998f4f2"
+RELEASED = files_of("998f4f2")
 CURRENT = ROOT / "solutions"
 ATTRIBUTES = {
     "term": "current_term",

@@ -10,6 +10,7 @@ import pytest
 
 from labsupport.lessons.l13_task_frameworks.checks.coordinator import Coordinating
 from labsupport.node.faults import Partition
+from tests.releases.stored import files_of
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 LEAVE_CASE = "workers ask for tasks after the job has finished"
@@ -19,7 +20,7 @@ LOSSY_CASE = "messages are lost, and workers die and start again"
 @pytest.fixture
 def released_solution() -> dict[str, type]:
     """Return the reference solution of release 998f4f2, whose runs for a given seed never change."""
-    notebook = json.loads((TESTS / "releases" / "998f4f2" / "13_task_frameworks.ipynb").read_text("utf-8"))
+    notebook = json.loads((files_of("998f4f2") / "13_task_frameworks.ipynb").read_text("utf-8"))
     (cell,) = [cell for cell in notebook["cells"] if cell["id"] == "x-13-2"]
     names: dict = {}
     exec("".join(cell["source"]), names)

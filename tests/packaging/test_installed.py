@@ -36,6 +36,7 @@ from labsupport.services.network import ports
 from tests import given
 from tests.environment.test_lab import ask
 from tests.notebook_tests.learner import README_COMMAND, RIGHT_WRONG_AND_NONE, outcomes, save_right_wrong_and_no_answer
+from tests.releases.stored import files_of
 from tests.waiting import until
 from tests.workspace.editions import edit, sources
 
@@ -259,7 +260,7 @@ def test_lab_creates_the_working_folder_and_later_updates_it(from_wheel, tmp_pat
         assert f"/lab/tree/{lesson.name}?token=" in printed
     assert lesson.read_bytes() == given.path(LESSON).read_bytes()
 
-    shutil.copy(ROOT / "tests" / "releases" / "998f4f2" / lesson.name, lesson)
+    shutil.copy(files_of("998f4f2") / lesson.name, lesson)
     answer = sources(lesson)["x-00-1"]
     with jupyterlab(from_wheel, tmp_path) as printed:
         assert "kept 2 answer(s)" in printed

@@ -1,4 +1,4 @@
-"""Find the files of a release, and unpack those that are stored as an archive."""
+"""Unpack the archived files of a release."""
 
 from __future__ import annotations
 
@@ -15,8 +15,6 @@ ARCHIVE = "files.tar.xz"
 @functools.cache
 def files_of(release: str) -> pathlib.Path:
     """Return the folder with a release's solved notebooks. It has the release's name, and must not be changed."""
-    if not (FOLDER / release / ARCHIVE).exists():
-        return FOLDER / release
     folder = orphans.private_directory("release") / release
     with tarfile.open(FOLDER / release / ARCHIVE) as archive:
         for member in archive:
@@ -25,6 +23,13 @@ def files_of(release: str) -> pathlib.Path:
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_bytes(content.read())
     return folder
+
+
+@functools.cache
+def notebook_of(release: str, lesson: str) -> bytes:
+    """Return one solved notebook. This writes no file and starts no process, so a stored answer can call it."""
+    with tarfile.open(FOLDER / release / ARCHIVE, "r|xz") as archive:
+        return archive.extractfile(next(member for member in archive if member.name.startswith(f"{lesson}_"))).read()
 
 
 def all_notebooks() -> list[pathlib.Path]:

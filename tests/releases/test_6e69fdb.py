@@ -6,7 +6,6 @@ The files in the folder of that name are copies from the release. Never edit the
 from __future__ import annotations
 
 import json
-import pathlib
 import shutil
 
 import pytest
@@ -18,11 +17,12 @@ from labsupport.lessons import catalogue
 from labsupport.view.cards import VERDICT_MIME
 from tests.lessons.kernel import opened, scratch  # noqa: F401
 from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
+from tests.releases.stored import FOLDER, files_of
 
-RELEASE = pathlib.Path(__file__).with_name("6e69fdb")
+RELEASE = files_of("6e69fdb")
 NOTEBOOKS = sorted(RELEASE.glob("*.ipynb"))
-POINTS = json.loads((RELEASE / "points.json").read_text("utf-8"))
-CASE_TITLES = json.loads((RELEASE / "case_titles.json").read_text("utf-8"))
+POINTS = json.loads((FOLDER / RELEASE.name / "points.json").read_text("utf-8"))
+CASE_TITLES = json.loads((FOLDER / RELEASE.name / "case_titles.json").read_text("utf-8"))
 # The reference solutions that broke their own statement, with their misconception. docs/old-names.md explains each.
 CORRECTIONS = {
     "01.1": "learns_without_bound",

@@ -2,32 +2,36 @@
 
 from __future__ import annotations
 
-import pathlib
-
 import pytest
 
+from labsupport.environment import ROOT
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.later_requirements import apply_exemption, with_exemption
 from labsupport.node.history import Outcome, Verdict
+from tests.releases.stored import files_of
 
-RELEASES = pathlib.Path(__file__).parent
 EXCUSED = Assembled("03.3", excused="first_failure_sticks")
+
+
+def parsed(folder, name):
+    place = ROOT / folder if folder in ("lessons", "solutions") else files_of(folder)
+    return notebooks.parse((place / name).read_bytes())
 
 
 @pytest.mark.parametrize(
     ("folder", "excused"),
-    [("6e69fdb", "first_failure_sticks"), ("998f4f2", ""), ("../../lessons", ""), ("../../solutions", "")],
+    [("6e69fdb", "first_failure_sticks"), ("998f4f2", ""), ("lessons", ""), ("solutions", "")],
 )
 def test_only_the_first_release_of_lesson_03_is_exempt(folder, excused):
-    document = notebooks.parse((RELEASES / folder / "03_thrift.ipynb").read_bytes())
+    document = parsed(folder, "03_thrift.ipynb")
     assert with_exemption(Assembled("03.3"), document.cells, document.stamp).excused == excused
     assert with_exemption(Assembled("03.1"), document.cells, document.stamp).excused == ""
 
 
-@pytest.mark.parametrize(("folder", "excused"), [("998f4f2", "never_retries"), ("aa70063", ""), ("../../lessons", "")])
+@pytest.mark.parametrize(("folder", "excused"), [("998f4f2", "never_retries"), ("aa70063", ""), ("lessons", "")])
 def test_only_the_first_release_of_lesson_05_is_exempt(folder, excused):
-    document = notebooks.parse((RELEASES / folder / "05_kafka.ipynb").read_bytes())
+    document = parsed(folder, "05_kafka.ipynb")
     assert with_exemption(Assembled("05.1"), document.cells, document.stamp).excused == excused
 
 

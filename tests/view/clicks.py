@@ -13,6 +13,7 @@ from labsupport.lessons import catalogue
 from labsupport.sim.stepping import Repeatable
 from tests.lessons.edited_solution import RELEASE, TESTS
 from tests.lessons.patched_raft import RIGHT_ANSWERS
+from tests.releases.stored import notebook_of
 
 SEEDS = range(1, 6)
 
@@ -47,7 +48,7 @@ def faulty_lines(path, run):
 def unedited_source(file):
     """Return the source from which `patched` or `edited` derived a file, or "" for any other file."""
     if file == "edited_solution_cell.py":
-        cells = json.loads((RELEASE / "17_raft_project.ipynb").read_bytes())["cells"]
+        cells = json.loads(notebook_of(RELEASE, "17"))["cells"]
         return next("".join(cell["source"]) for cell in cells if cell["id"] == "x-17")
     return next((path.read_text() for path in (RIGHT_ANSWERS / file, TESTS / file) if path.is_file()), "")
 

@@ -18,12 +18,13 @@ from labsupport.publish import release, versions
 from labsupport.workspace import carry_over, commands, definitions, merge
 from labsupport.workspace.folder import opened
 from tests.given import path as unedited
+from tests.releases.stored import files_of
 from tests.workspace import clones
 from tests.workspace.clones import write
 from tests.workspace.editions import ANSWER, FIRST, IDL, LESSON, OTHER_LESSON, SECOND, edit, notebook, snapshot, sources
 
 ROOT = Path(__file__).resolve().parents[2]
-RELEASED = sorted((ROOT / "tests" / "releases" / "998f4f2").glob("*.ipynb"))
+RELEASED = sorted(files_of("998f4f2").glob("*.ipynb"))
 
 
 def update(path, files):
@@ -321,7 +322,7 @@ def test_projects_beside_the_lessons_are_carried_over_and_everything_else_is_nam
     assert [path.read_text() for path in sorted(new.glob("helpers/log*.py"))] == ["there", "here"]
 
 
-@pytest.mark.parametrize("solved", sorted(ROOT.glob("tests/releases/aa70063/*.ipynb")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("solved", sorted(files_of("aa70063").glob("*.ipynb")), ids=lambda path: path.stem)
 def test_answers_and_notes_of_release_1_0_follow_their_cells_into_the_current_lesson(solved, tmp_path):
     name = f"lessons/{solved.name}"
     received = release.learners_text(solved.read_text("utf-8"))

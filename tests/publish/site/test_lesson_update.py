@@ -6,12 +6,12 @@ import nbformat
 import pytest
 from playwright.sync_api import expect
 
-from labsupport import locations
 from labsupport.browser import lesson_update
 from labsupport.publish import release
 from labsupport.publish.site import lite
 from tests import given
 from tests.publish.site.lite_notebook import POLL_INTERVAL_MS, LiteNotebook
+from tests.releases.stored import files_of
 
 NAME = "00_start_here.ipynb"
 ANSWER = 'greeting = "héllo 🙂 \\n"  # My answer'
@@ -28,7 +28,7 @@ def answer(notebook):
 
 
 def test_a_notebook_from_the_site_of_release_1_0_is_merged(capsys):
-    solved = (locations.COURSE / "tests/releases/aa70063" / NAME).read_text("utf-8")
+    solved = (files_of("aa70063") / NAME).read_text("utf-8")
     saved = nbformat.reads(release.learners_text(solved), 4)
     answer(saved)
     published = nbformat.read(given.path(f"lessons/{NAME}"), 4)
