@@ -19,7 +19,8 @@ IS_PREPARED = PREPARED_VARIABLE in os.environ
 HAS_TOOLS = IS_PREPARED or (not packages.missing_dependencies() and environment.has("dev"))
 
 if HAS_TOOLS:
-    pytest_plugins = [f"tests.selection.{name}" for name in ("needs", "plugin", "processor_time", "resume", "skips")]
+    SELECTION = ("needs", "plugin", "processor_time", "resume", "sample", "skips")
+    pytest_plugins = [f"tests.selection.{name}" for name in SELECTION]
     pytest_plugins.append("tests.independence")
 
 

@@ -17,7 +17,7 @@ from labsupport.environment.packages import EXTRA_OF_MODULE
 from labsupport.environment.programs import SystemPackage
 from labsupport.services.commands import prefetch
 from tests.selection.changes import changed_files
-from tests.selection.sources import RUNS_ALL_BENCHMARKS, libraries_of
+from tests.selection.sources import libraries_of
 
 # The headless shell comes first because it needs the least processor time.
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
@@ -27,7 +27,7 @@ NFTABLES = SystemPackage("nftables", commands=("nft",), apt="nftables")  # A tes
 # selection/plugin.py groups and orders the tests, and chooses the number of processes.
 OPTIONS = ["-n", "auto"]
 # The value of one of these options selects no test file, even if a file has that name.
-TAKE_A_VALUE = ("-k", "-m", "-n", "-o", "-p", "--changed", "--deselect")
+TAKE_A_VALUE = ("-k", "-m", "-n", "-o", "-p", "--changed", "--deselect", "--seed")
 
 
 def main(words: Sequence[str]) -> int:
@@ -66,9 +66,6 @@ def install_for(paths: Sequence[Path]) -> None:
     A server installs itself when a test first starts it, as it does in a lesson.
     """
     files = files_in(paths)
-    if RUNS_ALL_BENCHMARKS in files:
-        install_everything()
-        return
     environment.add("dev", *sorted({extra for file in files for extra in _extras_of(file)}))
     if any(map(_needs_browser, files)):
         programs.bring([CHROMIUM], insist=True)
@@ -80,11 +77,7 @@ def lacking(files: Sequence[Path]) -> list[Path]:
     has_browser = not programs.missing([CHROMIUM])
     if has_browser and not absent:
         return []
-    return [
-        file
-        for file in files
-        if file == RUNS_ALL_BENCHMARKS or absent & _extras_of(file) or (_needs_browser(file) and not has_browser)
-    ]
+    return [file for file in files if absent & _extras_of(file) or (_needs_browser(file) and not has_browser)]
 
 
 def files_in(paths: Sequence[Path]) -> list[Path]:

@@ -67,7 +67,6 @@ def test_the_choice_of_tier_reaches_pytest(runs, words):
     ("words", "expected"),
     [
         ([], {"dev"}),
-        (["tests/bench/test_smallest.py"], {"everything"}),
         (["tests/node/test_history.py"], {"dev"}),
         (["tests/services/test_zookeeper.py"], {"dev", "zookeeper"}),
         (["tests/view/in_jupyterlab/test_logs.py"], {"dev", "Chromium"}),

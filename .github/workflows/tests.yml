@@ -1,4 +1,4 @@
-# Runs both tiers of the test suite on each push, and the whole suite every week. See docs/contributing.md.
+# Runs both tiers of the test suite on each push, and also the long tests every week. See docs/contributing.md.
 name: Tests
 
 on:
@@ -26,8 +26,8 @@ jobs:
       matrix:
         options: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["", "--second"]' ||
-          '["--all --part 1/6", "--all --part 2/6", "--all --part 3/6",
-          "--all --part 4/6", "--all --part 5/6", "--all --part 6/6"]') }}
+          '["--all tests --part 1/6", "--all tests --part 2/6", "--all tests --part 3/6",
+          "--all tests --part 4/6", "--all tests --part 5/6", "--all tests --part 6/6"]') }}
     steps:
       - uses: actions/checkout@v5
 

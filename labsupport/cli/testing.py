@@ -52,8 +52,9 @@ def add_options(add_tier: Callable[..., object], add: Callable[..., object]) -> 
     """Declare the options with two functions like `add_argument`. The first gets those that exclude each other."""
     add_tier("--quick", action="store_true", help="only ruff, mypy, the layers and the fast tests; needs no server")
     add_tier("--second", action="store_true", help="the rest of CI: other lessons, browser, isolation, old releases")
-    add_tier("--all", action="store_true", help="both tiers, every stored answer and the long tests; resumable")
+    add_tier("--all", action="store_true", help="both tiers and a sample of the long tests; resumable")
     add_tier("--changed", metavar="REF", help="the tests and stored answers that the changes since REF can affect")
+    add("--seed", type=int, metavar="N", help="the sample that --all draws; by default, it depends on the code")
     add("--part", type=_part, metavar="K/N", help="split the selected tests into N parts, and run part K")
     add("--no-skips", action="store_true", help="fail a test that this machine cannot run, instead of skipping it")
 

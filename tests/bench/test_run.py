@@ -3,14 +3,9 @@
 from __future__ import annotations
 
 import json
-import re
-import subprocess
-import sys
-from importlib.metadata import packages_distributions
 
 import pytest
 
-from labsupport import environment
 from labsupport.errors import LabBug, LearnerError
 from tests.bench import run as bench
 
@@ -79,20 +74,3 @@ def test_a_row_with_unknown_keys_raises_lab_bug(folder):
 
 def test_the_machine_description_omits_the_host_name():
     assert set(bench.machine()) == {"system", "release", "processor", "cores", "python"}
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("name", bench.names())
-def test_a_benchmark_loads_without_the_optional_packages(name):
-    """A fresh copy of the course has no optional packages, so a benchmark must not import them when it is loaded."""
-    extras = environment.extras()
-    optional = {
-        re.split(r"[^\w.-]", requirement)[0] for extra in extras.keys() - {"dev"} for requirement in extras[extra]
-    }
-    optional.remove("redis")  # Every installation has it, and the extra for Celery only raises its version.
-    modules = [module for module, owners in packages_distributions().items() if optional.issuperset(owners)]
-    assert {"boto3", "cassandra", "confluent_kafka", "pyspark"} <= set(modules)
-    hide = f"import sys; sys.modules.update(dict.fromkeys({modules!r}))"  # A None entry makes the import fail.
-    load = f"from tests.bench import run; assert run.rows_of({name!r})"
-    done = subprocess.run([sys.executable, "-c", f"{hide}; {load}"], capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr

@@ -54,10 +54,6 @@ def writes_of(op):
     return [step for step in op.value if step[0] != "r"]
 
 
-def reads_of(op):
-    return [(key, as_tuple(result)) for kind, key, result in op.result or () if kind == "r"]
-
-
 def states_of(order):
     """Return the state before each transaction, and the final state."""
     states = [{}]

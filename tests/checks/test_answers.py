@@ -1,7 +1,7 @@
 """Test the checks with model-written answers: a right one passes, and each mistake gets its diagnosis.
 
-The two tiers judge the answers that default_answers.txt lists, as a notebook does. `test --all` and `test --changed`
-also judge all other stored answers, as the grader does. The test is the same, so each answer is judged once.
+The two tiers judge the answers that default_answers.txt lists, as a notebook does. The other stored answers are long
+tests, which judge as the grader does. Each sample of `test --all` has an answer for every diagnosis.
 tests/judging.py explains the file names.
 """
 
@@ -61,7 +61,11 @@ def pytest_generate_tests(metafunc):
             return [pytest.mark.long]
         return [] if first[path.parent] == path and path.parent.name != NEEDS_SPARK else [pytest.mark.second]
 
-    paths = answer_files() if metafunc.config.option.all or metafunc.config.option.changed else listed
+    def diagnosis(path):
+        return [pytest.mark.covers(f"{path.parent.name} {misconception(path)}")] if misconception(path) else []
+
+    option = metafunc.config.option
+    paths = answer_files() if option.all or option.changed or option.file_or_dir else listed
     # The answers to one exercise run in the same process, so that they share its servers.
     cases = [
         pytest.param(
@@ -69,7 +73,7 @@ def pytest_generate_tests(metafunc):
             exercise,
             path not in listed,
             id=f"{exercise.id}-{path.stem}",
-            marks=[pytest.mark.xdist_group(exercise.id), *tier(path)],
+            marks=[pytest.mark.xdist_group(exercise.id), *tier(path), *diagnosis(path)],
         )
         for path in sorted(paths)
         for exercise in exercises_of(path)

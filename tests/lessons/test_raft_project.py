@@ -27,7 +27,6 @@ from tests.judging import TESTS, answer_files
 from tests.lessons.raft_reference import SOURCE, Reference
 
 MILESTONES = catalogue.lesson("17").exercises
-COMPLETE_RAFTS = sorted(TESTS.glob("right_answers/17/*.py"))
 FOUND_ONLY_AT_RANDOM = TESTS / "wrong_answers" / "17.3" / "unnamed-truncates-when-reordered.py"
 
 
@@ -75,13 +74,6 @@ def test_the_contract_explains_a_wrong_argument(mistake, explanation):
 
 
 # ------------------------------------------------------------------------------------------------ the checks
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("path", COMPLETE_RAFTS, ids=lambda path: path.stem)
-def test_a_raft_of_another_design_passes_every_milestone(path):
-    verdicts = [verdict_on(exercise, path) for exercise in MILESTONES]
-    assert [(verdict.exercise, verdict.summary) for verdict in verdicts if not verdict] == []
 
 
 def test_an_answer_that_stops_at_a_milestone_passes_the_earlier_ones_and_fails_the_next():

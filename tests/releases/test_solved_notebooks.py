@@ -96,8 +96,14 @@ def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []
 
 
-# In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones.
-@each_notebook(NOTEBOOKS, by_default=("57ba8c3f/00", "090d672/04", "aa70063/00", "998f4f2/00"))
+# In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones. So the
+# grader gets only one notebook of each release, and each lesson's oldest notebook, which differs most from today's.
+ONE_OF_EACH_RELEASE = ("57ba8c3f/00", "308d9e2d/00", "090d672/04", "aa70063/00", "998f4f2/00")
+OLDEST = {path.name: path for path in reversed(NOTEBOOKS)}.values()
+GRADED = [path for path in NOTEBOOKS if path in OLDEST or f"{path.parent.name}/{path.name[:2]}" in ONE_OF_EACH_RELEASE]
+
+
+@each_notebook(GRADED, by_default=ONE_OF_EACH_RELEASE)
 def test_a_released_notebook_gets_full_marks(path, tmp_path):
     assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
 

@@ -8,9 +8,12 @@ import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-RUNS_ALL_BENCHMARKS = ROOT / "tests" / "bench" / "test_smallest.py"
 # A string names a module in `python -m tests.try_answer`, in `import_module` and in the code for a child process.
 NAMED_IN_A_STRING = re.compile(r"\btests(?:\.\w+)+")
+NAMES_THE_MANUAL = re.compile(r'["/](README\.md|docs)["/]')
+# These tests read the manual through the package, which builds the site, the wheel and the editions from it.
+PUBLISH_THE_MANUAL = {ROOT / "tests" / folder for folder in ("packaging", "publish", "workspace")}
+ONLY_COPIES_THE_MANUAL = ROOT / "tests" / "given.py"
 
 
 @functools.cache
@@ -40,11 +43,16 @@ def libraries_of(test: Path) -> set[str]:
     return {name.partition(".")[0] for path in _reachable(test, ("tests", "labsupport")) for name in _imports(path)}
 
 
+@functools.cache
+def reads_manual(test: Path) -> bool:
+    """Return whether the results of a test file may depend on README.md or docs/."""
+    texts = (path.read_text("utf-8") for path in files_of(test) - {ONLY_COPIES_THE_MANUAL})
+    return not PUBLISH_THE_MANUAL.isdisjoint(test.parents) or any(map(NAMES_THE_MANUAL.search, texts))
+
+
 def _reachable(test: Path, packages: tuple[str, ...]) -> frozenset[Path]:
     found = set()
     waiting = [test] if test.parent == ROOT / "tests" else [test, test.with_name("conftest.py")]
-    if test == RUNS_ALL_BENCHMARKS:
-        waiting += test.parent.glob("*.py")
     while waiting:
         path = waiting.pop()
         if path in found or not path.is_file():

@@ -1,20 +1,22 @@
-"""Skips, resumed runs and processor times are reported truthfully, in real runs of pytest on a small suite."""
+"""Skips, samples, resumed runs and processor times are reported truthfully, in real runs of pytest on a small suite."""
 
 import os
+import re
 import subprocess
 import sys
 
 import pytest
 
-from tests.selection import tiers
-from tests.selection.sources import ROOT
+from tests.selection import sample, tiers
+from tests.selection.sources import ROOT, reads_manual
 
 CONFTEST = """
 from labsupport.cli import testing
-pytest_plugins = [f"tests.selection.{name}" for name in ("processor_time", "resume", "skips")]
+pytest_plugins = [f"tests.selection.{name}" for name in ("processor_time", "resume", "sample", "skips")]
 def pytest_addoption(parser):
     testing.add_options(parser.addoption, parser.addoption)
 """
+FIFTY_LONG_TESTS = "@pytest.mark.long\n@pytest.mark.parametrize('n', range(50))\ndef test_a(n): pass"
 
 
 @pytest.fixture
@@ -51,6 +53,39 @@ def test_all_resumes_until_it_has_passed_and_only_on_the_same_files(run, tmp_pat
     assert "2 passed" in run(code, *options).stdout
 
 
+@pytest.mark.second
+def test_an_edit_to_the_manual_repeats_only_the_tests_that_read_it(run, tmp_path):
+    (tmp_path / "tests/test_page.py").write_text('def test_page(): assert "wrong" not in open("README.md").read()')
+    for text, expected in [
+        ("a", "= 2 passed"),
+        ("wrong", "= 1 failed, 50 des"),
+        ("b", "= 1 passed"),
+        ("b", "= 2 passed"),
+    ]:
+        (tmp_path / "README.md").write_text(text)
+        assert expected in run(FIFTY_LONG_TESTS, "--all").stdout
+
+
+def test_a_test_may_read_the_manual_through_a_helper_or_the_package():
+    readers = ["test_manual.py", "checks/test_stage_manual.py", "publish/site/test_lesson_update.py"]
+    others = ["checks/test_answers.py", "lessons/test_lessons.py", "releases/test_updated_answers.py"]
+    assert [name for name in readers + others if reads_manual(ROOT / "tests" / name)] == readers
+
+
+@pytest.mark.second
+def test_a_sample_is_reported_and_repeated_by_its_seed_and_a_path_runs_everything(run, tmp_path):
+    def passed(printed):
+        return set(re.findall(r"^PASSED (\S+)", printed, re.MULTILINE))
+
+    first = run(FIFTY_LONG_TESTS, "--all", "-rp", "-p", "xdist.plugin", "-n", "2").stdout
+    seed = int(re.search(r"--seed (\d+) left out 49 long tests", first)[1])
+    left_out = set((tmp_path / ".pytest_cache/d/sample/left_out.txt").read_text().splitlines())
+    edited = f"{FIFTY_LONG_TESTS}  # edited"
+    assert passed(run(edited, "--all", "-rp", f"--seed={seed}").stdout) == passed(first)
+    assert passed(run(edited, "--all", "-rp", f"--seed={seed + 1}").stdout) & left_out
+    assert passed(run(edited, "--all", "-rp", "tests").stdout) == passed(first) | left_out
+
+
 def test_a_childs_processor_time_is_charged_to_its_test(run, tmp_path):
     child = "import time\nwhile time.process_time() < 0.5: pass"
     run(f"def test_idle(): pass\ndef test_busy(): subprocess.run([sys.executable, '-c', {child!r}])")
@@ -59,8 +94,8 @@ def test_a_childs_processor_time_is_charged_to_its_test(run, tmp_path):
     assert seconds["tests/test_small.py::test_busy"] > 0.4
 
 
-def test_every_line_of_the_second_tier_names_existing_tests():
-    for prefix in tiers.listed():
+def test_every_line_of_the_second_tier_and_of_the_sample_sizes_names_existing_tests():
+    for prefix in [*tiers.listed(), *sample.sizes()]:
         name, _, test = prefix.partition("[")[0].partition("::")
         path = ROOT / "tests" / name
         assert f"def {test}(" in path.read_text("utf-8") if test else path.exists(), prefix

@@ -1,4 +1,4 @@
-"""Assign each test to exactly one tier: the default tier, the second tier, or the long tests that only `--all` runs."""
+"""Assign each test to exactly one tier: the default tier, the second tier, or the long tests that `--all` samples."""
 
 from __future__ import annotations
 
