@@ -13,7 +13,7 @@ NAMED_IN_A_STRING = re.compile(r"\btests(?:\.\w+)+")
 NAMES_THE_MANUAL = re.compile(r'["/](README\.md|docs)["/]')
 # These tests read the manual through the package, which builds the site, the wheel and the editions from it.
 PUBLISH_THE_MANUAL = {ROOT / "tests" / folder for folder in ("packaging", "publish", "workspace")}
-ONLY_COPIES_THE_MANUAL = ROOT / "tests" / "given.py"
+ONLY_NAME_THE_MANUAL = {ROOT / "tests" / name for name in ("given.py", "selection/changes.py")}
 
 
 @functools.cache
@@ -46,7 +46,7 @@ def libraries_of(test: Path) -> set[str]:
 @functools.cache
 def reads_manual(test: Path) -> bool:
     """Return whether the results of a test file may depend on README.md or docs/."""
-    texts = (path.read_text("utf-8") for path in files_of(test) - {ONLY_COPIES_THE_MANUAL})
+    texts = (path.read_text("utf-8") for path in files_of(test) - ONLY_NAME_THE_MANUAL)
     return not PUBLISH_THE_MANUAL.isdisjoint(test.parents) or any(map(NAMES_THE_MANUAL.search, texts))
 
 

@@ -67,7 +67,7 @@ def test_an_edit_to_the_manual_repeats_only_the_tests_that_read_it(run, tmp_path
 
 
 def test_a_test_may_read_the_manual_through_a_helper_or_the_package():
-    readers = ["test_manual.py", "checks/test_stage_manual.py", "publish/site/test_lesson_update.py"]
+    readers = ["test_manual.py", "test_projects.py", "publish/site/test_lesson_update.py"]
     others = ["checks/test_answers.py", "lessons/test_lessons.py", "releases/test_updated_answers.py"]
     assert [name for name in readers + others if reads_manual(ROOT / "tests" / name)] == readers
 
