@@ -219,6 +219,8 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     )
     words = "give out only these lessons, such as 01,02 or 01-04, besides 00 and those already in DIR (default: all)"
     release.add_argument("--lessons", nargs="+", metavar="NN,NN", help=words)
+    words = "give out the lessons of this term.toml, and label their other exercises as not assigned"
+    release.add_argument("--term", type=Path, metavar="FILE", help=words)
     grading.add_extra_option(release)
 
     grading.offer(command)

@@ -192,7 +192,7 @@ class Files:
         def contents_of(request: FileRequest) -> FileContents:
             if not states[request]:
                 return FileContents.refusing(request, "the file is a link or cannot be opened", Defect.LINK)
-            return stored[request] or FileContents.refusing(request, CRASHED)
+            return stored[request] or FileContents.refusing(request, CRASHED, Defect.GRADER)
 
         return {key: contents_of(request) for key, request in requests.items()}
 

@@ -22,7 +22,7 @@ from labsupport import locations, statements
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Lesson
 from labsupport.environment import packages
-from labsupport.errors import LabBug, LearnerError, disk_errors_explained
+from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled, Pristine
@@ -85,15 +85,12 @@ def learners_pristine(lesson: Lesson) -> Pristine:
     try:
         cells, _ = notebooks.read(given.read_bytes())
         blank = [dataclasses.replace(cell, source="") if "exercise" in cell.tags else cell for cell in cells]
-        pristine = Pristine.of_cells(lesson, blank)
-    except (OSError, notebooks.Unreadable, LabBug):
-        pristine = None
-    if pristine is None or len(pristine.answers) < len(lesson.exercises):
+        return Pristine.of_cells(lesson, blank)
+    except (OSError, notebooks.Unreadable, LearnerError):
         raise LearnerError(
             f"{given} is missing, or its check cells have been changed, so it cannot be packed.",
             do="run `labsupport update` to get a new lesson, or submit the notebook itself",
-        )
-    return pristine
+        ) from None
 
 
 def _select(reader: Reader, lesson: Lesson, named: Sequence[Path], packed: Sequence[str]) -> list[Path]:

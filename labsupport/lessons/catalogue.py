@@ -20,6 +20,7 @@ from labsupport import lessons as course
 from labsupport import locations
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
+from labsupport.lessons import omissions
 from labsupport.lessons.primer.tasks import PRIMER
 
 SOLUTIONS = locations.COURSE / "solutions"  # The learners' edition and the wheel have no solutions.
@@ -97,9 +98,31 @@ def lesson_modules() -> tuple[str, ...]:
 
 
 @functools.cache
-def lessons() -> tuple[Lesson, ...]:
-    """Return all lessons, in course order."""
+def complete_lessons() -> tuple[Lesson, ...]:
+    """Return all lessons as their modules define them, including the exercises that an instructor has left out."""
     return tuple(importlib.import_module(name).LESSON for name in lesson_modules())
+
+
+@functools.cache
+def lessons() -> tuple[Lesson, ...]:
+    """Return all lessons, in course order, with the exercises that count in this copy of the course."""
+    return tuple(map(omissions.current().applied_to, complete_lessons()))
+
+
+def given_lessons() -> list[Lesson]:
+    """Return the lessons whose notebooks the learner has received."""
+    withheld = omissions.current().lessons
+    return [
+        one
+        for one in lessons()
+        if one.number not in withheld or (notebook_folder(one) / f"{one.notebook}.ipynb").exists()
+    ]
+
+
+def refresh() -> None:
+    """Discard the cached lessons, after some were added or the record of omissions has changed."""
+    for cached in (lesson_modules, complete_lessons, lessons, omissions.current):
+        cached.cache_clear()
 
 
 def lesson(number: str) -> Lesson:
@@ -118,10 +141,12 @@ def lesson(number: str) -> Lesson:
 def find(exercise_id: str) -> Exercise:
     """Return the exercise with this ID, such as "07.4", or a task of the primer, such as "P.1".
 
+    An exercise that an instructor has left out is found too, so that an existing answer can still be checked.
+
     Raises:
         LearnerError: There is no such exercise. The message suggests the most similar ID.
     """
-    exercises = {exercise.id: exercise for lesson in (*lessons(), PRIMER) for exercise in lesson.exercises}
+    exercises = {exercise.id: exercise for lesson in (*complete_lessons(), PRIMER) for exercise in lesson.exercises}
     if exercise_id in exercises:
         return exercises[exercise_id]
     _explain_missing_instructors_lesson(str(exercise_id).partition(".")[0])
@@ -131,6 +156,12 @@ def find(exercise_id: str) -> Exercise:
         cause="an exercise ID is a string made of the lesson's number, a dot and the exercise's number",
         do=f'use an ID such as check("{near[0]}", …); the exercises are {", ".join(exercises)}',
     )
+
+
+@functools.cache
+def is_built_in(number: str) -> bool:
+    """Return whether the lesson with this number is the course's, and not an instructor's own."""
+    return any(BUILT_IN.glob(f"l{number}_*/lesson.py"))
 
 
 def notebook_folder(lesson: Lesson) -> Path:
@@ -204,8 +235,7 @@ def _use(checks: Path | None) -> None:
         course.__path__.append(str(checks))
         os.environ[course.EXTRA_CHECKS_VARIABLE] = str(checks)
     importlib.invalidate_caches()
-    lesson_modules.cache_clear()
-    lessons.cache_clear()
+    refresh()
 
 
 def _validate(checks: Path, names: list[str]) -> None:

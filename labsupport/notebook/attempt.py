@@ -111,4 +111,4 @@ def failing_run(verdict: Verdict) -> tuple[str, int] | None:
 
 
 def is_milestone(exercise: Exercise) -> bool:
-    return any(lesson.project_file and exercise in lesson.exercises for lesson in catalogue.lessons())
+    return any(lesson.project_file and exercise in lesson.exercises for lesson in catalogue.complete_lessons())

@@ -41,7 +41,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     attempts = record.entries("activity", file=file)
     climbed = record.stages_done(file)
     lessons, everything = [], []
-    for lesson in catalogue.lessons():
+    for lesson in catalogue.given_lessons():
         exercises = [
             {
                 "id": one.id,
@@ -111,7 +111,7 @@ def _activity(lesson: str, activity: Activity, attempts: list[record.Entry]) -> 
 
 def _last_place(file: Path | None) -> tuple[str, str]:
     """Return the lesson in which the learner last worked, and their latest exercise in it. Either may be ""."""
-    lesson_of = {one.id: lesson.number for lesson in catalogue.lessons() for one in lesson.exercises}
+    lesson_of = {one.id: lesson.number for lesson in catalogue.given_lessons() for one in lesson.exercises}
     number = ""
     latest: dict[str, str] = {}
     for entry in record.entries("check", "stage", "hint", "prediction", file=file):
@@ -174,7 +174,7 @@ def unavailable() -> list[str]:
 def after_pass(exercise_id: str) -> NextStep | None:
     """Return what follows a recorded pass, or None for a task that does not count, such as the primer's."""
     number = exercise_id.partition(".")[0]
-    counts = any(lesson.number == number for lesson in catalogue.lessons())
+    counts = any(one.id == exercise_id for lesson in catalogue.given_lessons() for one in lesson.exercises)
     return NextStep(course_map(standing()), number) if counts else None
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from labsupport import lessons as course
 from labsupport.errors import LearnerError
 from labsupport.files import write_atomically
-from labsupport.lessons import catalogue
+from labsupport.lessons import catalogue, omissions
 from labsupport.publish import versions
 
 FILE_NAME = "editions.json"
@@ -50,9 +50,10 @@ def record(changes: Mapping[Path, str | None]) -> list[Path]:
 
 
 def _has_new_check(text: str, earlier: list[versions.Cells]) -> bool:
-    """Return whether a notebook has a check cell that none of its earlier versions had."""
+    """Return whether a notebook has a check cell that none of its earlier versions had, or that was deleted."""
     checks = {cell["id"] for cell in json.loads(text)["cells"] if "check" in cell["metadata"].get("tags", [])}
-    return bool(checks.difference(*earlier))
+    deleted = {f"check-{one.replace('.', '-')}" for one in omissions.current().deleted}
+    return bool(checks.difference(*earlier) or checks & deleted)
 
 
 def _path(notebook: str) -> Path:

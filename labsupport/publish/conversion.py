@@ -1,6 +1,6 @@
 """Convert a solved notebook into the learners' notebook, and find a lesson as it was before anyone worked in it.
 
-In a code cell of a solved notebook, nbgrader's markers enclose the solution. Learners get the lines between the markers
+In any cell of a solved notebook, nbgrader's markers enclose the solution. Learners get the lines between the markers
 that start with ``#: `` instead:
 
     def answer(message):
@@ -16,14 +16,17 @@ omitted.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import Any
+from urllib.parse import unquote
 
 from labsupport import formats, locations
 from labsupport.checks.exercise import Lesson
-from labsupport.errors import LabBug
+from labsupport.errors import LabBug, LabError, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
 from labsupport.publish import versions
@@ -34,13 +37,19 @@ QUESTION = re.compile(r"^(?:predict|saw)\(", re.M)
 REGION = re.compile(
     rf"^(?P<indent>[ \t]*){BEGIN}[ \t]*\n(?P<solution>(?:(?!.*{BEGIN}).*\n)*?)[ \t]*{END}[ \t]*$", re.MULTILINE
 )
-CELL_ID = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
+CELL_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
+MARKER = re.compile(r"(?:BEGIN|END) SOLUTION|(?i:^\W*(?:begin|end)[ _]+solution\W*$)", re.MULTILINE)
+CODE_STUB = 'raise NotImplementedError("your code here")'
+TEXT_STUB = "*Write your answer here.*"
+DAMAGED = (ValueError, LookupError, TypeError, AttributeError)  # Reading a damaged notebook raises one of these.
 KEPT_METADATA = ("tags", "jp-MarkdownHeadingCollapsed")
 NOTEBOOK_METADATA = {
     "kernelspec": {"display_name": "Python 3 (ipykernel)", "language": "python", "name": "python3"},
     "language_info": {"name": "python"},
     "labsupport": {"format": formats.NOTEBOOK.current, "version": formats.VERSION},
 }
+
+Cell = Mapping[str, Any]
 
 
 def unedited(lesson: Lesson) -> bytes | None:
@@ -54,8 +63,41 @@ def unedited(lesson: Lesson) -> bytes | None:
     if copy.is_file():
         return copy.read_bytes()
     if solved.is_file():
-        return json.dumps(_converted(solved.read_text("utf-8"))).encode()
+        with _errors_naming(solved):
+            return json.dumps(converted(solved.read_text("utf-8"))).encode()
     return given.read_bytes() if locations.PACKAGE in given.parents and given.is_file() else None
+
+
+def generate(solved: Path) -> str:
+    """Return the text of the learners' notebook for the file `solved`, or raise a `LearnerError` that names it."""
+    with _errors_naming(solved):
+        return learners_text(solved.read_text("utf-8"))
+
+
+def shared_cells(solved: Path) -> list[Cell]:
+    """Return the cells of the file `solved` that learners get, still with their solutions."""
+    with _errors_naming(solved):
+        return list(filter(is_for_learners, cells_of(solved.read_text("utf-8"))))
+
+
+def cells_of(notebook: str) -> list[Cell]:
+    """Return the cells of a notebook's text, each with a type, an ID, metadata, and its source as one string."""
+    defaults = {"cell_type": "", "id": "", "metadata": {}}
+    return [defaults | cell | {"source": versions.source_of(cell)} for cell in json.loads(notebook)["cells"]]
+
+
+@contextlib.contextmanager
+def _errors_naming(solved: Path) -> Iterator[None]:
+    try:
+        yield
+    except LabError as error:
+        raise LearnerError(f"{solved}: {error.what}", cause=error.cause, do=error.do) from None
+    except DAMAGED as error:
+        raise LearnerError(
+            f"{solved} cannot be read as a notebook: {type(error).__name__}: {error}",
+            cause="a text editor or a merge conflict has damaged it",
+            do="correct the file, or restore it from Git",
+        ) from error
 
 
 def learners_text(solved: str) -> str:
@@ -66,32 +108,71 @@ def learners_text(solved: str) -> str:
     """
     import nbformat  # This import is slow, and the grading processes load this module without needing it.
 
-    notebook = nbformat.from_dict(_converted(solved))
-    nbformat.validate(notebook)
+    notebook = nbformat.from_dict(converted(solved))
+    try:
+        nbformat.validate(notebook)
+    except nbformat.ValidationError as error:
+        raise LabBug(
+            f"the notebook is not valid: {error.message:.200}", do="open it in JupyterLab, and save it"
+        ) from None
     return nbformat.writes(notebook, indent=1) + "\n"
 
 
-def _converted(solved: str) -> dict[str, Any]:
+def converted(solved: str) -> dict[str, Any]:
+    """Return the content of the learners' notebook. Unlike `learners_text`, this does not validate it."""
     cells, seen = [], set()
     for cell in json.loads(solved)["cells"]:
-        cell_id = cell.get("id", "")
+        if not is_for_learners(cell):
+            continue
+        cell["id"] = cell_id = _stable_id(cell)
         if not CELL_ID.fullmatch(cell_id) or cell_id in seen:
             raise LabBug(
                 f"the cell id {cell_id!r} is {'used twice' if cell_id in seen else 'not valid'}",
-                do="give every cell a unique id made of lowercase letters, digits and hyphens",
+                do="give every cell a unique id made of letters, digits and hyphens",
             )
         seen.add(cell_id)
         tags = cell["metadata"].get("tags", [])
-        if not is_for_learners(cell):
-            continue
         metadata = {key: cell["metadata"][key] for key in KEPT_METADATA if key in cell["metadata"]}
         source = learners_source(cell)
         if cell["cell_type"] == "code":
             cell |= {"outputs": [], "execution_count": None}
             if "folded" in tags or QUESTION.search(source):
                 metadata["jupyter"] = {"source_hidden": True}
+        if "attachments" in cell and BEGIN in versions.source_of(cell):  # The solution may include a pasted image.
+            shown = unquote(source)
+            cell["attachments"] = {
+                key: data for key, data in cell["attachments"].items() if f"attachment:{key}" in shown
+            }
         cells.append(cell | {"source": source, "metadata": metadata | _nbgrader(cell_id, tags, source)})
     return {"cells": cells, "metadata": NOTEBOOK_METADATA, "nbformat": 4, "nbformat_minor": 5}
+
+
+def _stable_id(cell: Cell) -> str:
+    """Return a cell's ID. A pasted cell of the course's exercises gets back the one by which answers are matched."""
+    tags = tags_of(cell)
+    if "exercise" in tags and cell.get("id") not in tags:
+        found = re.search(r"\bx-(\d\d)(?:-\d+)?\b", " ".join(sorted(tags)))
+        if found and catalogue.is_built_in(found[1]):
+            return found[0]
+    found = re.match(r'check\("(\d\d)\.(\d+)"', versions.source_of(cell)) if "check" in tags else None
+    return f"check-{found[1]}-{found[2]}" if found and catalogue.is_built_in(found[1]) else cell.get("id", "")
+
+
+def tags_of(cell: Cell) -> set[str]:
+    """Return a cell's tags."""
+    return set(cell["metadata"].get("tags", ()))
+
+
+def describe(cell: Cell) -> str:
+    """Name a cell in a message. JupyterLab does not show IDs, so its first words are quoted too."""
+    first_line = versions.source_of(cell).strip().partition("\n")[0]
+    return f"the cell {cell['id']} (“{first_line:.50}”)"
+
+
+def states(cell: Cell, exercise_id: str) -> bool:
+    """Return whether a cell has the heading of an exercise's statement."""
+    heading = re.compile(rf"^#+ Exercise {re.escape(exercise_id)}\b", re.MULTILINE)
+    return cell["cell_type"] == "markdown" and bool(heading.search(versions.source_of(cell)))
 
 
 def is_for_learners(cell: Mapping[str, Any]) -> bool:
@@ -102,19 +183,21 @@ def is_for_learners(cell: Mapping[str, Any]) -> bool:
 def learners_source(cell: Mapping[str, Any]) -> str:
     """Return the source that learners get for a cell of a solved notebook."""
     source = versions.source_of(cell).replace("](../lessons/", "](")  # The images are in lessons/.
-    return without_solution(source, cell["id"]) if cell["cell_type"] == "code" else source
+    return without_solution(source, cell["id"], CODE_STUB if cell["cell_type"] == "code" else TEXT_STUB)
 
 
-def without_solution(source: str, cell_id: str) -> str:
-    """Return the source of a code cell, with each marked solution replaced by the starter code for learners."""
+def without_solution(source: str, cell_id: str, default: str = CODE_STUB) -> str:
+    """Return the source of a cell, with each marked solution replaced by its starter lines, or else by `default`."""
 
     def stub(region: re.Match[str]) -> str:
         lines = [line.strip() for line in region["solution"].splitlines()]
         given = [line.removeprefix(STUB).removeprefix(" ") for line in lines if line.startswith(STUB)]
-        return "\n".join(region["indent"] + line for line in given or ['raise NotImplementedError("your code here")'])
+        return "\n".join(region["indent"] + line for line in given or [default])
 
+    if "solution" not in source.lower():
+        return source
     found = REGION.sub(stub, source)
-    if "BEGIN SOLUTION" in found or "END SOLUTION" in found:
+    if MARKER.search(found):
         raise LabBug(
             f"cell {cell_id}: a solution marker is misplaced",
             do=f"pair {BEGIN!r} with {END!r}, each on its own line",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import io
 import json
 import pathlib
@@ -14,8 +15,8 @@ from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
-from labsupport.lessons import catalogue
-from labsupport.publish import conversion, glossary, versions
+from labsupport.lessons import catalogue, omissions
+from labsupport.publish import conversion, glossary, structure, term, versions
 from labsupport.publish.conversion import UNEDITED
 
 ROOT = locations.COURSE
@@ -38,6 +39,7 @@ LESSON_PAGES = (glossary.FILE_NAME, "SOURCE_DOCUMENT.md")  # The notebooks link 
 LESSON_TESTS = ("conftest.py", "test_exercises.py")  # With these in lessons/, pytest checks the answers.
 OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
 NOT_GIVEN_OUT = re.compile(r"(^|/)(\.(?!devcontainer/)|__pycache__)|\.py[co]$")
+SIGN_OF_ANSWERS = re.compile(rb'BEGIN SOLUTION|"instructor-only"|"x-\d\d(?:-\d+)?"|"solution": ?true')
 WORKFLOW = ".github/workflows/classroom.yml"
 WORKFLOW_TEMPLATE = locations.PACKAGE / "workspace" / "templates" / "classroom.yml"
 REQUIRED_LINE = re.compile(rb"^ *LAB_REQUIRED:.*$", re.MULTILINE)  # The instructor edits this line of the workflow.
@@ -66,8 +68,12 @@ def file_of(lesson: Lesson) -> str:
     return f"lessons/{lesson.notebook}.ipynb"
 
 
-def given_out(withheld: Collection[str] = ()) -> dict[str, bytes]:
-    """Return the files of the learners' edition by name. It has no solutions, tests or `withheld` notebooks."""
+def given_out(withheld: Collection[str] = (), unassigned: Collection[str] = ()) -> dict[str, bytes]:
+    """Return the files of the learners' edition by name. It has no solutions, tests or `withheld` notebooks.
+
+    The `unassigned` exercises stay in their notebooks, but do not count.
+    """
+    omitted = structure.omissions_of(ROOT / "solutions")
     files = _files_of(ROOT, FOR_LEARNERS, sorted(ROOT.glob("solutions/*.ipynb")))
     if checks := catalogue.extra_checks():
         own = [one for one in catalogue.lessons() if catalogue.notebook_folder(one) == checks.parent]
@@ -76,13 +82,26 @@ def given_out(withheld: Collection[str] = ()) -> dict[str, bytes]:
                 raise LearnerError(
                     f"{checks.parents[1] / name} would replace the course's file of that name.", do="rename your file"
                 )
-    for notebook in withheld:
-        del files[notebook]
+    absent = [one for one in catalogue.lessons() if file_of(one) in withheld or one.number in omitted.lessons]
+    omitted = dataclasses.replace(
+        omitted, lessons=frozenset(one.number for one in absent), unassigned=frozenset(unassigned) - omitted.deleted
+    )
+    files.pop(omissions.FILE, None)
+    if record := omitted.text():
+        files[omissions.FILE] = record.encode()
+    for notebook in map(file_of, absent):
+        files.pop(notebook, None)
         link = re.compile(rf"\[([^\]]+)\]\([./\w]*{re.escape(notebook.removeprefix('lessons/'))}[^)]*\)".encode())
         files |= {name: link.sub(rb"\1", data) for name, data in files.items() if name.endswith(".md")}
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
     for lesson in catalogue.lessons():
         if file_of(lesson) in files:
+            if lesson.exercises and not omitted.applied_to(lesson).exercises:
+                raise LearnerError(
+                    f"The edition's term assigns none of the remaining exercises of lesson {lesson.number}.",
+                    do="pass the current term.toml with --term",
+                )
+            files[file_of(lesson)] = term.with_notices(files[file_of(lesson)], lesson, omitted.unassigned)
             files[f"{UNEDITED}/{lesson.notebook}.json"] = files[file_of(lesson)]
     # Record the digests of the unedited lessons. An unpacked copy of the course has no other way to tell what the
     # learner has edited.
@@ -98,21 +117,25 @@ def _files_of(root: pathlib.Path, entries: Sequence[str], solved: Iterable[pathl
     """Return the files that learners get from some entries of the course's folder, or of an instructor's."""
     places = [root / name for name in entries if (root / name).exists()]
     paths = [path for place in places for path in (sorted(place.rglob("*")) if place.is_dir() else [place])]
-    names = [str(path.relative_to(root)) for path in paths if path.is_file() and not _may_hold_answers(path, root)]
+    names = [str(path.relative_to(root)) for path in paths if path.is_file() and not may_hold_answers(path, root)]
     files = {name: (root / name).read_bytes() for name in names if not NOT_GIVEN_OUT.search(name)}
     for path in solved:  # The notebooks in lessons/ may have somebody's answers.
-        files[f"lessons/{path.name}"] = conversion.learners_text(path.read_text("utf-8")).encode()
+        files[f"lessons/{path.name}"] = conversion.generate(path).encode()
     return files
 
 
-def _may_hold_answers(path: pathlib.Path, root: pathlib.Path) -> bool:
-    """Return whether a file is a project or a copy of a lesson, which the instructor's own work leaves in lessons/."""
+def may_hold_answers(path: pathlib.Path, root: pathlib.Path) -> bool:
+    """Return whether a file is in lessons/, and is a project, a copy of a lesson or has marked solutions."""
     if path.suffix == ".py" and path.is_relative_to(root / OWN_CHECKS):
         return False  # A check may be named like its project.
-    return path.is_relative_to(root / "lessons") and any(
-        path.name == lesson.project_file
-        or (path.suffix in (".ipynb", ".zip") and lesson.notebook in path.stem and path != root / file_of(lesson))
-        for lesson in (*catalogue.lessons(), catalogue.PRIMER)
+    lessons = (*catalogue.lessons(), catalogue.PRIMER)
+    if not path.is_relative_to(root / "lessons") or path.relative_to(root).as_posix() in map(file_of, lessons):
+        return False
+    if path.suffix in (".ipynb", ".md") and SIGN_OF_ANSWERS.search(path.read_bytes()):
+        return True
+    return any(
+        path.name == lesson.project_file or (path.suffix in (".ipynb", ".zip") and lesson.notebook in path.stem)
+        for lesson in lessons
     )
 
 
@@ -137,10 +160,13 @@ def read_manifest(folder: pathlib.Path) -> dict[str, str]:
     return parse_manifest(path.read_bytes() if path.is_file() else None)
 
 
-def write(folder: pathlib.Path, lessons: Collection[Lesson]) -> dict[str, bytes]:
+def write(
+    folder: pathlib.Path, lessons: Collection[Lesson], unassigned: Collection[str] | None = None
+) -> dict[str, bytes]:
     """Create or renew the learners' edition in `folder` and its zip file, and return its files.
 
     The edition has `lessons`, the first lesson, and those that it had before. Other files in the folder are kept.
+    By default, the same exercises as before are `unassigned`.
 
     Raises:
         LearnerError: The folder or the zip file is something else, or a file that would be replaced has been edited.
@@ -150,11 +176,16 @@ def write(folder: pathlib.Path, lessons: Collection[Lesson]) -> dict[str, bytes]
     if not previous:
         _require_unused(folder)
     withheld = {file_of(lesson) for lesson in catalogue.lessons()[1:] if lesson not in lessons} - previous.keys()
-    files = given_out(withheld)
+    files = given_out(withheld, omissions.read(folder).unassigned if unassigned is None else unassigned)
     if any(name.startswith(OWN_CHECKS) for name in previous) and not any(name.startswith(OWN_CHECKS) for name in files):
         raise LearnerError(
             f"{folder} includes your own lessons, which learners would lose, so the edition was not renewed.",
             do="pass their folder with --extra again, or choose another folder",
+        )
+    if lost := sorted(previous.keys() & set(map(file_of, catalogue.lessons())) - files.keys()):
+        raise LearnerError(
+            f"Learners already have {lost[0]}, whose solved notebook is missing, so the edition was not renewed.",
+            do="restore that notebook in solutions/, or choose another folder",
         )
     if (ROOT / ".gitignore").is_file():
         files[".gitignore"] = (ROOT / ".gitignore").read_bytes()

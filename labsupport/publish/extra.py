@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 import nbformat
@@ -12,11 +12,12 @@ from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.checks.run import load_check
 from labsupport.errors import LabError, LearnerError
 from labsupport.lessons import catalogue
+from labsupport.publish import conversion
 
 HINTS_PER_EXERCISE = 3
 
 
-def notebooks(checks: Path, learners_text: Callable[[str], str]) -> dict[Path, str]:
+def notebooks(checks: Path) -> dict[Path, str]:
     """Return the path and the text of the learners' notebook for each lesson in the folder `checks`.
 
     Raises:
@@ -35,13 +36,13 @@ def notebooks(checks: Path, learners_text: Callable[[str], str]) -> dict[Path, s
             raise LearnerError(
                 f"The solved notebook {path} cannot be read: {error}", do="save the solved notebook under that name"
             ) from error
-        _require_exercise_cells(lesson, cells, path)
+        _require_exercise_cells(lesson, list(filter(conversion.is_for_learners, cells)), path)
         folder = checks / f"l{lesson.notebook}"
         for exercise in lesson.exercises:
             _require_hints(exercise, folder)
             _require_check(exercise, folder)
         _require_listed_misconceptions(lesson, folder)
-        generated[checks.parent / path.name] = learners_text(solved)
+        generated[checks.parent / path.name] = conversion.generate(path)
     return generated
 
 
@@ -124,6 +125,6 @@ def _require_exercise_cells(lesson: Lesson, cells: list[nbformat.NotebookNode], 
             f"The tagged cells of {path} do not match the lesson's exercises.",
             do=(
                 "for each exercise, add a cell with the tag `exercise` and then one with the tag `check` that "
-                f"contains only its call: {calls}"
+                f"contains only its call: {calls}; to drop an exercise, also remove it from lesson.py"
             ),
         )

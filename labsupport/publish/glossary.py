@@ -7,10 +7,11 @@ that has different meanings in different lessons, such as "partition", gets one 
 from __future__ import annotations
 
 import dataclasses
-import json
 import pathlib
 import re
 from collections.abc import Iterable
+
+from labsupport.publish import conversion
 
 FILE_NAME = "CONCEPTS.md"
 CELL_ID = "key-terms"
@@ -38,8 +39,8 @@ class Entry:
 
 def key_terms(notebook: pathlib.Path) -> list[Entry]:
     """Return the rows of a lesson's "Key terms" table, or an empty list if it has none."""
-    cells = json.loads(notebook.read_text("utf-8"))["cells"]
-    table = "".join("".join(cell["source"]) for cell in cells if cell.get("id") == CELL_ID)
+    cells = conversion.shared_cells(notebook)
+    table = "".join(conversion.learners_source(cell) for cell in cells if cell.get("id") == CELL_ID)
     return [
         Entry(row["term"], row["other_names"].rstrip(), row["definition"].strip(), notebook.name)
         for row in ROW.finditer(table)

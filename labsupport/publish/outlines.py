@@ -7,13 +7,12 @@ Anything that a notebook does not state is left empty, so that a draft of a less
 from __future__ import annotations
 
 import dataclasses
-import json
 import re
 from typing import NamedTuple
 
 from labsupport.checks.exercise import Lesson
 from labsupport.lessons import catalogue
-from labsupport.publish.versions import source_of
+from labsupport.publish import conversion
 
 DURATION = re.compile(r"(\d+(?:\.\d+)?) to (\d+(?:\.\d+)?) (hours|minutes)")
 LESSON_LINK = re.compile(r"\]\((\d\d)_\w+\.ipynb")
@@ -47,10 +46,8 @@ class Outline:
 
 def read(lesson: Lesson) -> Outline:
     """Return the outline of a lesson."""
-    path = catalogue.solved_notebook(lesson)
-    cells = json.loads(path.read_text("utf-8"))["cells"]
-    cells = [cell for cell in cells if "instructor-only" not in cell["metadata"].get("tags", [])]
-    texts = {cell.get("id"): source_of(cell) for cell in cells if cell["cell_type"] == "markdown"}
+    cells = conversion.shared_cells(catalogue.solved_notebook(lesson))
+    texts = {cell["id"]: conversion.learners_source(cell) for cell in cells if cell["cell_type"] == "markdown"}
     title = texts.get("title", "")
     return Outline(
         lesson=lesson,

@@ -128,7 +128,7 @@ def _term(path: Path, course: Course) -> str:
     rows: list[tuple[object, ...]] = []
     all_work: list[str] = []
     weeks = itertools.count(1)
-    for exam, work, weight in _assignments(path):
+    for exam, work, weight in assignments(path):
         rows.append(
             ("", exam, "", weight) if exam else (next(weeks), _describe(work, course), _hours(work, course), weight)
         )
@@ -136,7 +136,7 @@ def _term(path: Path, course: Course) -> str:
     return f"{_table(('Week', 'Work', 'Hours', 'Weight'), rows)}\n\n{_summary(all_work, course)}"
 
 
-def _assignments(path: Path) -> list[tuple[str, list[str], object]]:
+def assignments(path: Path) -> list[tuple[str, list[str], object]]:
     """Return each assignment's title if it is an exam, its work and its weight, with the grader's defaults."""
     import tomlkit.exceptions  # The grading processes load this module without needing it.
 

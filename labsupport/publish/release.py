@@ -1,6 +1,7 @@
 """Generate the learners' notebooks from the solved ones, reproducibly.
 
 `conversion` removes a notebook's solutions, and `edition` packs the generated notebooks with the rest of the course.
+`structure` validates an edit in solutions/, and `edits` protects one in lessons/.
 """
 
 from __future__ import annotations
@@ -8,11 +9,13 @@ from __future__ import annotations
 import argparse
 import pathlib
 import sys
+from collections.abc import Mapping
 
 from labsupport import locations
-from labsupport.errors import LearnerError
-from labsupport.lessons import catalogue
-from labsupport.publish import additions, backups, edition, glossary, planning
+from labsupport.errors import LearnerError, disk_errors_explained
+from labsupport.files import write_atomically
+from labsupport.lessons import catalogue, omissions
+from labsupport.publish import additions, backups, conversion, edition, edits, glossary, planning, structure, term
 
 # Earlier releases defined these names in this module, so they can still be imported from here.
 from labsupport.publish.conversion import (  # noqa: F401
@@ -40,25 +43,30 @@ def outdated() -> dict[pathlib.Path, str | None]:
 
     If an instructor's own lessons have been added, only those are considered, and no file is removed.
     """
-    stray: dict[pathlib.Path, None] = {}
     if checks := catalogue.extra_checks():
         # This import comes late, because `extra` imports nbformat, which the grading processes do not need.
         from labsupport.publish import extra
 
-        wanted = extra.notebooks(checks, learners_text)
-    else:
-        solved = sorted(SOLUTIONS.glob("*.ipynb"))
-        wanted = {LESSONS / path.name: learners_text(path.read_text("utf-8")) for path in solved}
-        wanted[LESSONS / glossary.FILE_NAME] = glossary.page(solved)
-        if (plan := ROOT / planning.PAGE).exists():
-            wanted[plan] = planning.page(plan)
-        stray = {path: None for path in LESSONS.glob("*.ipynb") if path not in wanted}
-    differing = {path: text for path, text in wanted.items() if not _has_text(path, text)}
-    return {**differing, **stray}
+        return _differing(extra.notebooks(checks))
+    wanted = _course_notebooks()
+    wanted[LESSONS / glossary.FILE_NAME] = glossary.page(sorted(SOLUTIONS.glob("*.ipynb")))
+    if (plan := ROOT / planning.PAGE).exists():
+        wanted[plan] = planning.page(plan)
+    return _differing(wanted)
 
 
-def _has_text(path: pathlib.Path, text: str) -> bool:
-    return path.exists() and path.read_text("utf-8", errors="replace") == text
+def _course_notebooks() -> dict[pathlib.Path, str | None]:
+    """Return the text of the record of omissions and of each generated notebook, or None if its source is gone."""
+    record = structure.omissions_of(SOLUTIONS).text()
+    names = [*edits.last_generated(ROOT), *(f"{lesson.notebook}.ipynb" for lesson in catalogue.lessons())]
+    gone = dict.fromkeys(LESSONS / name for name in names if name.endswith(".ipynb"))
+    notebooks = {LESSONS / path.name: conversion.generate(path) for path in sorted(SOLUTIONS.glob("*.ipynb"))}
+    return {**gone, **notebooks, ROOT / omissions.FILE: record}
+
+
+def _differing(wanted: Mapping[pathlib.Path, str | None]) -> dict[pathlib.Path, str | None]:
+    present = {path: path.read_text("utf-8", errors="replace") for path in wanted if path.exists()}
+    return {path: text for path, text in wanted.items() if present.get(path) != text}
 
 
 def main(args: argparse.Namespace) -> int:
@@ -78,34 +86,98 @@ def main(args: argparse.Namespace) -> int:
             do="pass --extra FOLDER to generate your own lessons, or run this command in a clone of the course",
         )
     numbers = getattr(args, "lessons", None)
-    if numbers is not None and not args.for_learners:
-        raise LearnerError("--lessons selects the lessons of a learners' edition.", do="add --for-learners DIR")
-    lessons = edition.chosen_lessons(None if numbers is None else ",".join(numbers))
+    term_file = getattr(args, "term", None)
+    if (numbers is not None or term_file) and not args.for_learners:
+        option = "--term" if term_file else "--lessons"
+        raise LearnerError(f"{option} selects the lessons of a learners' edition.", do="add --for-learners DIR")
+    selection = None if numbers is None else ",".join(numbers)
+    edition.chosen_lessons(selection)  # A mistake is reported before any file changes.
     root = checks.parents[1] if checks else ROOT
     changes = outdated()
-    if changes and getattr(args, "check", False):
-        for path in changes:
-            option = f" --extra {root}" if checks else ""
-            print(f"{path.relative_to(root)} is outdated: run python3 -m labsupport release{option}", file=sys.stderr)
-        return 1
-    for path, copy in backups.back_up_work(changes, root, learners_text).items():
-        print(f"copied {path.relative_to(root)} to {copy.relative_to(root)}, because it may contain your work")
-    for path in additions.record(changes):
-        print(f"wrote {path}; keep it, so that earlier notebooks lose no points for the new exercise")
-    for path, text in changes.items():
-        name = path.relative_to(root)
-        if text is None:
-            path.unlink()
-            print(f"removed {name}: there is no solution with that name")
-        else:
-            path.write_text(text, "utf-8")
-            print(f"wrote {name}")
+    if getattr(args, "check", False):
+        command = f"python3 -m labsupport release{f' --extra {root}' if checks else ''}"
+        problems = [f"{path.relative_to(root)} is outdated: run {command}" for path in changes]
+        copies = [path for path in _own_files(root) if edition.may_hold_answers(path, root) and path not in changes]
+        problems += [f"{path.relative_to(root)} may contain answers: move it out of lessons/" for path in copies]
+        if problems:
+            print(*problems, sep="\n", file=sys.stderr)
+            return 1
+    else:
+        _apply(changes, root)
     if not changes:
         print("lessons/ is up to date")
     if args.for_learners:
-        files = edition.write(args.for_learners, lessons)
-        print(f"wrote {len(files)} files to {args.for_learners} and {args.for_learners}.zip")
-        if numbers is not None:
-            included = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]
-            print(f"the edition has lessons {', '.join(included)}")
+        _write_edition(args.for_learners, selection, term_file, root)
     return 0
+
+
+def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> None:
+    """Write and remove generated files, after copying those that may contain somebody's work."""
+    for path, copy in backups.back_up(edits.files_with_work(changes, root), root).items():
+        print(f"copied {path.relative_to(root)} to {copy.relative_to(root)}, because it may contain your work")
+        if changes[path] is not None:
+            source = f"solutions/{path.name}" if path.suffix == ".ipynb" else "the lessons' key terms in solutions/"
+            print(f"  to change what learners get, edit {source}")
+    for path in additions.record(changes):
+        print(f"wrote {path}; keep it, so that earlier notebooks lose no points for the new exercise")
+    deleted_before = omissions.read(root).deleted
+    _write(changes, root)
+    if root / omissions.FILE in changes:
+        catalogue.refresh()
+        _write(outdated(), root)  # The planning page counts the remaining exercises.
+    names = [glossary.FILE_NAME, *(path.name for path in root.glob("solutions/*.ipynb"))]
+    edits.remember(root, [root / "lessons" / name for name in names])
+    for exercise_id in sorted(omissions.read(root).deleted - deleted_before):
+        print(f"exercise {exercise_id} was deleted, so it no longer counts, even in work that is already graded")
+        solved = SOLUTIONS / f"{catalogue.lesson(exercise_id.partition('.')[0]).notebook}.ipynb"
+        for cell in structure.mentions(exercise_id, conversion.shared_cells(solved)):
+            print(f"  {conversion.describe(cell)} still refers to it")
+
+
+def _write(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> None:
+    for path, text in changes.items():
+        with disk_errors_explained("writing the lessons", path):
+            if text is None:
+                path.unlink()
+            else:
+                path.parent.mkdir(parents=True, exist_ok=True)
+                write_atomically(path, text, durable=False)
+        print(f"{'removed' if text is None else 'wrote'} {path.relative_to(root)}")
+
+
+def _write_edition(
+    folder: pathlib.Path, selection: str | None, term_file: pathlib.Path | None, root: pathlib.Path
+) -> None:
+    if root != ROOT:
+        _compare_course()
+    lessons, unassigned = term.read(term_file) if term_file else ([], None)
+    if selection is not None or not term_file:
+        lessons += edition.chosen_lessons(selection)
+    files = edition.write(folder, lessons, unassigned)
+    print(f"wrote {len(files)} files to {folder} and {folder}.zip")
+    if selection is not None or term_file:
+        included = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]
+        print(f"the edition has lessons {', '.join(included)}")
+    if practice := omissions.read(folder).unassigned:
+        print(f"these exercises are labeled as not assigned: {', '.join(sorted(practice))}")
+    for name in sorted({f"lessons/{path.name}" for path in (*_own_files(ROOT), *_own_files(root))}):
+        print(f"included your {name}" if name in files else f"left out {name}, because it may contain answers")
+
+
+def _compare_course() -> None:
+    """Report unreleased edits of the course's own lessons, which ``--extra`` does not generate."""
+    changes = _differing(_course_notebooks())
+    if ROOT / omissions.FILE in changes:
+        raise LearnerError(
+            "Exercises of the course's own lessons were deleted or restored since the last release.",
+            do="run `python3 -m labsupport release` without --extra first",
+        )
+    for path in changes:
+        print(f"warning: lessons/{path.name} differs from its source in solutions/; run `release` without --extra too")
+
+
+def _own_files(root: pathlib.Path) -> list[pathlib.Path]:
+    """Return the notebooks and pages that an instructor has put into lessons/."""
+    paths = [path for pattern in ("[!.]*.ipynb", "[!.]*.md") for path in sorted(root.glob(f"lessons/{pattern}"))]
+    generated = {*edition.LESSON_PAGES, *(path.name for path in root.glob("solutions/*.ipynb"))}
+    return [path for path in paths if path.name not in generated]

@@ -65,9 +65,10 @@ def small_course(tmp_path, monkeypatch):
         ("00_start_here.ipynb", lambda data: data.replace(b"raise NotImplementedError", b"print")),
         ("00_start_here.ipynb", lambda data: data.replace(b'"execution_count": null', b'"execution_count": 1')),
         ("00_start_here.ipynb", lambda data: data[:1000] + b"\xff"),
-        ("50_added.ipynb", lambda data: data),
+        ("01_why_distributed.ipynb", lambda data: data),
+        ("CONCEPTS.md", lambda data: data + b"Our own term"),
     ],
-    ids=["answered", "run", "damaged", "not part of the course"],
+    ids=["answered", "run", "damaged", "its solved notebook was deleted", "glossary"],
 )
 def test_release_keeps_a_copy_of_a_notebook_that_may_contain_work(small_course, tmp_path, capsys, name, edit):
     generated = small_course.read_bytes()
@@ -80,7 +81,8 @@ def test_release_keeps_a_copy_of_a_notebook_that_may_contain_work(small_course, 
 
 
 def test_release_makes_no_copy_of_a_notebook_that_is_only_outdated(small_course, tmp_path):
-    small_course.write_text(small_course.read_text("utf-8").replace(" the ", " a ", 1), "utf-8")
+    solved = tmp_path / "solutions" / small_course.name
+    solved.write_text(solved.read_text("utf-8").replace(" the ", " a ", 1), "utf-8")
     assert small_course in release.outdated()
     release.main(argparse.Namespace(for_learners=None))
     assert not (tmp_path / "backups").exists()

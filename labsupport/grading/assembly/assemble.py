@@ -15,10 +15,10 @@ from collections.abc import Collection, Mapping, Sequence
 
 from labsupport import statements
 from labsupport.checks.exercise import Exercise, Lesson
-from labsupport.errors import LabBug
+from labsupport.errors import LearnerError
 from labsupport.grading.assembly.attempts import Attempt, Part, Submission
 from labsupport.grading.assembly.notebooks import Cell, read
-from labsupport.lessons import catalogue
+from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
 from labsupport.publish import conversion, starters
 
@@ -96,22 +96,29 @@ class Pristine:
 
     @classmethod
     def of_cells(cls, lesson: Lesson, cells: Sequence[Cell]) -> Pristine:
-        """Find the answer cell and the check cell of each exercise among a lesson's unedited code cells."""
+        """Find the answer cell and the check cell of each exercise among a lesson's unedited code cells.
+
+        Raises:
+            LearnerError: An exercise that counts lacks one of these cells.
+        """
+        lesson = omissions.current().applied_to(lesson)
         answers, checks = {}, {}
         latest = None
         for cell in cells:
             latest = cell if "exercise" in cell.tags else latest
             if "check" in cell.tags:
                 exercise = next((one for one in lesson.exercises if one.call == cell.source.strip()), None)
-                if exercise is None or latest is None:
-                    raise LabBug(
-                        f"the check cell {cell.id} of lesson {lesson.number} belongs to no exercise",
-                        do="regenerate lessons/ with: python3 -m labsupport release",
-                    )
-                answers[exercise.id] = latest
-                checks[exercise.id] = cell
+                if exercise and latest:
+                    answers[exercise.id] = latest
+                    checks[exercise.id] = cell
                 if not lesson.project_file:  # The milestones of a project share their exercise cell.
                     latest = None
+        if missing := [one.id for one in lesson.exercises if one.id not in answers]:
+            raise LearnerError(
+                f"The course's own {lesson.notebook}.ipynb lacks a cell of exercise {', '.join(missing)}.",
+                cause=f"{catalogue.solved_notebook(lesson)} was edited after the last release",
+                do="run `python3 -m labsupport release`, which applies the edit or explains what is missing",
+            )
         return cls(lesson, tuple(cells), answers, checks)
 
     def only(self, chosen: Collection[str]) -> Pristine:

@@ -48,6 +48,7 @@ class Defect(enum.Enum):
     NESTED = "nested archive"
     ENCRYPTED = "encrypted"
     LINK = "link"
+    GRADER = "the grader failed"
 
 
 class Unreadable(Exception):

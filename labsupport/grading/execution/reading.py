@@ -35,10 +35,6 @@ class SandboxedReader:
     def read(self, request: FileRequest) -> FileContents:
         """Return the contents of one submitted file, or a reply that explains why the file cannot be read."""
         is_new = self._connection is None
-        contents = FileContents.refusing(
-            request, "reading the notebook exceeded the time or memory limit", Defect.TOO_LARGE
-        )
-        contents = dataclasses.replace(contents, is_provisional=True)
         with open(request.path, "rb", opener=_without_following_links) as file:
             try:
                 contents = self._request(request, file)
@@ -46,9 +42,9 @@ class SandboxedReader:
                     return contents
             except TimeoutError:
                 self.close()
-                return contents
+                return _provisional(request, "reading the notebook exceeded the time limit", Defect.TOO_LARGE)
             except (ConnectionError, records.Malformed):
-                pass  # The process has crashed.
+                contents = _provisional(request, "the grader's process crashed while reading the file", Defect.GRADER)
         self.close()
         # The process may have used up its resource limits on earlier files, so retry once in a new process.
         return contents if is_new else self.read(request)
@@ -74,6 +70,10 @@ class SandboxedReader:
             self._resources.enter_context(empty.start(SERVE, fds=[theirs.fileno()], fd=theirs.fileno()))
         self._connection = ours, self._resources.enter_context(ours.makefile("rb"))
         return self._connection
+
+
+def _provisional(request: FileRequest, why: str, defect: Defect) -> FileContents:
+    return dataclasses.replace(FileContents.refusing(request, why, defect), is_provisional=True)
 
 
 def _without_following_links(path: str, flags: int) -> int:

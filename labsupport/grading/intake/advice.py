@@ -39,6 +39,7 @@ BY_DEFECT = {
     Defect.NESTED: _ask("submit the notebook without the archives around it"),
     Defect.ENCRYPTED: _ask("submit the archive without a password"),
     Defect.LINK: "replace the link with the file, or make the file readable",
+    Defect.GRADER: "the file may be correct, so try again, and report a bug in the course if this repeats",
 }
 
 

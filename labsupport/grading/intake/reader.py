@@ -20,6 +20,7 @@ import pickle
 import posixpath
 import re
 import socket
+import traceback
 from collections.abc import Callable, Sequence
 from pathlib import Path, PurePosixPath
 from typing import IO, Any
@@ -132,6 +133,17 @@ class Reader:
 
     def read(self, request: FileRequest, file: IO[bytes]) -> FileContents:
         """Parse the submitted file that `request` describes, and return its contents. `file` is already open."""
+        try:
+            return self._contents(request, file)
+        except MemoryError:
+            return FileContents.refusing(request, "reading the file exceeded the memory limit", Defect.OUT_OF_MEMORY)
+        except Exception as error:  # Every known defect of a file raises `Unreadable`, so this is the course's bug.
+            frame = traceback.extract_tb(error.__traceback__)[-1]
+            where = f"{Path(frame.filename).name}, line {frame.lineno}"
+            why = f"the grader's own code raised {error!r:.200} in {where}"
+            return dataclasses.replace(FileContents.refusing(request, why, Defect.GRADER), is_provisional=True)
+
+    def _contents(self, request: FileRequest, file: IO[bytes]) -> FileContents:
         if not request.name:
             with contextlib.suppress(Unreadable, MemoryError):
                 return FileContents(members=tuple(self._opened(file).sizes))
