@@ -207,6 +207,8 @@ def main(arguments: argparse.Namespace) -> int:
             _show_changes(found, arguments.out)
     else:
         _show(found, arguments.out)
+    for reminder in filter(None, (export.reminder for export in found.exports)):
+        print(printable(reminder), file=sys.stderr if arguments.json else sys.stdout)
     return int(found.needs_review)
 
 

@@ -114,6 +114,7 @@ class Kind(enum.Enum):
     UNREAD_EXTENSION = "{why}; state the learner's deadline for {name}{in_column_due}"
     UNDATED = (
         "The work of these learners for {name} has no time of submission, so it counts as on time: {learners}. "
+        "The dates of files and Git commits are ignored, because a learner can set them. "
         "To state a time, {state_times}."
     )
     NO_DUE_DATE = (

@@ -385,10 +385,15 @@ class Learner:
 
 
 class Export(NamedTuple):
-    """A file that was written for upload to an LMS: its name, and a description for the instructor."""
+    """A file that was written for upload to an LMS: its name, and a description for the instructor.
+
+    Attributes:
+        reminder: Names the marks in it that the latest class list shows to be missing from the LMS.
+    """
 
     name: str
     description: str
+    reminder: str = ""
 
 
 @dataclasses.dataclass(frozen=True)

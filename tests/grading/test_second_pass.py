@@ -299,6 +299,39 @@ def test_a_mark_from_moodle_is_kept_and_explained_with_another_maximum(maximum, 
     assert f"total {round(typed * 5 / maximum, 2):g}/5, scaled" in lms.grades["ann"].comment
 
 
+def test_a_mark_that_moodle_skipped_is_named_last_until_it_arrives(grade):
+    lms = model_lms.Moodle(["ann", "bob"])
+    out = grade({lms.submit("ann"): RIGHT, lms.submit("bob"): RIGHT}, listed=lms.download()).out
+    lms.edit("ann", comment="See me.")
+    lms.upload(out)
+    reminder = "1 mark is not yet in Moodle, according to its worksheet: ann. Upload moodle_00.csv."
+    assert grade(listed=lms.download()).printed.splitlines()[-1] == reminder
+    lms.upload(out)
+    assert "not yet in Moodle" not in grade(listed=lms.download()).printed
+
+
+def test_a_kept_mark_waits_if_the_penalty_that_it_made_up_for_ends(grade):
+    lms = model_lms.Canvas({"bob": ("b", "")}, {"00": 5})
+    lms.edit("bob", 2.5)
+    policy = 'time_zone = "UTC"\nlate_percent = 50\n[assignments.00]\ndue = "2020-01-01"\n'
+    done = grade({f"bob/{FIRST}": PARTLY}, "--submitted", "2020-01-02 12:00", policy=policy, listed=lms.download())
+    review = Review(done.out)
+    review.post("keep", review.form("bob"))
+    assert grade().points == {"bob": 2.5}
+    done = grade(policy=policy.replace("01-01", "01-03"), listed=lms.download())
+    assert done.canvas() == {} and "earn more than when you added 1 points" in done.printed
+    assert grade(lines="bob,00,0").canvas() == {"1": "3.00"}
+
+
+def test_a_decision_on_a_renamed_assignment_asks_for_the_new_name(grade):
+    policy = '[assignments.lab-1]\nexercises = ["00"]\n'
+    grade({BOB: PARTLY}, policy=policy, lines="bob,lab-1,1")
+    with pytest.raises(LearnerError, match=r"(?s)was renamed.*replace 'lab-1'.*\(intro\)"):
+        grade(policy=policy.replace("lab-1", "intro"))
+    done = grade(lines="bob,intro,1")
+    assert (done.points, done.status) == ({"bob": 4}, 0)
+
+
 def test_a_mark_that_was_set_back_to_an_earlier_export_waits(grade):
     lms = model_lms.Moodle(["ann"])
     grade({lms.submit("ann"): PARTLY}, listed=lms.download())

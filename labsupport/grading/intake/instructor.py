@@ -55,6 +55,8 @@ EXCUSED = ("ex", "excused")
 # This matches a lesson number or an exercise ID, even after a spreadsheet has turned "01" into "1", or "12.1" into
 # "12,1" or "12.10".
 LESSON = re.compile(r"(?:lesson|exercise)?\s*(?P<lesson>\d{1,2})(?:[.,](?P<exercise>\d*?)0*|_\w+(?:\.ipynb)?)?", re.I)
+# This matches what a spreadsheet makes of "12.1" if it sees a date: "12-Jan", "12. Jan", "Dec-01" or "2027-01-12".
+DATE = re.compile(r"[\d\W]+(?:[^\W\d]{3,4}[\d\W]*)?|(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[\d\W]+")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -470,7 +472,7 @@ def lines_of(path: Path, table: Table, policy: Policy) -> Iterator[tuple[Row, tu
             continue
         if not learner:
             raise LearnerError(f"{where} names no learner.", do="write a name or an ID in the first column")
-        scope = assignments.get(cells["lesson"].casefold()) or _scope(where, cells["lesson"])
+        scope = assignments.get(cells["lesson"].casefold()) or _scope(where, cells["lesson"], assignments.values())
         yield row, (learner, scope), cells
 
 
@@ -511,18 +513,26 @@ def _cells(where: str, table: Table, row: Row, columns: Mapping[str, int]) -> di
     return {**cells, "comment": separator.join(row.cells[comment:]).rstrip(f"{separator} ").strip()}
 
 
-def _scope(where: str, text: str) -> str:
+def _scope(where: str, text: str, assignments: Collection[str]) -> str:
     """Normalize a lesson number or an exercise ID, such as "1" to "01". Return "" if `text` means all lessons."""
     if text.lower() in ("", "all"):
         return ""
     found = LESSON.fullmatch(text)
-    if not found:
+    if found:
+        return ".".join(filter(None, [found["lesson"].zfill(2), found["exercise"]]))
+    problem = f"{where}: {text!r} is not a lesson or an exercise, and term.toml has no such assignment."
+    if DATE.fullmatch(text):
         raise LearnerError(
-            f"{where}: {text!r} is not a lesson or an exercise, and term.toml has no such assignment.",
-            cause="a spreadsheet turned the number into a date, or a name contains a comma and has no quotation marks",
+            problem,
+            cause="a spreadsheet turned the number into a date",
             do="write a lesson such as 12 or an exercise such as 12.1, and format the column as text",
         )
-    return ".".join(filter(None, [found["lesson"].zfill(2), found["exercise"]]))
+    names = f" ({', '.join(assignments)})" if assignments else ""
+    raise LearnerError(
+        problem,
+        cause="the assignment was renamed or removed in term.toml, or a learner's name has an unquoted comma",
+        do=f"replace {text!r} in this table with the assignment's present name{names}, or restore it in term.toml",
+    )
 
 
 def _adjustment(where: str, cells: Mapping[str, str], scope: str, policy: Policy) -> Adjustment:

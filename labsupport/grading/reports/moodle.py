@@ -198,8 +198,19 @@ def upload(results: Results, roster: Roster, sheets: Mapping[str, Sheet], delive
                     f"maximum of {lesson.points}"
                     f"{'' if roster.worksheet else ', on a site in English'}. Otherwise: {PASS_WORKSHEET}"
                 )
-            plan.listed.append(Export(name, description))
+            # An earlier week's worksheet usually predates its upload, so it does not show what Moodle lacks.
+            reminder = _reminder(lines, name) if sheet and sheet.roster is roster else ""
+            plan.listed.append(Export(name, description, reminder))
     return plan
+
+
+def _reminder(lines: Sequence[_Line], table: str) -> str:
+    """Name the learners whose marks still need an upload, which include those whose rows Moodle has skipped."""
+    names = [line.name for line in lines if line.present is None]
+    if not names:
+        return ""
+    marks = "1 mark is" if len(names) == 1 else f"{len(names)} marks are"
+    return f"{marks} not yet in Moodle, according to its worksheet: {some(names)}. Upload {table}."
 
 
 def _layout(roster: Roster) -> tuple[Worksheet, list[str]]:

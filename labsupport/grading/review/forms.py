@@ -273,7 +273,8 @@ def keep(desk: Desk, form: Form) -> Saved:
         raise Stale
     edits = _Edits(desk)
     edits.put(edits.key(item, item.assignment.name), cells, again=True)
-    return Saved(f"{item.owner.name} keeps the mark in the LMS.", "queue", edits.save())
+    how = " The difference is stored as added points." if "points" in cells else ""
+    return Saved(f"{item.owner.name} keeps the mark in the LMS.{how}", "queue", edits.save())
 
 
 def deadline(desk: Desk, form: Form) -> Saved:

@@ -2,7 +2,7 @@
 
 The ledger never contributes points. It decides only whether a mark may be exported: one that is lower than its last
 export, or that would overwrite a mark which was entered in the LMS, waits until the instructor accepts it. So does
-one whose added points would stack on a better verdict.
+one whose added points would stack on a better verdict or a smaller late penalty.
 
 The ledger is saved before any export is written, so no mark can reach the LMS without being recorded here.
 """
@@ -350,6 +350,8 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
     has_switched = bool(old.counted) and new.counted != old.counted  # A mark can make another version the best.
     is_decided = is_decided and new.work == old.work and (new.verdicts == old.verdicts or has_switched)
     has_risen = new.work == old.work and _earned(new) > _earned(old) and new.verdicts.keys() == old.verdicts.keys()
+    # Points on the whole mark, such as those that keep a mark from the LMS, may have made up for the penalty.
+    has_risen |= new.work == old.work and new.late_percent < old.late_percent and paper.change.points > 0
     is_stacked = paper.adjustment > 0 and not is_decided and (has_risen or old.is_stacked)
     if not paper.is_final:
         new = dataclasses.replace(new, is_stacked=is_stacked)
