@@ -125,8 +125,11 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
         )
 
     update = command("update", "labsupport.workspace.commands:update", "update the lessons, and keep your work in them")
+    origin = update.add_mutually_exclusive_group()
+    words = "a new edition from your instructor: the zip file, or the folder that your browser unpacked"
+    origin.add_argument("edition", nargs="?", type=Path, metavar="ZIP", help=words)
     words = "also carry over your work from another copy of the course, which is not changed"
-    update.add_argument("--from", dest="source", type=Path, metavar="DIR", help=words)
+    origin.add_argument("--from", dest="source", type=Path, metavar="DIR", help=words)
 
     words = "test the Python environment and each system, and show how to fix any problem"
     doctor = command("doctor", "labsupport.cli.doctor", words)

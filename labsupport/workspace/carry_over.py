@@ -29,7 +29,7 @@ def find_course(source: Path, destination: Path) -> Path:
     if not any((root / "lessons").glob("*.ipynb")) or root == destination.resolve():
         raise LearnerError(
             f"{source} is not another copy of the course.",
-            do="name the folder that contains your old lessons/ folder",
+            do="name the folder that contains your old lessons/ folder; to apply a new zip file, leave out --from",
         )
     return root
 
@@ -73,10 +73,16 @@ def _unedited_versions(path: Path) -> versions.Versions:
             history.lessons(Repository(path).commit("HEAD"))
             history.correct(known)
             versions.add(known, history.assets())
-    with contextlib.suppress(OSError, ValueError):
-        shipped = path / "labsupport" / "publish" / versions.RELEASED_FILE.name
-        versions.extend(known, json.loads(shipped.read_bytes()))
+    versions.extend(known, shipped_versions(path))
     return known
+
+
+def shipped_versions(path: Path) -> versions.Versions:
+    """Return the versions that the package in a copy of the course lists, or nothing if they cannot be read."""
+    try:
+        return json.loads((path / "labsupport" / "publish" / versions.RELEASED_FILE.name).read_bytes())
+    except (OSError, ValueError):
+        return {}
 
 
 def _carry_file(folder: Folder, name: str, old: bytes, source: Path) -> None:

@@ -17,7 +17,7 @@ from collections.abc import Mapping
 from labsupport import formats
 from labsupport.errors import LearnerError, SetupError
 from labsupport.processes import orphans
-from labsupport.publish import versions
+from labsupport.publish import edition, versions
 from labsupport.workspace import merge, trust
 from labsupport.workspace.folder import Folder, with_label
 from labsupport.workspace.history import LESSON_ASSETS, History
@@ -51,6 +51,13 @@ def update(folder: Folder) -> None:
         raise LearnerError(
             "A Git merge or rebase is in progress, so nothing was updated.",
             do="conclude or abort it as `git status` describes, then update again",
+        )
+    if repository.optional("diff", "--name-only", "HEAD", "--", edition.MANIFEST):
+        # The lessons would otherwise return to the last commit's edition, while the package stays.
+        raise LearnerError(
+            "The edition in this folder is not committed yet, so nothing was updated.",
+            cause="you updated it from a zip file",
+            do="run `git add --all` and `git commit`, then update again",
         )
     repository.run("fetch", "--quiet")
     head, upstream = repository.text("rev-parse", "HEAD", "@{upstream}").split()

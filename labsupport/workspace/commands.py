@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import re
 import shlex
 import sys
 from pathlib import Path
@@ -12,11 +11,12 @@ from pathlib import Path
 from labsupport import formats, locations
 from labsupport.errors import LabError, LearnerError
 from labsupport.locations import HOST_FOLDER_VARIABLE
-from labsupport.publish import release
-from labsupport.workspace import carry_over, clone, contents
-from labsupport.workspace.folder import Folder, Record, opened
+from labsupport.publish import edition, release
+from labsupport.workspace import carry_over, clone, contents, download, in_place
+from labsupport.workspace.folder import Folder, Record, opened, version_numbers
 from labsupport.workspace.repository import Repository, is_clone
 
+DOCKER_UPDATE_ZIP = "docker compose run --rm lab python3 -m labsupport update course.zip"
 DOCKER_UPDATE_FROM = (
     "docker compose run --rm --build -v OLD_FOLDER:/old:ro lab python3 -m labsupport update --from /old"
 )
@@ -66,17 +66,28 @@ def update(arguments: argparse.Namespace) -> int:
             do="run `docker compose` in the course's folder, or unset this variable outside Docker",
         )
     source = carry_over.find_course(arguments.source, path) if arguments.source else None
+    new = None
+    if arguments.edition:
+        new = download.read(path / arguments.edition if host_folder else arguments.edition)
+        in_place.require_applicable(new, path)
     if locations.is_checkout(path):
         _finish_earlier_update(path)
     with opened(path) as folder:
-        if not locations.is_checkout(path):
+        if new is not None:
+            in_place.update(folder, new)
+        elif not locations.is_checkout(path):
             _update_from_package(folder)
         elif source is not None:
             _learn_checkout(folder)
         elif is_clone(path):
             clone.update(folder)
-            if host_folder and folder.notes:
-                folder.notes.append("To get the new checks too, restart with `docker compose up --build lab`.")
+        elif edition.read_manifest(path):
+            docker = f"save the new zip file in your course folder, and run `{DOCKER_UPDATE_ZIP}`"
+            native = f"download the new zip file, and run `{locations.PROGRAM} update PATH/TO/course.zip`"
+            raise LearnerError(
+                "Your course came as a zip file, so it cannot fetch a new version itself.",
+                do=docker if host_folder else native,
+            )
         elif host_folder:
             raise LearnerError(
                 "Your course folder is not a Git clone, so it cannot fetch a new version of the course.",
@@ -90,13 +101,15 @@ def update(arguments: argparse.Namespace) -> int:
             )
         if source is not None:
             carry_over.carry_over(source, folder)
+        elif host_folder and folder.notes:
+            folder.notes.append("To get the new checks too, restart with `docker compose up --build lab`.")
     if not (folder.changed or folder.notes or folder.problems):
         print("The lessons are up to date.")
     return _report(folder)
 
 
 def _finish_earlier_update(path: Path) -> None:
-    if _numbers(Record.load(path).version) < _numbers(formats.VERSION):
+    if version_numbers(Record.load(path).version) < version_numbers(formats.VERSION):
         with opened(path) as folder:
             clone.finish_update(folder)
         _report(folder)
@@ -111,7 +124,7 @@ def _create(path: Path) -> int:
 
 
 def _update_from_package(folder: Folder) -> None:
-    if _numbers(folder.record.version) > _numbers(formats.VERSION):
+    if version_numbers(folder.record.version) > version_numbers(formats.VERSION):
         raise LearnerError(
             f"{folder.path} has the lessons of labsupport {folder.record.version}, and this is {formats.VERSION}.",
             cause="an older installation of the course ran this command",
@@ -128,10 +141,6 @@ def _learn_checkout(folder: Folder) -> None:
     """Record a checkout's lessons as the course made them. The learners' edition lists its own versions."""
     solved = sorted((folder.path / "solutions").glob("*.ipynb"))
     folder.learn({f"lessons/{path.name}": release.learners_text(path.read_text("utf-8")).encode() for path in solved})
-
-
-def _numbers(version: str) -> list[int]:
-    return [int(number) for number in re.findall(r"\d+", version)]
 
 
 def _report(folder: Folder) -> int:

@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import functools
 import json
+import re
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path, PurePosixPath
@@ -86,7 +87,11 @@ class Folder:
 
     def learn(self, files: Mapping[str, bytes]) -> None:
         """Record the versions of some unedited files."""
-        versions.add(self.record.given, files)
+        for name, data in files.items():
+            try:
+                versions.add(self.record.given, {name: data})
+            except (ValueError, KeyError, TypeError):  # An instructor's notebook may be empty, or lack cell IDs.
+                self.record.given.setdefault(name, {})[versions.digest(data)] = {}
         versions.extend(self.known, self.record.given)
         self.save_record()
 
@@ -197,7 +202,7 @@ class Folder:
         if old is None or self.is_unedited(name, old):
             self.write(name, new)
             self.changed += 1
-        elif name.endswith(".ipynb"):
+        elif self._is_mergeable(name, old, new):
             if self.needs_merge(name, old, new):
                 self.replace_with_merged(name, old, self.merged(name, old, new))
         elif self.record.applied.get(name) != versions.digest(new):
@@ -206,6 +211,15 @@ class Folder:
                 self.write(beside, new)
             self.notes.append(f"{name}: kept, because you edited it. The course's version is {beside}.")
 
+    def _is_mergeable(self, name: str, old: bytes, new: bytes) -> bool:
+        """Return whether `new` is a notebook with cell IDs, and `old` is not the learner's own file of that name."""
+        if not self.known[name][versions.digest(new)]:
+            return False
+        if name in self.record.applied:
+            return True
+        given = {cell for version in self.known[name].values() for cell in version.values()}
+        return not given.isdisjoint(map(versions.cell_digest, merge.parse(old, name)["cells"]))
+
     def _base_version(self, name: str, notebook: merge.Notebook, new: bytes) -> str:
         preferred = [self.record.applied.get(name, ""), versions.digest(new)]
         return merge.base_version(notebook, self.known[name], preferred)
@@ -213,6 +227,11 @@ class Folder:
     @functools.cached_property
     def _backup_directory(self) -> str:
         return backups.new_directory(self.path)
+
+
+def version_numbers(version: str) -> list[int]:
+    """Return the numbers in a version of the course, by which versions are ordered."""
+    return [int(number) for number in re.findall(r"\d+", version)]
 
 
 def with_label(name: str, label: str) -> str:

@@ -10,9 +10,11 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping
+from pathlib import PurePosixPath
 
 from labsupport.errors import LabError
 from labsupport.publish import edition, release, versions
+from labsupport.publish.conversion import UNEDITED
 from labsupport.workspace.repository import Entry, Repository
 
 LESSON = re.compile(r"lessons/(?:\d\d_\w+|primer)\.ipynb")
@@ -114,6 +116,9 @@ class History:
     def _candidates(self, commit: str, tree: Mapping[str, Entry], name: str) -> Iterator[str]:
         if name in tree:
             yield tree[name].blob
+        # After an update from a zip file, the package's copy may be the only unedited one that was ever committed.
+        if copy := tree.get(f"{UNEDITED}/{PurePosixPath(name).stem}.json"):
+            yield copy.blob
         yield from self._repository.versions(name, commit)
 
     def _is_courses(self, tree: Mapping[str, Entry], name: str, blob: str) -> bool:
