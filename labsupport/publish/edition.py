@@ -16,7 +16,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
 from labsupport.lessons import catalogue, omissions
-from labsupport.publish import conversion, glossary, structure, term, versions
+from labsupport.publish import conversion, glossary, lineage, structure, term, versions
 from labsupport.publish.conversion import UNEDITED
 
 ROOT = locations.COURSE
@@ -190,6 +190,7 @@ def write(
     if (ROOT / ".gitignore").is_file():
         files[".gitignore"] = (ROOT / ".gitignore").read_bytes()
     files[WORKFLOW] = _workflow(folder)
+    files |= lineage.renewed(folder, previous, {name: digest_in_manifest(name, data) for name, data in files.items()})
     manifest = {name: digest_in_manifest(name, data) for name, data in files.items()}
     paths = {name: folder / name for name in previous | manifest}
     existing = {name: path for name, path in paths.items() if path.is_file() and path.resolve().is_relative_to(folder)}
