@@ -42,7 +42,7 @@ from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Defect, 
 from labsupport.grading.intake import archives
 from labsupport.grading.intake.archives import SKIPPED, Archive
 from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook, Refusal
-from labsupport.lessons import catalogue
+from labsupport.lessons import catalogue, omissions
 
 MAX_ARCHIVE_DEPTH = 3  # Archives may be nested this deeply.
 MAX_NOTEBOOKS = 60  # At most this many notebooks are read from one submission.
@@ -86,8 +86,13 @@ def load_lessons(modules: Sequence[str]) -> tuple[dict[str, Pristine], list[str]
         try:
             found[name] = pristine_of(name)
         except (ImportError, FileNotFoundError, LabBug) as error:
-            problems.append(f"{name} cannot be graded: {error}".splitlines()[0])
+            if not (isinstance(error, FileNotFoundError) and _is_omitted(name)):
+                problems.append(f"{name} cannot be graded: {error}".splitlines()[0])
     return found, problems
+
+
+def _is_omitted(module: str) -> bool:
+    return importlib.import_module(module).LESSON.number in omissions.current().lessons
 
 
 def serve(_: Any, __: Any, fd: int) -> None:
