@@ -19,6 +19,7 @@ from __future__ import annotations
 import contextlib
 import json
 import re
+import textwrap
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -166,7 +167,7 @@ def tags_of(cell: Cell) -> set[str]:
 def describe(cell: Cell) -> str:
     """Name a cell in a message. JupyterLab does not show IDs, so its first words are quoted too."""
     first_line = versions.source_of(cell).strip().partition("\n")[0]
-    return f"the cell {cell['id']} (“{first_line:.50}”)"
+    return f"the cell {cell['id']} (“{textwrap.shorten(first_line, 60, placeholder=' …')}”)"
 
 
 def states(cell: Cell, exercise_id: str) -> bool:

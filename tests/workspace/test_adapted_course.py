@@ -131,6 +131,7 @@ def test_an_adapted_course_loses_no_text_and_no_other_mark(tmp_path, monkeypatch
     assert re.findall(r"test_exercise\[(.+)\]", collected) == list(points)
     packed = run(learner, "pack", "00", "01", "--out", tmp_path / "class" / "grace")
     assert re.findall(r"^  (\d\d\.\d) ", packed, re.MULTILINE) == list(points)
+    (term.parent / "changes.csv").write_text(f"learner,exercise,mark\nada,{deleted.id},1\n")  # This has no effect now.
     graded = json.loads(run(clone, "grade", tmp_path / "class", "--out", term.parent, "--json", "--jobs", 1))
     assert graded["problems"] == [f"No assignment in term.toml includes {unassigned.id}."]
     papers = [paper for one in graded["learners"] for paper in one["lessons"]]

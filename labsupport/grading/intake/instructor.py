@@ -36,6 +36,7 @@ from labsupport.grading.intake.people import Addressees
 from labsupport.grading.intake.spreadsheets import Row, Table
 from labsupport.grading.intake.submissions import HandIn, Owner, by_key, index_of
 from labsupport.grading.policy.rules import Policy
+from labsupport.lessons import catalogue, omissions
 
 CHANGES = "changes.csv"
 WORKBOOK = "changes.xlsx"
@@ -387,7 +388,7 @@ class Adjustments:
         """
         messages = {}
         for name, scope in self._found:
-            if (name, scope) not in self._used:
+            if (name, scope) not in self._used and scope not in omissions.current().exercises:
                 reason = (
                     "fits several learners; use an ID" if name in self._ambiguous else "does not appear in the results"
                 )
@@ -412,6 +413,7 @@ def read_changes(
     """
     policy = policy or Policy()
     exercises = [one for lesson in (*lessons, *policy.assignments) for one in lesson.exercises]
+    exercises += map(catalogue.find, omissions.current().exercises)  # Earlier decisions about them stay in the file.
     maxima: dict[str, float] = {one.id: one.points for one in exercises}
     maxima |= {one.name: one.points for one in policy.assignments if one.rules.marks}
     path = folder / CHANGES
