@@ -1,7 +1,7 @@
 """Update a learners' edition in place to a downloaded one, including its package.
 
 `Folder` updates the lessons and the manual. The package cannot be updated file by file, because a mixture of two
-versions might be unable to run the update again. So the new package is assembled beside the old one, and takes its place
+versions might be unable to run the update again. So the new package is assembled beside the old one, and replaces it
 last. It contains the manifest, so an interrupted update still counts as the old edition, and can be repeated.
 """
 

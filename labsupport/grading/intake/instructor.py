@@ -530,8 +530,8 @@ def _scope(where: str, text: str, assignments: Collection[str]) -> str:
     names = f" ({', '.join(assignments)})" if assignments else ""
     raise LearnerError(
         problem,
-        cause="the assignment was renamed or removed in term.toml, or a learner's name has an unquoted comma",
-        do=f"replace {text!r} in this table with the assignment's present name{names}, or restore it in term.toml",
+        cause="the assignment was renamed or removed in term.toml, or a name contains a comma and is not quoted",
+        do=f"replace {text!r} in this table with the assignment's present name{names}, or quote the learner's name",
     )
 
 
