@@ -323,6 +323,13 @@ def test_a_kept_mark_waits_if_the_penalty_that_it_made_up_for_ends(grade):
     assert grade(lines="bob,00,0").canvas() == {"1": "3.00"}
 
 
+def test_a_bonus_does_not_wait_when_a_penalty_ends(grade):
+    policy = 'time_zone = "UTC"\nlate_percent = 50\n[assignments.00]\ndue = "2020-01-01"\n'
+    grade({f"bob/{FIRST}": PARTLY}, "--submitted", "2020-01-02 12:00", policy=policy, lines="bob,00,1")
+    done = grade(policy=policy.replace("01-01", "01-03"))
+    assert (done.points, done.status) == ({"bob": 4}, 0)
+
+
 def test_a_decision_on_a_renamed_assignment_asks_for_the_new_name(grade):
     policy = '[assignments.lab-1]\nexercises = ["00"]\n'
     grade({BOB: PARTLY}, policy=policy, lines="bob,lab-1,1")

@@ -2,7 +2,7 @@
 
 The ledger never contributes points. It decides only whether a mark may be exported: one that is lower than its last
 export, or that would overwrite a mark which was entered in the LMS, waits until the instructor accepts it. So does
-one whose added points would stack on a better verdict or a smaller late penalty.
+one whose added points would stack on a better verdict, and one kept from the LMS whose late penalty falls.
 
 The ledger is saved before any export is written, so no mark can reach the LMS without being recorded here.
 """
@@ -90,6 +90,7 @@ class Row:
         comments: The different comments that were exported to Moodle, the latest last.
         offered_at: The `moodle.last_modified` of its latest worksheet, or None if that was not recorded.
         offered: Hashes of the different rows that were exported with that time.
+        is_kept: Whether the instructor has added points to make it equal to a mark that was entered in the LMS.
     """
 
     shown: str = NO_MARK
@@ -111,6 +112,7 @@ class Row:
     comments: tuple[Comment, ...] = ()
     offered_at: str | None = None
     offered: tuple[str, ...] = ()
+    is_kept: bool = False
 
 
 @dataclasses.dataclass
@@ -325,6 +327,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
     score = Score(paper.exported_points, paper.lesson.points)
     if lms and lms.source != old.lms_source:
         old = _after_upload(old, lms, paper)
+    is_shown = bool(paper.is_final and lms and _shows(lms, score, paper))
     new = Row(
         shown="undecided" if paper.open else "excused" if paper.excused else str(score),
         ids=tuple(sorted({file.id for file in paper.submissions})),
@@ -342,6 +345,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         comments=old.comments,
         offered_at=old.offered_at,
         offered=old.offered,
+        is_kept=paper.change.points > 0 and (old.is_kept or (is_shown and bool(old.lms_conflict))),
     )
     why = _why(old, new, paper, edits)
     # A new line in changes.csv is the instructor's own word on this mark, unless something else has changed too.
@@ -350,8 +354,8 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
     has_switched = bool(old.counted) and new.counted != old.counted  # A mark can make another version the best.
     is_decided = is_decided and new.work == old.work and (new.verdicts == old.verdicts or has_switched)
     has_risen = new.work == old.work and _earned(new) > _earned(old) and new.verdicts.keys() == old.verdicts.keys()
-    # Points on the whole mark, such as those that keep a mark from the LMS, may have made up for the penalty.
-    has_risen |= new.work == old.work and new.late_percent < old.late_percent and paper.change.points > 0
+    # The points that keep a mark from the LMS may have made up for the penalty.
+    has_risen |= new.work == old.work and new.late_percent < old.late_percent and new.is_kept
     is_stacked = paper.adjustment > 0 and not is_decided and (has_risen or old.is_stacked)
     if not paper.is_final:
         new = dataclasses.replace(new, is_stacked=is_stacked)
@@ -360,7 +364,6 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
     if paper.change.accepted == score.points != old.accepted:
         is_accepted = True
         new = dataclasses.replace(new, accepted=score.points)
-    is_shown = bool(lms and _shows(lms, score, paper))
     if lms and is_shown and not old.is_superseded and not any(_shows(lms, one, paper) for one in old.exported):
         is_accepted = True  # A person has entered this very mark in the LMS.
     cause = (
