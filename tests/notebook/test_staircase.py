@@ -105,7 +105,7 @@ def test_cases_run_in_the_order_of_their_stages_and_a_finished_part_counts(monke
 @pytest.mark.second
 def test_the_starter_of_every_release_counts_as_untouched():
     for path in (path for path in all_notebooks() if path.name[:2].isdigit()):
-        given = json.dumps(conversion._converted(path.read_text("utf-8"))).encode()
+        given = json.dumps(conversion.converted(path.read_text("utf-8"))).encode()
         found, _ = read(given)
         pristine = Pristine.of(catalogue.lesson(path.name[:2]))
         assert [answer.exercise for answer in pristine.assemble(found) if answer.is_begun] == [], path
