@@ -226,9 +226,10 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     problems = command("problems", "labsupport.problems.command", "write a printable paper of problems, and its key")
     problems.add_argument("--out", type=Path, required=True, metavar="DIR", help="the folder for the two HTML files")
     problems.add_argument("--seed", type=int, metavar="N", help="default: a random seed that learners cannot guess")
-    words = "one problem for each name, such as cuts,raft-logs,raft-logs (default: one of each family)"
+    words = "one problem for each name, such as cuts,cuts,faulty-rpc (default: one of each family on the theory)"
     problems.add_argument("--families", nargs="+", metavar="NAME,NAME", help=words)
     problems.add_argument("--title", default="Distributed systems", metavar="TEXT", help="default: %(default)s")
+    problems.add_argument("--minutes", type=int, metavar="N", help="the printed duration (default: about 2 per point)")
     problems.add_argument("--replace", action="store_true", help="overwrite a different paper in DIR")
 
     # The site shows runs of the solved notebooks, which an installed package does not have.

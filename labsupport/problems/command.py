@@ -22,8 +22,10 @@ def main(arguments: argparse.Namespace) -> int:
     seed = secrets.randbits(80) if arguments.seed is None else arguments.seed
     families = " ".join(arguments.families or FAMILIES).replace(",", " ").split()
     if not families:
-        raise LearnerError("--families names no family.", do=f"choose from {', '.join(FAMILIES)}")
-    pages = paper.render(seed, families, arguments.title)
+        raise LearnerError("--families names no family.", do=f"choose from {', '.join(paper.FAMILIES)}")
+    if arguments.minutes is not None and arguments.minutes <= 0:
+        raise LearnerError(f"A paper cannot last {arguments.minutes} minutes.", do="pass a positive --minutes")
+    pages = paper.render(seed, families, arguments.title, arguments.minutes)
     folder = arguments.out
     try:
         _write(

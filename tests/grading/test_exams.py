@@ -11,8 +11,10 @@ from labsupport.environment import ROOT
 from labsupport.errors import LearnerError
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.lessons import catalogue
+from labsupport.problems import faulty_programs
 from tests.grading.downloads import FIRST, PARTLY, RIGHT_SECOND, SECOND
 from tests.grading.review.serving import Review
+from tests.problems.programs import lessons_of
 
 pytestmark = pytest.mark.usefixtures("small_course")
 EXAM = '[assignments.exam]\nmarks = "exam.csv"\npoints = 40\n'
@@ -104,7 +106,7 @@ def test_a_ready_terms_paper_changes_nothing_until_it_has_marks(grade):
     assert tables(after.out) == files
     done = grade({f"ann/{SECOND}": RIGHT_SECOND})
     assert done.column("term percent") == {"ann": "97.6"} and "exam has no marks yet" in done.printed
-    (done.out / "exam.csv").write_text("learner,mark\nann,30\n")
+    (done.out / "exam.csv").write_text("learner,mark\nann,42\n")
     assert grade().column("term percent") == {"ann": "73.8"}
 
 
@@ -118,4 +120,5 @@ def test_a_ready_term_has_the_command_that_prints_its_paper(weeks, tmp_path, mon
     paper = (tmp_path / "results" / "exam" / "paper.html").read_text("utf-8")
     assert f"Total: {policy.assignments[-1].points} points" in paper
     taught = "".join(catalogue.solved_notebook(catalogue.lesson(one)).read_text("utf-8") for one in policy.lessons)
-    assert set(words[-1].split(",")) == set(re.findall(r'practice\(\\"([\w-]+)', taught))
+    programs = {name for name in faulty_programs.FAMILIES if lessons_of(name) <= set(policy.lessons)}
+    assert set(words[-1].split(",")) == programs | set(re.findall(r'practice\(\\"([\w-]+)', taught))

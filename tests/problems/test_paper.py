@@ -9,6 +9,7 @@ from labsupport import cli, environment, locations, practice
 from labsupport.problems import paper
 from labsupport.problems.catalogue import FAMILIES
 from tests.machine import chromium_program
+from tests.problems.programs import PROBLEMS
 
 SEED = 918273645546372819
 
@@ -46,6 +47,20 @@ def test_each_problem_has_a_header_points_that_add_up_and_a_reason_that_only_the
             assert f"({sum(map(int, part_points.findall(section)))} points)</h2>" in section
             assert section.count("Explain why") == 1
             assert (html.escape(paper.REASONS[family].rule) in section) == (name == "key.html")
+
+
+def test_a_released_seed_keeps_its_paper():
+    assert "paper 19333C" in paper.render(SEED, [*FAMILIES, "paxos"], "Exam")["paper.html"]
+
+
+def test_a_paper_has_a_duration_and_a_student_number_on_each_page(problems, tmp_path):
+    options = ("--families", "paxos,faulty-rpc", "--replace")
+    assert problems(*options) == 0
+    assert "Duration: 25 minutes. Total: 12 points." in written(tmp_path)["paper.html"]
+    assert written(tmp_path)["paper.html"].count("Student number:") == 2
+    assert problems(*options, "--minutes", 45) == 0
+    assert problems(*options, "--minutes", 0) == 2
+    assert all("Duration: 45 minutes" in page for page in written(tmp_path).values())
 
 
 def test_the_key_also_explains_the_servers_that_cannot_win():
@@ -95,7 +110,7 @@ def test_a_file_in_place_of_the_folder_is_explained(problems, tmp_path, capsys):
 
 
 @pytest.mark.long
-def test_each_problem_prints_on_one_page():
+def test_each_problem_prints_on_one_page(monkeypatch):
     from playwright.sync_api import sync_playwright
 
     program = chromium_program()
@@ -103,6 +118,8 @@ def test_each_problem_prints_on_one_page():
         options = ["--no-sandbox", "--disable-gpu", "--disable-background-networking"]
         page = playwright.chromium.launch(executable_path=program, args=options).new_page()
         families = ["schedules", *FAMILIES]  # The tallest problem shares the first page with the title.
+        problems = [*paper.problems_of(SEED, families), *PROBLEMS]
+        monkeypatch.setattr(paper, "problems_of", lambda seed, families: problems)
         page.set_content(paper.render(SEED, families, "Exam")["paper.html"])
         for size in ("A4", "Letter"):
-            assert len(re.findall(rb"/Type /Page\b", page.pdf(format=size))) == len(families)
+            assert len(re.findall(rb"/Type /Page\b", page.pdf(format=size))) == len(problems)
