@@ -7,7 +7,8 @@ The programs nearly solve their exercises, so they lie outside the package, and 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Sequence
+import re
+from collections.abc import Mapping, Sequence
 
 import tomlkit.exceptions
 
@@ -45,6 +46,7 @@ class Mistake:
         misconception: The check's diagnosis, which is also the name of the stored wrong answer with this mistake.
         right, wrong: Lines of the correct program, and the lines that replace them.
         breaks: The number of the printed requirement that no longer holds.
+        alternative: Tells the marker when another requirement is correct too.
         fault, effect, repair: What exposes the mistake, what then goes wrong, and how to prevent it.
     """
 
@@ -52,6 +54,7 @@ class Mistake:
     right: str
     wrong: str
     breaks: int
+    alternative: str = ""
     fault: str
     effect: str
     repair: str
@@ -65,6 +68,7 @@ class FaultyProgram:
         title: The family's title.
         exercise, stages: The exercise whose check judges the program, and how many stages the correct one passes.
         given: What a reader must know about the calls and the possible faults. It is the same for every mistake.
+        calls: A further sentence for each name that only some versions of the program use.
         requirements: The printed requirements.
         unprinted: The imports and helpers that the check needs besides the program.
         program: The correct program.
@@ -75,6 +79,7 @@ class FaultyProgram:
     exercise: str
     stages: int
     given: str
+    calls: Mapping[str, str] = dataclasses.field(default_factory=dict)
     requirements: Sequence[Requirement]
     unprinted: str
     program: str
@@ -84,6 +89,12 @@ class FaultyProgram:
     def printed(self) -> str:
         """The program with its mistake."""
         return self.program.replace(self.mistake.right, self.mistake.wrong)
+
+    @property
+    def statement(self) -> str:
+        """The text above the program. It describes no unused call, because that would point to the repair."""
+        names = re.findall(r"\w+", self.printed)
+        return " ".join([self.given, *(sentence for name, sentence in self.calls.items() if name in names)])
 
 
 def choose(family: str, seed: int, earlier: int) -> FaultyProgram:

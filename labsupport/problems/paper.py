@@ -37,9 +37,9 @@ PROGRAM_SCHEME = (
     "for a repair that only makes the failure rarer.</p>"
 )
 PROGRAM_QUESTIONS = (
-    "The program has one mistake. Which requirement does it break, and at which lines?",
+    "The program, shown without imports, has one mistake. Which requirement does it break, and at which lines?",
     "Under which fault or timing? Give a sequence of events that ends with the requirement broken.",
-    "Repair the program, in code or in precise words.",
+    "Repair the program, in code or in precise words. You may use any feature of the system.",
 )
 
 
@@ -108,7 +108,8 @@ def _program_section(problem: FaultyProgram) -> Section:
     listing = "\n".join(f"{number:2}  {line}" for number, line in enumerate(problem.printed.splitlines(), 1))
     mistake = problem.mistake
     answers = (
-        f"<p><b>Requirement, 1 point: R{mistake.breaks}. Place, 1 point:</b> at or beside a change in (c).</p>",
+        f"<p><b>Requirement, 1 point: R{mistake.breaks}.</b> {prose(mistake.alternative)} "
+        "<b>Lines, 1 point:</b> at or beside a change in (c).</p>",
         f"<p><b>Fault, 1 point.</b> {prose(mistake.fault)}</p><p><b>Effect, 1 point.</b> {prose(mistake.effect)}</p>",
         f"<p><b>Answer.</b> {prose(mistake.repair)}</p><pre>{escape(_repair(problem))}</pre>",
     )
@@ -120,7 +121,7 @@ def _program_section(problem: FaultyProgram) -> Section:
         title=problem.title,
         identity=problem.printed,
         parts=len(PROGRAM_QUESTIONS),
-        statement=f"<p>{prose(problem.given)} Imports are omitted.</p>{requirements}<pre>{escape(listing)}</pre>",
+        statement=f"<p>{prose(problem.statement)}</p>{requirements}<pre>{escape(listing)}</pre>",
         questions=_questions(PROGRAM_QUESTIONS),
         answers=f'<ol type="a">{items}</ol><p class="note">Based on exercise {escape(problem.exercise)}.</p>',
     )

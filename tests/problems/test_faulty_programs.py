@@ -43,6 +43,13 @@ def test_the_paper_lists_the_checked_program_and_only_the_key_has_the_answer(mon
             assert prose(answer) in key and prose(answer) not in question
 
 
+def test_the_statement_describes_no_call_that_only_the_repair_uses():
+    for problem in PROBLEMS:
+        of_the_repair = set(re.findall(r"\w+", problem.program)) - set(re.findall(r"\w+", problem.printed))
+        described = set(re.findall(r"`([a-z_]+)`", problem.statement))
+        assert not described & of_the_repair, problem.statement
+
+
 def test_seeds_reach_every_mistake_and_no_paper_shows_a_program_twice(monkeypatch):
     monkeypatch.setattr(faulty_programs, "read", lambda name, title: PROGRAMS[name])
     papers = [paper.problems_of(seed, EVERY_PROGRAM) for seed in range(40)]
@@ -53,7 +60,7 @@ def test_seeds_reach_every_mistake_and_no_paper_shows_a_program_twice(monkeypatc
 
 
 def test_a_seed_keeps_its_programs():
-    assert "paper XXXXXX" in paper.render(1, EVERY_PROGRAM, "Exam")["paper.html"]
+    assert "paper EF46AE" in paper.render(1, EVERY_PROGRAM, "Exam")["paper.html"]
 
 
 @pytest.mark.parametrize(
@@ -82,7 +89,9 @@ def test_the_learners_edition_has_no_program_or_key_and_still_prints_the_theory(
     for name, data in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_bytes(data)
-    script = "from labsupport.problems import paper\nfor one in 'paxos', 'faulty-rpc': print(paper.render(1, [one], ''))"
+    script = (
+        "from labsupport.problems import paper\nfor one in 'paxos', 'faulty-rpc': print(paper.render(1, [one], ''))"
+    )
     done = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True)
     assert "Total: 6 points" in done.stdout
     assert "no programs for faulty-rpc" in done.stderr

@@ -10,6 +10,8 @@ from tests.climbing import answer_with
 from tests.problems.programs import PROGRAMS
 
 IN_SECOND_TIER = ("bank",)
+# These two requirements share one item of their exercise, so only the verdict's summary tells them apart.
+SUMMARIES = {"Every paid order is eventually packed.": "never packed", "No order is packed twice.": "more than once"}
 
 judge = judging.judge
 
@@ -31,8 +33,9 @@ def test_the_printed_program_breaks_the_requirement_that_the_key_names(problem, 
     verdict = verdict_on(problem.printed, problem, judge)
     report = VerdictCard(verdict).text()
     assert judging.is_right(verdict, problem.mistake.misconception), report
-    items = problem.requirements[problem.mistake.breaks - 1].items
-    assert any(judging.cites(verdict, catalogue.find(problem.exercise), item) for item in items), report
+    broken = problem.requirements[problem.mistake.breaks - 1]
+    assert any(judging.cites(verdict, catalogue.find(problem.exercise), item) for item in broken.items), report
+    assert SUMMARIES.get(broken.text, "") in verdict.summary
     assert verdict.stages_done < problem.stages
 
 
