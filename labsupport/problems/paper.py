@@ -109,7 +109,7 @@ def _program_section(problem: FaultyProgram) -> Section:
     mistake = problem.mistake
     answers = (
         f"<p><b>Requirement, 1 point: R{mistake.breaks}.</b> {prose(mistake.alternative)} "
-        "<b>Lines, 1 point:</b> at or beside a change in (c).</p>",
+        "<b>Lines, 1 point:</b> those that a correct repair changes, as in (c).</p>",
         f"<p><b>Fault, 1 point.</b> {prose(mistake.fault)}</p><p><b>Effect, 1 point.</b> {prose(mistake.effect)}</p>",
         f"<p><b>Answer.</b> {prose(mistake.repair)}</p><pre>{escape(_repair(problem))}</pre>",
     )
@@ -131,8 +131,10 @@ def _repair(problem: FaultyProgram) -> str:
     """Return the difference between the printed program and the correct one, with the printed line numbers."""
     printed = problem.printed.splitlines()
     correct = problem.program.splitlines()
-    lines = []
+    lines: list[str] = []
     for group in difflib.SequenceMatcher(a=printed, b=correct).get_grouped_opcodes(1):
+        if lines:
+            lines.append("...")
         for kind, start, end, new_start, new_end in group:
             sign = " " if kind == "equal" else "-"
             lines += [f"{index + 1:2} {sign} {printed[index]}" for index in range(start, end)]
