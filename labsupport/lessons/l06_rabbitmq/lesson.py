@@ -126,7 +126,7 @@ LESSON = Lesson(
                 Requirement(
                     5,
                     "leave out an unroutable or rejected order, and do not retry it",
-                    ["not_mandatory", "takes_a_refusal_for_a_failure"],
+                    ["not_mandatory", "counts_an_unroutable_order", "takes_a_refusal_for_a_failure"],
                 ),
                 Requirement(6, "reconnect and continue after a connection error", ["one_break_ends_it"]),
             ),
@@ -140,6 +140,11 @@ LESSON = Lesson(
                     "Your code reported an unroutable order as queued. The broker confirms an unroutable message "
                     "even though it discards it. Publish with `mandatory=True`, and leave the order out if pika "
                     "raises `UnroutableError`."
+                ),
+                "counts_an_unroutable_order": (
+                    "Your code published an unroutable order with `mandatory=True`, but still reported it as queued. "
+                    "The broker sends such an order back, so it is in no queue. Append an order only after "
+                    "`basic_publish` returns, and leave it out if pika raises `UnroutableError`."
                 ),
                 "asks_the_return_value": (
                     "Your function returned no orders, although they were queued. The usual cause is testing the "

@@ -57,11 +57,13 @@ class Orders(QueueStage):
         reported = self.reported_orders(self.start_publisher(orders, repeated))
         self.must_be_queued(orders, count=3, description="3 orders (two of them are equal)")
         uses_confirms = any(event.name in ("Confirm.Select", "Tx.Select") for event in self.events)
+        was_sent_back = any(event.name == "Basic.Return" for event in self.events)
+        mistake = "counts_an_unroutable_order" if was_sent_back else "not_mandatory"
         sentence = f"`publish_orders` reported {unroutable} as queued, but no binding matches its routing key"
         queued = ", ".join([repeated, other, repeated])
         self.must(
             unroutable not in reported,
-            misconception="not_mandatory" if uses_confirms else "no_confirms",
+            misconception=mistake if uses_confirms else "no_confirms",
             sentence=sentence,
             expected=queued,
             got=", ".join(reported),
