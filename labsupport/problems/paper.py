@@ -37,9 +37,11 @@ PROGRAM_SCHEME = (
     "for a repair that only makes the failure rarer.</p>"
 )
 PROGRAM_QUESTIONS = (
-    "The program, shown without imports, has one mistake. Which requirement does it break, and at which lines?",
+    "The program, shown without imports, has one mistake. Name one requirement that it breaks, and the lines where "
+    "code is wrong or missing.",
     "Under which fault or timing? Give a sequence of events that ends with the requirement broken.",
-    "Repair the program, in code or in precise words. You may use any feature of the system.",
+    "Repair the program, in code or in precise words. You may use calls and settings that are not shown; their exact "
+    "names do not matter.",
 )
 
 
@@ -109,7 +111,7 @@ def _program_section(problem: FaultyProgram) -> Section:
     mistake = problem.mistake
     answers = (
         f"<p><b>Requirement, 1 point: R{mistake.breaks}.</b> {prose(mistake.alternative)} "
-        "<b>Lines, 1 point:</b> those that a correct repair changes, as in (c).</p>",
+        "<b>Lines, 1 point:</b> where a correct repair changes or adds code, as in (c).</p>",
         f"<p><b>Fault, 1 point.</b> {prose(mistake.fault)}</p><p><b>Effect, 1 point.</b> {prose(mistake.effect)}</p>",
         f"<p><b>Answer.</b> {prose(mistake.repair)}</p><pre>{escape(_repair(problem))}</pre>",
     )

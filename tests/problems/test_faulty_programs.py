@@ -46,7 +46,7 @@ def test_the_paper_lists_the_checked_program_and_only_the_key_has_the_answer(mon
 def test_the_statement_describes_no_call_that_only_the_repair_uses():
     for problem in PROBLEMS:
         of_the_repair = set(re.findall(r"\w+", problem.program)) - set(re.findall(r"\w+", problem.printed))
-        described = set(re.findall(r"`([a-z_]+)`", problem.statement))
+        described = set(re.findall(r"`(?:\w+\.)*([a-z_]+)[`(]", problem.statement))
         assert not described & of_the_repair, problem.statement
 
 
