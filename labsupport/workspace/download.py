@@ -141,6 +141,12 @@ def _is_from_archiver(name: str) -> bool:
 
 
 def _damaged(path: Path, problem: str) -> LearnerError:
+    if path.is_dir():
+        return LearnerError(
+            f"{path.resolve()} {problem}, so nothing was updated.",
+            cause="you have worked in that folder, or it was not unpacked completely",
+            do="name a fresh download; to copy your work from another folder, put --from before its path",
+        )
     return LearnerError(
         f"{path} {problem}, so nothing was updated.",
         cause="the download did not finish, or its files were changed after `release` had built them",

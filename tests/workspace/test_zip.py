@@ -145,6 +145,7 @@ def test_a_refusal_gives_its_reason_and_changes_nothing(home, release, tmp_path,
         assert reason in capsys.readouterr().err
         assert snapshot(tmp_path) == before
     assert update(tmp_path / "missing.zip") == 2 and "does not exist" in capsys.readouterr().err
+    assert update(home) == 2 and "you have worked in that folder" in capsys.readouterr().err
     assert update() == 2 and "update PATH/TO/course.zip" in capsys.readouterr().err
     assert snapshot(tmp_path) == before
     (home / edition.MANIFEST).unlink()
