@@ -11,7 +11,9 @@ import pytest
 from labsupport.errors import LearnerError
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Pristine
+from labsupport.grading.policy.file import PolicyFile
 from labsupport.lessons import catalogue, omissions
+from labsupport.notebook.slips import vocabulary
 from labsupport.publish import conversion, edition, edits, release, structure, term
 from tests.publish.editing import append, change, delete, duplicate, text_cell
 from tests.workspace.clones import commit, git
@@ -189,3 +191,18 @@ def test_a_wrong_term_file_is_refused_by_name(tmp_path, text):
     (tmp_path / "term.toml").write_text(text)
     with pytest.raises(LearnerError, match=r"/term\.toml (cannot be read|assigns 00\.9)"):
         term.read(tmp_path / "term.toml")
+
+
+def test_a_term_that_lists_a_deleted_exercise_is_told_so(tmp_path, monkeypatch):
+    omitted = omissions.Omissions(deleted=frozenset(["00.2"]))
+    lessons = {"00": omitted.applied_to(catalogue.lesson("00"))}
+    monkeypatch.setattr(omissions, "current", lambda: omitted)
+    (tmp_path / "term.toml").write_text('[assignments.a]\nexercises = ["00.1", "00.2"]')
+    with pytest.raises(LearnerError, match=r"00\.2, which was deleted"):
+        PolicyFile(tmp_path).policy(lessons)
+
+
+def test_advice_on_an_unassigned_exercise_still_reads_its_lesson(monkeypatch):
+    shortened = omissions.Omissions(unassigned=frozenset(["00.2"])).applied_to(catalogue.lesson("00"))
+    monkeypatch.setattr(catalogue, "lessons", lambda: (shortened,))
+    assert vocabulary._cells("00.2") == vocabulary._cells("00.1") != []

@@ -19,6 +19,7 @@ from labsupport.errors import LearnerError
 from labsupport.files import write_atomically
 from labsupport.grading import dates
 from labsupport.grading.policy.rules import Assignment, Policy, Rules, lesson_of
+from labsupport.lessons import omissions
 
 FILE_NAME = "term.toml"
 TEMPLATE = Path(__file__).with_name("template.toml")
@@ -255,6 +256,8 @@ def _exercises(value: Any, lessons: Mapping[str, Lesson]) -> tuple[str, ...]:
         if number not in lessons:
             raise ValueError(f"names the unknown lesson {number}; if it is one of your own, pass --extra")
         known = [exercise.id for exercise in lessons[number].exercises]
+        if f"{number}.{position}" in omissions.current().deleted:
+            raise ValueError(f"names exercise {item}, which was deleted from its lesson; remove it here too")
         if period and f"{number}.{position}" not in known:
             raise ValueError(f"names the unknown exercise {item}; choose from {', '.join(known)}")
         ids += [f"{number}.{position}"] if period else known

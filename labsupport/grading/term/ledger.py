@@ -461,7 +461,7 @@ def _why(old: Row, new: Row, paper: Paper, edits: str) -> str:
         table = paper.lesson.rules.marks
         return "; ".join(reasons) or (f"entered in {table}" if table else "nothing was submitted")
     if edits:
-        reasons.append(f"term.toml: {edits}")
+        reasons.append(edits)
     if new.verdicts != old.verdicts and not reasons:
         reasons.append("the answers were judged again")
     if paper.lesson.rules.marks and new.decisions != old.decisions:
@@ -492,4 +492,6 @@ def _settings(assignment: Assignment) -> dict[str, str]:
 
 def _edits(old: Mapping[str, str] | None, new: Mapping[str, str]) -> str:
     keys = [key for key, value in (old or {}).items() if new.get(key) != value]
-    return f"{' and '.join(keys)} changed" if keys else ""
+    if keys == ["exercises"]:  # An exercise may also have been added to its lesson, or deleted from it.
+        return "the assignment's exercises changed"
+    return f"term.toml: {' and '.join(keys)} changed" if keys else ""
