@@ -125,8 +125,11 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
         )
 
     update = command("update", "labsupport.workspace.commands:update", "update the lessons, and keep your work in them")
+    origin = update.add_mutually_exclusive_group()
+    words = "a new edition from your instructor: the zip file, or the folder that your browser unpacked"
+    origin.add_argument("edition", nargs="?", type=Path, metavar="ZIP", help=words)
     words = "also carry over your work from another copy of the course, which is not changed"
-    update.add_argument("--from", dest="source", type=Path, metavar="DIR", help=words)
+    origin.add_argument("--from", dest="source", type=Path, metavar="DIR", help=words)
 
     words = "test the Python environment and each system, and show how to fix any problem"
     doctor = command("doctor", "labsupport.cli.doctor", words)
@@ -219,6 +222,8 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     )
     words = "give out only these lessons, such as 01,02 or 01-04, besides 00 and those already in DIR (default: all)"
     release.add_argument("--lessons", nargs="+", metavar="NN,NN", help=words)
+    words = "give out the lessons of this term.toml, and label their other exercises as not assigned"
+    release.add_argument("--term", type=Path, metavar="FILE", help=words)
     grading.add_extra_option(release)
 
     grading.offer(command)
@@ -226,9 +231,10 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     problems = command("problems", "labsupport.problems.command", "write a printable paper of problems, and its key")
     problems.add_argument("--out", type=Path, required=True, metavar="DIR", help="the folder for the two HTML files")
     problems.add_argument("--seed", type=int, metavar="N", help="default: a random seed that learners cannot guess")
-    words = "one problem for each name, such as cuts,raft-logs,raft-logs (default: one of each family)"
+    words = "one problem for each name, such as cuts,cuts,faulty-rpc (default: one of each family on the theory)"
     problems.add_argument("--families", nargs="+", metavar="NAME,NAME", help=words)
     problems.add_argument("--title", default="Distributed systems", metavar="TEXT", help="default: %(default)s")
+    problems.add_argument("--minutes", type=int, metavar="N", help="the printed duration (default: about 2 per point)")
     problems.add_argument("--replace", action="store_true", help="overwrite a different paper in DIR")
 
     # The site shows runs of the solved notebooks, which an installed package does not have.

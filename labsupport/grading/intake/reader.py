@@ -20,6 +20,7 @@ import pickle
 import posixpath
 import re
 import socket
+import traceback
 from collections.abc import Callable, Sequence
 from pathlib import Path, PurePosixPath
 from typing import IO, Any
@@ -41,7 +42,7 @@ from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Defect, 
 from labsupport.grading.intake import archives
 from labsupport.grading.intake.archives import SKIPPED, Archive
 from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook, Refusal
-from labsupport.lessons import catalogue
+from labsupport.lessons import catalogue, omissions
 
 MAX_ARCHIVE_DEPTH = 3  # Archives may be nested this deeply.
 MAX_NOTEBOOKS = 60  # At most this many notebooks are read from one submission.
@@ -85,8 +86,13 @@ def load_lessons(modules: Sequence[str]) -> tuple[dict[str, Pristine], list[str]
         try:
             found[name] = pristine_of(name)
         except (ImportError, FileNotFoundError, LabBug) as error:
-            problems.append(f"{name} cannot be graded: {error}".splitlines()[0])
+            if not (isinstance(error, FileNotFoundError) and _is_omitted(name)):
+                problems.append(f"{name} cannot be graded: {error}".splitlines()[0])
     return found, problems
+
+
+def _is_omitted(module: str) -> bool:
+    return importlib.import_module(module).LESSON.number in omissions.current().lessons
 
 
 def serve(_: Any, __: Any, fd: int) -> None:
@@ -132,6 +138,17 @@ class Reader:
 
     def read(self, request: FileRequest, file: IO[bytes]) -> FileContents:
         """Parse the submitted file that `request` describes, and return its contents. `file` is already open."""
+        try:
+            return self._contents(request, file)
+        except MemoryError:
+            return FileContents.refusing(request, "reading the file exceeded the memory limit", Defect.OUT_OF_MEMORY)
+        except Exception as error:  # Every known defect of a file raises `Unreadable`, so this is the course's bug.
+            frame = traceback.extract_tb(error.__traceback__)[-1]
+            where = f"{Path(frame.filename).name}, line {frame.lineno}"
+            why = f"the grader's own code raised {error!r:.200} in {where}"
+            return dataclasses.replace(FileContents.refusing(request, why, Defect.GRADER), is_provisional=True)
+
+    def _contents(self, request: FileRequest, file: IO[bytes]) -> FileContents:
         if not request.name:
             with contextlib.suppress(Unreadable, MemoryError):
                 return FileContents(members=tuple(self._opened(file).sizes))
