@@ -1,4 +1,4 @@
-"""Display an incident's alert, runbook, verdict and account."""
+"""Display an incident's alert, runbook and account."""
 
 from __future__ import annotations
 
@@ -7,18 +7,11 @@ from html import escape
 
 from labsupport.incidents.scenario import Cause, Scenario
 from labsupport.incidents.traffic import OVERDUE_S, Traffic
-from labsupport.node.verdict import Outcome
 from labsupport.view.cards import Card, Table, prose
 from labsupport.view.charts.time_series import TimeSeries
-from labsupport.view.looks import BLUE, GREY, OLIVE, ORANGE
+from labsupport.view.looks import BLUE, GREY, ORANGE
 
 CHART_S = 120
-_LOOK = {
-    Outcome.PASS: (BLUE, "✓ Resolved"),
-    Outcome.FAIL: (ORANGE, "✗ Not resolved"),
-    Outcome.UNKNOWN: (OLIVE, "? Unknown"),
-    Outcome.NOT_STARTED: (GREY, "○ No cause named yet"),
-}
 COMMANDS = (
     ("`outage`", "Shows the alert and the chart as they are now."),
     ('`outage.logs("{program}", lines=30)`', "Prints a program's log. Without a name, it prints every log."),
@@ -46,22 +39,6 @@ class Page(Card):
 
     def text(self) -> str:
         return "\n".join([self.headline, *(part if isinstance(part, str) else part.text() for part in self.parts)])
-
-
-class Resolution(Page):
-    """The verdict on an incident. It is truthy if the incident is resolved.
-
-    Attributes:
-        outcome: The verdict as an `Outcome`.
-    """
-
-    def __init__(self, outcome: Outcome, parts: Sequence[str | Card]) -> None:
-        accent, headline = _LOOK[outcome]
-        super().__init__(headline, parts, accent)
-        self.outcome = outcome
-
-    def __bool__(self) -> bool:
-        return self.outcome is Outcome.PASS
 
 
 class Account(Card):

@@ -10,12 +10,10 @@ from typing import Any
 
 from labsupport import files
 from labsupport.errors import LearnerError
-from labsupport.incidents import cards
+from labsupport.incidents import cards, verdict
 from labsupport.incidents.deployment import Deployment, Program
 from labsupport.incidents.scenario import Scenario
-from labsupport.incidents.watch import watch
 from labsupport.node.verdict import Outcome
-from labsupport.notebook.progress import record_activity
 from labsupport.view.cards import Card
 
 OPENING_ORDERS = 18
@@ -138,27 +136,14 @@ class Incident(Card):
         system, scenario = self._running(), self._scenario
         if cause is None or cause == "":
             advice = "Repair the system, and then pass one of these names to `outage.resolve`."
-            return cards.Resolution(Outcome.NOT_STARTED, [advice, cards.candidates(scenario)])
+            return verdict.Resolution(Outcome.NOT_STARTED, [advice, cards.candidates(scenario)])
         named = str(cause).strip().lower()
         if named not in scenario.candidates:
             raise LearnerError(
                 f"{cause!r} is not one of the candidates.",
                 do=f"choose from {', '.join(map(repr, sorted(scenario.candidates)))}",
             )
-        outcome, observed = watch(system)
-        parts: list[str | Card] = [observed]
-        if outcome is Outcome.FAIL:
-            parts.append("The cause that you named is judged only once the system has recovered.")
-            parts += [*self._unapplied_edits(), cards.chart(system.traffic)]
-        elif outcome is Outcome.PASS and named != scenario.cause.name:
-            outcome = Outcome.FAIL
-            parts.append(f'The system has recovered, but "{named}" was not the cause.')
-            parts.append("Read the logs from before your repair, with `outage.logs(lines=200)`.")
-        elif outcome is Outcome.PASS:
-            parts += [cards.chart(system.traffic), *self._account()]
-        if outcome is not Outcome.UNKNOWN:
-            record_activity(scenario.lesson, "incident", has_passed=outcome is Outcome.PASS)
-        return cards.Resolution(outcome, parts)
+        return verdict.judge(system, named, account=self._account(), remarks=self._unapplied_edits)
 
     def give_up(self) -> Card:
         """Return the account of the cause. The system keeps running, so that you can check the evidence."""
