@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 HIDDEN_PREFIXES = (".", "__pycache__")
+INCIDENT_FOLDER = "incident-files"  # An incident creates this beside the notebook, for its programs and logs.
 
 
 def write_atomically(path: Path, content: str | bytes, *, durable: bool = True) -> None:
@@ -103,5 +104,5 @@ def locked(path: Path, *, on_busy: Callable[[], object] = lambda: None) -> Itera
 
 
 def is_visible(name: Path) -> bool:
-    """Return False for the relative path of a cache or a hidden file, such as Python and editors leave."""
-    return not any(part.startswith(HIDDEN_PREFIXES) for part in name.parts)
+    """Return False for the relative path of a cache, a hidden file or an incident's file."""
+    return INCIDENT_FOLDER not in name.parts and not any(part.startswith(HIDDEN_PREFIXES) for part in name.parts)

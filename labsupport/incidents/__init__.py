@@ -8,6 +8,7 @@ compare those two records, so neither depends on a metric that the learner's pro
     outage       the object through which the learner investigates, repairs and requests the verdict
     scenarios/   one system per lesson, with its causes
     programs/    the files that are copied into the learner's folder
+    folder       keeps that folder beside the notebook, and the learner's edits in it
     deployment   runs the programs, the server and the traffic as one service
     watch        decides whether the system has recovered
     cards        the alert, the runbook, the verdict and the account

@@ -2,27 +2,35 @@
 
 from __future__ import annotations
 
+import math
+import shlex
 from collections.abc import Sequence
 from html import escape
+from pathlib import Path
+from urllib.parse import quote
 
+from labsupport.incidents.folder import IncidentFolder, file_names
 from labsupport.incidents.scenario import Cause, Scenario
 from labsupport.incidents.traffic import OVERDUE_S, Traffic
 from labsupport.view.cards import Card, Table, prose
 from labsupport.view.charts.time_series import TimeSeries
 from labsupport.view.looks import BLUE, GREY, ORANGE
 
-CHART_S = 120
+CHART_STEPS = 120
+AFTER_HINTS = "If you are still stuck, `outage.give_up()` explains the cause and a repair."
 COMMANDS = (
     ("`outage`", "Shows the alert and the chart as they are now."),
-    ('`outage.logs("{program}", lines=30)`', "Prints a program's log. Without a name, it prints every log."),
-    ('`outage.show("settings.py")`', "Prints a file."),
-    ('`outage.edit("settings.py", "old text", "new text")`', "Changes a file. Restart its programs afterward."),
-    ('`outage.restart("{program}")`', "Restarts the named programs, or all of them."),
+    ("`outage.logs(lines=30)`", "Prints the end of every log."),
+    ("`outage.diff()`", "Shows your saved changes."),
+    ('`outage.restart("{program}")`', "Restarts the named programs, or all of them, with your saved changes."),
     ('`outage.stop_programs("{program}")`', "Stops the named programs, or all of them, until you restart them."),
-    ("`outage.resolve()`", "Lists the possible causes."),
-    ("`outage.give_up()`", "Explains the cause."),
-    ("`outage.stop()`", "Discards the system and your changes, so that you can start the same seed again."),
+    ("`outage.hint()`", "Lists the possible causes, and then points to the evidence."),
+    ("`outage.start_over()`", "Restores the original files and data, and keeps a copy of your edits."),
 )
+
+
+def _html_of(part: str | Card) -> str:
+    return f"<p>{prose(part)}</p>" if isinstance(part, str) else part.html()
 
 
 class Page(Card):
@@ -34,7 +42,7 @@ class Page(Card):
         self.accent = accent
 
     def html(self) -> str:
-        parts = [f"<p>{prose(part)}</p>" if isinstance(part, str) else part.html() for part in self.parts]
+        parts = map(_html_of, self.parts)
         return f'<p><b class="lab-tag">{escape(self.headline)}</b></p>{"".join(parts)}'
 
     def text(self) -> str:
@@ -63,6 +71,47 @@ class Account(Card):
         return "\n".join([*lines, f"Repair: {cause.repair}", f"A related public report: {cause.report}"])
 
 
+class Hints(Card):
+    """The possible causes and then each piece of evidence, of which the first `opened` are unfolded."""
+
+    accent = GREY
+
+    def __init__(self, scenario: Scenario, opened: int) -> None:
+        self.opened = opened
+        self.steps: list[tuple[str, str | Card]] = [("the possible causes", candidates(scenario))]
+        self.steps += [("what an investigation found", line) for line in scenario.cause.evidence]
+
+    def html(self) -> str:
+        rest = _html_of(AFTER_HINTS)
+        for number, (title, hint) in reversed(list(enumerate(self.steps, 1))):
+            state = " open" if number <= self.opened else ""
+            rest = f"<details{state}><summary>Hint {number}: {title}</summary>{_html_of(hint)}{rest}</details>"
+        return rest
+
+    def text(self) -> str:
+        lines = [f"Hint {number}: {title}\n{hint}" for number, (title, hint) in enumerate(self.steps[: self.opened], 1)]
+        has_more = self.opened < len(self.steps)
+        return "\n".join([*lines, f"For a hint, call `outage.hint({self.opened + 1})`." if has_more else AFTER_HINTS])
+
+
+class _Links(Card):
+    """A list of files. JupyterLab opens a link in its editor if the path is relative to the notebook."""
+
+    def __init__(self, label: str, paths: Sequence[Path]) -> None:
+        self.label = label
+        self.paths = paths
+
+    def html(self) -> str:
+        links = [
+            escape(str(path)) if path.is_absolute() else f'<a href="{quote(str(path))}">{escape(path.name)}</a>'
+            for path in self.paths
+        ]
+        return f"<p><b>{self.label}:</b> {', '.join(links)}</p>"
+
+    def text(self) -> str:
+        return f"{self.label}: {', '.join(map(str, self.paths))}"
+
+
 class _Code(Card):
     def __init__(self, source: str) -> None:
         self.source = source
@@ -75,6 +124,14 @@ class _Code(Card):
 
 
 class _Chart(TimeSeries):
+    """The backlog of a whole incident. In a long one, each step shows its peak, and the last shows the present."""
+
+    def __init__(self, history: Sequence[int]) -> None:
+        first, *between, present = history
+        self._step_s = math.ceil(len(history) / CHART_STEPS)
+        peaks = [max(between[start : start + self._step_s]) for start in range(0, len(between), self._step_s)]
+        super().__init__("Backlog since the start", "orders", {"accepted but not completed": [first, *peaks, present]})
+
     def text(self) -> str:
         return self.summary
 
@@ -84,31 +141,41 @@ class _Chart(TimeSeries):
 
 def chart(traffic: Traffic) -> Card:
     """Return the chart of the symptom."""
-    return _Chart("Recent backlog", "orders", {"accepted but not completed": traffic.history(CHART_S)})
+    return _Chart(traffic.history())
 
 
-def alert(traffic: Traffic) -> Page:
-    """Return the state of the alert, above the chart."""
+def alert(traffic: Traffic, notes: Sequence[str]) -> Page:
+    """Return the state of the alert and the notes about the files, above the chart."""
     overdue = traffic.overdue()
     if not overdue:
-        return Page(f"No alert: no order has waited longer than {OVERDUE_S:g} s", [chart(traffic)], BLUE)
+        return Page(f"No alert: no order has waited longer than {OVERDUE_S:g} s", [*notes, chart(traffic)], BLUE)
     oldest, age_s = next(iter(overdue.items()))
     details = f"Orders waiting longer than {OVERDUE_S:g} s: {len(overdue)}. The oldest is {oldest} ({age_s:.0f} s)."
-    return Page("ALERT: orders are not being completed", [details, chart(traffic)], ORANGE)
+    return Page("ALERT: orders are not being completed", [details, *notes, chart(traffic)], ORANGE)
 
 
-def runbook(scenario: Scenario, files: Sequence[str]) -> Page:
+def changes(diff: str, notes: Sequence[str]) -> Page:
+    """Return the learner's changes, which `diff` has as a unified diff."""
+    if not diff:
+        return Page("No saved changes", ["If you have edited a program or a setting, save its file.", *notes])
+    return Page("Your changes", [_Code(diff), *notes])
+
+
+def runbook(scenario: Scenario, folder: IncidentFolder, address: str) -> Page:
     """Return the description of the system and of the operator's tools, which is the same for every cause."""
-    programs = ", ".join(f"`{spec.name}`" for spec in scenario.programs)
+    logs = [folder.shown(folder.log_of(spec.name)) for spec in scenario.programs]
+    tools = scenario.tools.replace("{address}", address)
     rows = [(call.format(program=scenario.programs[0].name), effect) for call, effect in COMMANDS]
     parts: list[str | Card] = [
         scenario.description,
-        f"Programs: {programs}. Files: {', '.join(f'`{name}`' for name in files)}.",
         "The module `backend` stands in for the shop's other systems, and you cannot change its code. `prepare` takes "
         "5 ms per item, and `complete` is idempotent. Orders arrive slowly while you investigate.",
-        Table("", ("Call", "Effect"), rows),
-        "The system's own tools:",
-        _Code(scenario.tools),
+        _Links("Files", [folder.shown(folder.path / name) for name in file_names(folder.path)]),
+        _Links("Logs", logs),
+        "A link opens the file as it is now. In a terminal (File > New > Terminal) in this notebook's folder, you can "
+        "follow the logs and use the system's own tools:",
+        _Code(f"tail -f {shlex.quote(str(logs[0].parent))}/*  # Ctrl-C ends this.\n{tools}"),
+        Table("", ("In a cell", "Effect"), rows),
     ]
     return Page("Runbook", parts)
 

@@ -19,6 +19,7 @@ def incident(lesson: str, seed: int = 1) -> Incident:
     """Start a small system on real servers with a hidden fault, for you to diagnose and repair.
 
     Calling this again with the same seed returns the running incident, with your edits. Another seed replaces it.
+    The programs and logs are in incident-files/ beside the notebook, where your edits outlive the kernel.
 
     Args:
         lesson: "02" for gRPC, "05" for Kafka, "09" for an election with etcd, or "12" for RabbitMQ.
@@ -45,7 +46,7 @@ def incident(lesson: str, seed: int = 1) -> Incident:
     if earlier := _latest.get(number):
         if earlier.seed == seed and earlier.is_running:
             return earlier
-        earlier.stop()
+        earlier._system.stop()
     _latest[number] = Incident(SCENARIOS[number](seed))
     _latest[number]._start()
     return _latest[number]

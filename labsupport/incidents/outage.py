@@ -12,6 +12,7 @@ from labsupport import files
 from labsupport.errors import LearnerError
 from labsupport.incidents import cards, verdict
 from labsupport.incidents.deployment import Deployment, Program
+from labsupport.incidents.folder import RELOAD_ADVICE, file_names
 from labsupport.incidents.scenario import Scenario
 from labsupport.node.verdict import Outcome
 from labsupport.view.cards import Card
@@ -19,7 +20,6 @@ from labsupport.view.cards import Card
 OPENING_ORDERS = 18
 OPENING_TIMEOUT_S = 10.0
 POLL_INTERVAL_S = 0.1
-SOURCE_SUFFIXES = (".py", ".proto")
 
 
 class Incident(Card):
@@ -43,7 +43,7 @@ class Incident(Card):
             while time.monotonic() < deadline and not (burst.is_submitted and traffic.overdue()):
                 time.sleep(POLL_INTERVAL_S)
         except BaseException:
-            self.stop()
+            self._system.stop()
             raise
 
     @property
@@ -59,12 +59,12 @@ class Incident(Card):
 
     @property
     def folder(self) -> Path:
-        """The temporary directory with the programs and their settings. It is deleted when the incident stops."""
+        """The directory with the programs, their settings and their logs. It lies beside the notebook."""
         return self._running().folder
 
     def runbook(self) -> Card:
-        """Return a description of the system, its files and its tools."""
-        return cards.runbook(self._scenario, self._file_names())
+        """Return a description of the system and its tools, with links that open its files."""
+        return cards.runbook(self._scenario, self._running().files, f"127.0.0.1:{self.server.port}")
 
     def logs(self, *programs: str, lines: int = 10) -> None:
         """Print the last `lines` lines of the log of each named program, or of every program."""
@@ -75,12 +75,18 @@ class Incident(Card):
             omission = "; earlier lines are omitted" if program.logs(lines + 1) != shown else ""
             print(f"── {program.name} ({program.state}{omission})\n{shown}")
 
+    def diff(self) -> Card:
+        """Return the differences between the original programs and settings and your saved ones."""
+        return cards.changes(self._running().files.diff(), self._unapplied_edits())
+
     def show(self, file: str) -> None:
         """Print one of the system's files."""
         print(self._path(file).read_text("utf-8"), end="")
 
     def edit(self, file: str, old: str, new: str) -> None:
-        """Replace the one occurrence of `old` in a file with `new`. Repeating an edit changes nothing.
+        """Replace the one occurrence of `old` in a file with `new`, and print all your changes so far.
+
+        This is for scripts; in JupyterLab, use the editor. Repeating an edit changes nothing.
 
         Raises:
             LearnerError: `old` does not occur exactly once, or the result is not valid Python. The file is unchanged.
@@ -92,21 +98,23 @@ class Incident(Card):
                 do=f'write outage.edit("{file}", "old text", "new text")',
             )
         text = path.read_text("utf-8")
-        is_extension = old in new and new in text and old not in text.replace(new, "")
-        if is_extension or (new and new in text and old not in text):
-            print(f"{file} already contains the new text, so nothing was changed.")
-            return
-        if text.count(old) != 1:
+        if new and new in text and old not in text:
+            print(f"{file} does not contain {old!r}, so nothing was changed.")
+        elif old in new and new in text and old not in text.replace(new, ""):
+            print(f"{file} already has the new text in that place, so nothing was changed.")
+        elif text.count(old) != 1:
             raise LearnerError(
                 f"{file} contains {old!r} {text.count(old)} times, so nothing was changed.",
-                do=f'copy a passage that occurs once, with its exact spacing, from outage.show("{file}")',
+                do="open the file from `outage.runbook()`, and change it in the editor",
             )
-        edited = text.replace(old, new)
-        if path.suffix == ".py":
-            _require_python(file, edited)
-        files.write_atomically(path, edited, durable=False)
-        needs_restart = path.suffix in SOURCE_SUFFIXES
-        print(f"Changed {file}.{' A program reads its code and its settings when it starts.' * needs_restart}")
+        else:
+            edited = text.replace(old, new)
+            if path.suffix == ".py":
+                _require_python(file, edited)
+            files.write_atomically(path, edited, durable=False)
+            print(f"Changed {file}. {RELOAD_ADVICE}")
+        if self._system.files.edited():
+            print(self.diff())
 
     def restart(self, *programs: str) -> None:
         """Restart the named programs, or all of them. Each first receives SIGTERM, and has a few seconds to exit."""
@@ -127,31 +135,56 @@ class Incident(Card):
     def resolve(self, cause: str | None = None) -> Card:
         """Watch the system handle its backlog and some new orders, and return the verdict, which is truthy for a pass.
 
+        Programs whose files have changed are restarted first.
+
         Args:
-            cause: The name of the cause. Without it, this only lists the candidates, and records no attempt.
+            cause: The name of the cause. Without it, this only offers the hints, and records no attempt.
 
         Raises:
             LearnerError: `cause` is not one of the candidates.
         """
         system, scenario = self._running(), self._scenario
         if cause is None or cause == "":
-            advice = "Repair the system, and then pass one of these names to `outage.resolve`."
-            return verdict.Resolution(Outcome.NOT_STARTED, [advice, cards.candidates(scenario)])
+            advice = "Investigate and repair the system. Then pass the cause's name from hint 1 to `outage.resolve`."
+            return verdict.Resolution(Outcome.NOT_STARTED, [advice, cards.Hints(scenario, opened=0)])
         named = str(cause).strip().lower()
         if named not in scenario.candidates:
             raise LearnerError(
                 f"{cause!r} is not one of the candidates.",
                 do=f"choose from {', '.join(map(repr, sorted(scenario.candidates)))}",
             )
-        return verdict.judge(system, named, account=self._account(), remarks=self._unapplied_edits)
+        if outdated := system.outdated_programs():
+            print("Restarting the programs whose files have changed.")
+            self.restart(*(program.name for program in outdated))
+        return verdict.judge(system, named, account=self._account(), remarks=self._remarks)
+
+    def hint(self, number: int = 1) -> Card:
+        """Return the hints up to `number`. The first lists the possible causes, and the others point to evidence."""
+        if not isinstance(number, int) or number < 1:
+            raise LearnerError(f"{number!r} is not the number of a hint.", do="start with outage.hint(1)")
+        return cards.Hints(self._scenario, opened=number)
 
     def give_up(self) -> Card:
         """Return the account of the cause. The system keeps running, so that you can check the evidence."""
         return cards.Page("What happened", self._account())
 
+    def start_over(self) -> Incident:
+        """Start the same seed afresh, with the original files and data. Your edited files move to earlier/."""
+        self._running()
+        self.stop()
+        self._scenario = type(self._scenario)(self.seed)
+        self._system = Deployment(self._scenario)
+        self._start()
+        return self
+
     def stop(self) -> None:
-        """Stop the programs and the server, and delete the files. `incident` then starts the same seed afresh."""
-        self._system.stop()
+        """Stop the system, and move your edited files to earlier/. `incident` then starts the same seed afresh."""
+        try:
+            # The folder of a stopped system may already belong to another incident.
+            if self._system._phase == "running" and (note := self._system.files.restore()):
+                print(note)
+        finally:
+            self._system.stop()
 
     def html(self) -> str:
         return self._alert().html()
@@ -165,7 +198,7 @@ class Incident(Card):
     def _alert(self) -> Card:
         if not self.is_running:
             return cards.Page("This incident has been stopped", [f"To start it again, run `{self._call(self.seed)}`."])
-        return cards.alert(self._system.traffic)
+        return cards.alert(self._system.traffic, [*self._system.files.notes, *self._unapplied_edits()])
 
     def _account(self) -> list[str | Card]:
         return [cards.Account(self._scenario.cause), f"For another cause, run `{self._call(self.seed + 1)}`."]
@@ -174,10 +207,18 @@ class Incident(Card):
         return f'outage = incident("{self._scenario.lesson}", seed={seed})'
 
     def _unapplied_edits(self) -> list[str]:
-        """Return a remark about the programs that are older than the latest edit, if there are any."""
-        edited_at = max(path.stat().st_mtime for path in self.folder.iterdir() if path.suffix in SOURCE_SUFFIXES)
-        older = [name for name, program in self._system.programs.items() if program.started_at < edited_at]
-        return [f"Not restarted since your last edit: {', '.join(older)}."] if older else []
+        """Return a remark about the programs that do not run their saved files, if there are any."""
+        names = ", ".join(program.name for program in self._system.outdated_programs())
+        remark = f"Your edits are saved, but take effect in {names} only after `outage.restart()`."
+        return [remark] if names else []
+
+    def _remarks(self) -> list[str]:
+        """Return what a learner whose repair has failed can do next."""
+        if self._system.files.edited():
+            edits = "`outage.diff()` shows your saved changes"
+        else:
+            edits = "No program or setting has a saved change"
+        return [*self._unapplied_edits(), f"{edits}. For help, call `outage.hint()`."]
 
     def _running(self) -> Deployment:
         if not self.is_running:
@@ -195,12 +236,10 @@ class Incident(Card):
                 raise LearnerError(f"There is no program {name!r}.", do=f"choose from {', '.join(programs)}")
         return [programs[name] for name in dict.fromkeys(names or programs)]
 
-    def _file_names(self) -> list[str]:
-        return sorted(path.name for path in self.folder.iterdir() if path.is_file() and not path.name.startswith("."))
-
     def _path(self, file: str) -> Path:
-        if file not in self._file_names():
-            raise LearnerError(f"There is no file {file!r}.", do=f"choose from {', '.join(self._file_names())}")
+        names = file_names(self.folder)
+        if file not in names:
+            raise LearnerError(f"There is no file {file!r}.", do=f"choose from {', '.join(names)}")
         return self.folder / file
 
 

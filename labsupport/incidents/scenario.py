@@ -60,7 +60,7 @@ class Scenario:
 
     Attributes:
         description: How the system works, for the runbook.
-        tools: Example calls of the system's own tools, for the runbook.
+        tools: Example commands for a terminal, for the runbook. `{address}` stands for the server's host and port.
         other_files: The files in programs/ that are copied besides the programs.
         candidates: The description of each cause that the learner may name, including some that never occur.
         stall_s: How long a healthy system can go without completing an order, with a margin.
@@ -89,7 +89,7 @@ class Scenario:
         """Write settings.py and plant the cause. The server is running, and the programs have not started.
 
         Args:
-            folder: The learner's folder, which already has the programs.
+            folder: The directory with the programs, whose files the learner then receives.
             state: The backend's directory.
             ports: A free port for each program.
         """
@@ -117,6 +117,12 @@ class Scenario:
             completions: The ledger's entries for the orders that the verdict submitted.
         """
         return ""
+
+
+def write_address(folder: Path, name: str, value: str | list[str]) -> None:
+    """Write addresses.py. All other sources must be equal at every start of a seed, so that edits remain valid."""
+    header = '"""Every start of the incident chooses new ports, and replaces this file."""'
+    (folder / "addresses.py").write_text(f"{header}\n\n{name} = {value!r}\n", "utf-8")
 
 
 def plant(path: Path, old: str, new: str) -> None:

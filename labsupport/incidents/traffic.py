@@ -6,6 +6,7 @@ incident uses little processor time, and its backlog can be cleared in seconds h
 
 from __future__ import annotations
 
+import bisect
 import dataclasses
 import threading
 import time
@@ -89,12 +90,14 @@ class Traffic:
         """Return the part of `waiting` that raises the alert."""
         return {order_id: age_s for order_id, age_s in self.waiting().items() if age_s > OVERDUE_S}
 
-    def history(self, most_s: int) -> list[int]:
-        """Return the number of waiting orders at each of the last seconds."""
-        now = time.time()
+    def history(self) -> list[int]:
+        """Return the number of waiting orders at each second, from just before the first order until now."""
         spans = self.spans().values()
-        moments = [now - ago_s for ago_s in range(min(most_s - 1, max(0, int(now - self.began_at))), -1, -1)]
-        return [sum(began <= at and (ended is None or at < ended) for began, ended in spans) for at in moments]
+        now = time.time()
+        arrivals = sorted(began for began, _ in spans)
+        departures = sorted(max(began, ended) for began, ended in spans if ended is not None)
+        moments = (now - ago_s for ago_s in range(max(0, int(now - self.began_at)) + 1, -1, -1))
+        return [bisect.bisect(arrivals, at) - bisect.bisect(departures, at) for at in moments]
 
     def _run(self) -> None:
         last_at = time.monotonic()

@@ -21,6 +21,7 @@ from testbook import testbook
 from labsupport import environment, locations
 from labsupport.checks import answer_files
 from labsupport.environment.packages import EXTRA_OF_MODULE
+from labsupport.files import INCIDENT_FOLDER
 from labsupport.node.verdict import Outcome
 from labsupport.notebook import record
 from labsupport.notebook_tests.answers import Candidate
@@ -145,7 +146,9 @@ def _with_written_files(candidate: Candidate, folder: Path, scratch: Path) -> Pa
     if not answer_files.needed(code, {}, own=candidate.files):
         return folder
     copy = scratch / folder.name
-    shutil.copytree(folder, copy, symlinks=True, ignore=shutil.ignore_patterns(".*", "*.ipynb", "images"))
+    shutil.copytree(
+        folder, copy, symlinks=True, ignore=shutil.ignore_patterns(".*", "*.ipynb", "images", INCIDENT_FOLDER)
+    )
     for name, text in candidate.files.items():
         path = (copy / name).resolve()
         if path.is_relative_to(copy.resolve()):

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.files import write_atomically
+from labsupport.files import INCIDENT_FOLDER, write_atomically
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion, glossary, versions
 from labsupport.publish.conversion import UNEDITED
@@ -37,7 +37,7 @@ FOR_LEARNERS = (
 LESSON_PAGES = (glossary.FILE_NAME, "SOURCE_DOCUMENT.md")  # The notebooks link to these pages in lessons/.
 LESSON_TESTS = ("conftest.py", "test_exercises.py")  # With these in lessons/, pytest checks the answers.
 OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
-NOT_GIVEN_OUT = re.compile(r"(^|/)(\.(?!devcontainer/)|__pycache__)|\.py[co]$")
+NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
 WORKFLOW = ".github/workflows/classroom.yml"
 WORKFLOW_TEMPLATE = locations.PACKAGE / "workspace" / "templates" / "classroom.yml"
 REQUIRED_LINE = re.compile(rb"^ *LAB_REQUIRED:.*$", re.MULTILINE)  # The instructor edits this line of the workflow.

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from labsupport import locations
 from labsupport.errors import SetupError
+from labsupport.files import INCIDENT_FOLDER
 from labsupport.publish import backups, edition, versions
 from labsupport.workspace.folder import Record
 from labsupport.workspace.repository import Repository, is_clone
@@ -74,7 +75,7 @@ def _files(path: Path, source: Path, destination: Path, found: Inventory) -> lis
             return [name]
         is_link = path.is_symlink() and name != "lessons"
         is_installation = (path / "pyvenv.cfg").exists() or locations.is_course(path)
-        if path.is_dir() and not is_link and not is_installation:
+        if path.is_dir() and not is_link and not is_installation and path.name != INCIDENT_FOLDER:
             if is_clone(path):
                 found.staying.append(f"{name}/.git")
             return [file for entry in sorted(path.iterdir()) for file in _files(entry, source, destination, found)]

@@ -1,11 +1,15 @@
 """What a learner can do with an incident: start it again, edit it, make mistakes, and stop it."""
 
+import shutil
 import threading
+import time
+import types
 
 import psutil
 import pytest
 
 from labsupport import LearnerError, Outcome, incident, running_services
+from labsupport.incidents import cards
 from labsupport.incidents import outage as outage_module
 from labsupport.incidents.catalogue import SCENARIOS
 from labsupport.incidents.traffic import Traffic
@@ -65,6 +69,7 @@ def test_mistakes_and_repeated_cells_change_nothing_and_record_nothing(outage, c
         lambda: outage.show("../backend/ledger.jsonl"),
         lambda: outage.restart("depot", "worker-1"),
         lambda: outage.logs(30),
+        lambda: outage.hint(0),
         lambda: outage.logs(lines=0),
         lambda: outage.resolve("bad luck"),
     ):
@@ -77,23 +82,23 @@ def test_mistakes_and_repeated_cells_change_nothing_and_record_nothing(outage, c
 
     capsys.readouterr()
     outage.logs(lines=100)
-    for path in outage.folder.iterdir():
+    for path in outage.folder.glob("*.p*"):
         outage.show(path.name)
     visible = f"{capsys.readouterr().out} {outage.page()} {outage.runbook()} {outage.server} {running_services()}"
+    visible += repr(outage.resolve())
     assert [name for name in SCENARIOS["02"].candidates if name in visible.lower()] == []
 
 
 @pytest.mark.second
 def test_a_pass_needs_running_programs_and_the_right_name(outage, capsys):
-    outage.edit("settings.py", "REGION =", "raise ValueError('a slip')\nREGION =")
+    outage.edit("checkout.py", "client_id =", "raise ValueError('a slip')\nclient_id =")
     outage.restart("checkout")
     assert "ValueError: a slip" in capsys.readouterr().out
     assert "checkout is stopped" in repr(outage.resolve(CAUSE))
     assert state_on_the_map() == "tried"
 
-    outage.edit("settings.py", "raise ValueError('a slip')\n", "")
+    outage.edit("checkout.py", "raise ValueError('a slip')\n", "")
     REPAIRS["02"][CAUSE](outage)
-    outage.restart()
     misnamed = verdict(outage, "retry storm")
     assert not misnamed and "has recovered" in repr(misnamed) and CAUSE not in repr(misnamed)
     assert verdict(outage, CAUSE.upper())
@@ -102,11 +107,13 @@ def test_a_pass_needs_running_programs_and_the_right_name(outage, capsys):
 
 @pytest.mark.second
 @pytest.mark.parametrize("ending", ["clean-up", "another seed, which is interrupted"])
-def test_an_incident_leaves_nothing_behind(ending, monkeypatch):
+def test_an_incident_leaves_only_the_learners_files_behind(ending, monkeypatch):
     others = set(running_services())
     outage = incident("02", seed=1)
-    folder = outage.folder
     (system,) = set(running_services()) - others
+    folder = system._directory
+    outage.edit("settings.py", "REGION =", "ZONE = 1\nREGION =")
+    settings = outage.folder / "settings.py"
     pids = [node.pid for node in system.nodes]
     if ending == "clean-up":
         system.stop()
@@ -122,5 +129,74 @@ def test_an_incident_leaves_nothing_behind(ending, monkeypatch):
     assert not folder.exists() and not any(map(psutil.pid_exists, pids))
     assert "incident traffic" not in [thread.name for thread in threading.enumerate()]
     assert "stopped" in repr(outage)
+    assert "ZONE" in settings.read_text()
     with pytest.raises(LearnerError, match=r'incident\("02", seed=1\)'):
         outage.logs()
+
+
+@pytest.mark.second
+def test_a_broken_edit_outlives_the_system_until_the_learner_starts_over(outage, capsys):
+    settings = outage.folder / "settings.py"
+    original = settings.read_text()
+    settings.write_text(f"{original}half finished <b>\n")
+    outage._system.stop()
+
+    again = incident("02", seed=outage.seed)
+    try:
+        outage.stop()  # The earlier object no longer owns the folder.
+        assert "in depot, checkout, dashboard only after" in repr(again)
+        assert "+half finished &lt;b&gt;" in again.diff().html()
+        assert "addresses" not in repr(again.diff())
+        shutil.rmtree(again.folder / "logs")
+        again.restart("dashboard")
+        assert "SyntaxError" in (again.folder / "logs/dashboard.log").read_text()
+
+        assert again.start_over() is incident("02", seed=outage.seed)
+        assert "earlier/1" in capsys.readouterr().out
+        assert "half finished" in (again.folder / "earlier/1/settings.py").read_text()
+        assert settings.read_text() == original
+        assert "SyntaxError" not in (again.folder / "logs/dashboard.log").read_text()
+
+        again.edit("checkout.py", "a mistyped passage", 'order["id"]')
+        assert "does not contain 'a mistyped passage'" in capsys.readouterr().out
+        again.edit("checkout.py", "sent = set()", "sent = set()\ntypo = 1")
+        capsys.readouterr()
+        again.edit("checkout.py", "sent = set()", "sent = set()\ncorrected = 1")
+        printed = capsys.readouterr().out
+        assert "+typo" in printed and "in checkout only after" in printed
+    finally:
+        again.stop()
+
+
+@pytest.mark.second
+def test_an_incident_starts_where_its_folder_cannot_be_created(tmp_path):
+    (tmp_path / "incident-files").write_text("in the way")
+    outage = incident("02")
+    try:
+        assert "deleted with your edits" in repr(outage)
+        assert "href" not in outage.runbook().html()
+    finally:
+        outage.stop()
+
+
+@pytest.mark.parametrize("kind", SCENARIOS.values())
+def test_the_first_hint_is_the_same_for_all_causes_and_each_further_one_adds_evidence(kind):
+    scenarios = [kind(seed) for seed in range(1, 5)]
+    assert len({cards.Hints(scenario, opened=1).text() for scenario in scenarios}) == 1
+    for scenario in scenarios:
+        for number, line in enumerate(scenario.cause.evidence, 2):
+            assert line not in cards.Hints(scenario, opened=number - 1).text()
+            assert line in cards.Hints(scenario, opened=number).text()
+        assert "give_up" in cards.Hints(scenario, opened=99).text()
+
+
+@pytest.mark.parametrize(("outage_s", "since_repair_s"), [(3, 0.5), (2000, 0.5), (5, 86_400)])
+def test_the_chart_shows_the_start_the_peak_and_the_recovery_however_long_the_incident(outage_s, since_repair_s):
+    repaired_at = time.time() - since_repair_s
+    began_at = repaired_at - outage_s
+    spans = dict.fromkeys(range(7), (began_at + 0.25, repaired_at))
+    history = Traffic.history(types.SimpleNamespace(began_at=began_at, spans=lambda: spans))
+    chart = cards.chart(types.SimpleNamespace(history=lambda: history))
+    assert "starts at 0, ranges from 0 to 7, ends at 0" in chart.text()
+    assert chart.seconds >= outage_s + since_repair_s
+    assert len(chart.table().rows) <= cards.CHART_STEPS + 2

@@ -8,10 +8,20 @@ import zipfile
 from collections.abc import Iterator
 from typing import IO
 
+from labsupport.files import INCIDENT_FOLDER
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Defect, Unreadable, refuse_if_too_large
 
 SUFFIXES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
-SKIPPED = {"__MACOSX", ".ipynb_checkpoints", ".git", ".venv", "site-packages", "Thumbs.db", "desktop.ini"}
+SKIPPED = {
+    "__MACOSX",
+    ".ipynb_checkpoints",
+    ".git",
+    ".venv",
+    "site-packages",
+    "Thumbs.db",
+    "desktop.ini",
+    INCIDENT_FOLDER,
+}
 ZIP_MAGIC = b"PK\x03\x04"
 ZIP_ENCRYPTED = 0x1  # This is a bit in the flags of a member.
 COMPRESSED_MAGICS = (b"\x1f\x8b", b"BZh", b"\xfd7zXZ\x00")

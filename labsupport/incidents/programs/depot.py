@@ -8,6 +8,7 @@ from concurrent import futures
 import grpc
 import settings
 from grpc_health.v1 import health, health_pb2_grpc
+from grpc_reflection.v1alpha import reflection
 
 from labsupport.incidents import backend
 
@@ -45,6 +46,7 @@ class Depot:
 server = grpc.server(futures.ThreadPoolExecutor(max_workers=settings.DEPOT_MAX_WORKERS))
 services.add_DepotServicer_to_server(Depot(), server)
 health_pb2_grpc.add_HealthServicer_to_server(health.HealthServicer(), server)
+reflection.enable_server_reflection([health.SERVICE_NAME], server)
 server.add_insecure_port(settings.DEPOT_ADDRESS)
 server.start()
 logging.info("started")

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.incidents import backend
-from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario
+from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario, write_address
 from labsupport.services import etcd_client
 from labsupport.services.etcd import Etcd
 from labsupport.services.lifecycle.polling import poll_until
@@ -21,7 +21,9 @@ SETUP_TIMEOUT_S = 60.0
 SETTINGS = '''\
 """The settings of all schedulers."""
 
-ETCD_MEMBERS = {urls}
+import addresses
+
+ETCD_MEMBERS = addresses.ETCD
 ETCD_URL = ETCD_MEMBERS[{member}]
 
 LEADER_KEY = "{leader_key}"
@@ -96,11 +98,9 @@ class Election(Scenario):
         "highest token in highest_token.txt, which you can edit. Only an elected leader may work."
     )
     tools = (
-        'outage.server.cli("etcdctl endpoint health --command-timeout=3s")\n'
-        'outage.server.cli("etcdctl endpoint status -w table")  # IS LEADER is about etcd\'s own Raft leader.\n'
-        "member = outage.server.nodes[0].url  # The same command can be sent to any member.\n"
-        'outage.server.cli(f"etcdctl get scheduler/leader -w fields --endpoints={member} --command-timeout=3s")\n'
-        "# All other etcdctl commands work too, including those that change keys."
+        "etcdctl endpoint health\n"
+        "etcdctl endpoint status -w table  # IS LEADER is about etcd's own Raft leader.\n"
+        "etcdctl get scheduler/leader -w fields  # To choose a member, add --endpoints=URL."
     )
     programs = tuple(ProgramSpec(f"scheduler-{number}", "scheduler.py") for number in (1, 2, 3))
     causes = (NO_LEASE, SHORT_LEASE, ISOLATED, TOKENS)
@@ -124,7 +124,6 @@ class Election(Scenario):
         member = choose(range(MEMBERS))
         self._member = (member + 1) % MEMBERS
         settings = SETTINGS.format(
-            urls=json.dumps(self.server.urls),
             member=member,
             leader_key=LEADER_KEY,
             ttl_s=2 if self.cause is SHORT_LEASE else choose([2, 2, 3]),
@@ -132,6 +131,7 @@ class Election(Scenario):
             retry_delay_s=choose([1.0, 1.2, 1.5]),
         )
         (folder / "settings.py").write_text(settings, "utf-8")
+        write_address(folder, "ETCD", self.server.urls)
         highest_token = self.random.randint(4_000_000, 9_000_000) if self.cause is TOKENS else 0
         (folder / backend.TOKEN_FILE).write_text(f"{highest_token}\n", "utf-8")
         if self.cause is ISOLATED:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.incidents.backend import Order
-from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario
+from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario, write_address
 from labsupport.services.kafka import Kafka
 
 TOPIC = "orders"
@@ -20,9 +20,11 @@ TIMEOUT_S = 10
 SETTINGS = '''\
 """The settings of all programs."""
 
+import addresses
+
 TOPIC = "orders"
 RETRY_DELAY_S = {retry_delay_s}
-CONNECTION = {{"bootstrap.servers": "{servers}", "log_level": 0}}
+CONNECTION = {{"bootstrap.servers": addresses.KAFKA, "log_level": 0}}
 
 CONSUMER = {{
     **CONNECTION,
@@ -114,9 +116,9 @@ class Pipeline(Scenario):
         "`analytics` reads the topic for statistics. A message that is not an order may be skipped."
     )
     tools = (
-        'outage.server.cli("kafka-consumer-groups.sh --list")\n'
-        'outage.server.cli("kafka-consumer-groups.sh --describe --group billing")\n'
-        "outage.server.options  # `cli` runs no other tool, but these are the settings for a Consumer of your own."
+        "kafka-consumer-groups.sh --list\n"
+        "kafka-consumer-groups.sh --describe --group billing\n"
+        "kafka-console-consumer.sh --topic orders --partition 0 --offset 0 --max-messages 3"
     )
     programs = (
         ProgramSpec("billing-1", "billing.py", ready="assigned"),
@@ -144,7 +146,6 @@ class Pipeline(Scenario):
         self.server.create_topic(TOPIC, PARTITIONS)
         choose = self.random.choice
         settings = SETTINGS.format(
-            servers=self.server.bootstrap_servers,
             retry_delay_s=choose([0.5, 0.8, 1.0]),
             heartbeat_ms=choose([400, 500]),
             max_poll_ms=choose([2000, 2200, 2400]),
@@ -154,6 +155,7 @@ class Pipeline(Scenario):
             linger_ms=choose([5, 10, 20]),
         )
         (folder / "settings.py").write_text(settings, "utf-8")
+        write_address(folder, "KAFKA", self.server.bootstrap_servers)
 
     def order(self, number: int, step: int | None) -> Order:
         order = super().order(number, step)

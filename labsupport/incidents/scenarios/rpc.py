@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from labsupport.incidents import backend
-from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario, plant
+from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario, plant, write_address
 
 PRODUCTS = ("tea", "jam", "oil", "rice", "salt", "flour", "honey", "cocoa", "beans", "oats")
 LARGE_ORDER_ITEMS = 400
@@ -16,9 +16,11 @@ EARLIER_REQUESTS = 3000
 SETTINGS = '''\
 """The settings of all three programs."""
 
+import addresses
+
 REGION = "{region}"
 RELEASE = "{release}"
-DEPOT_ADDRESS = "127.0.0.1:{port}"
+DEPOT_ADDRESS = addresses.DEPOT
 DEPOT_MAX_WORKERS = {workers}
 CHANNEL_OPTIONS = [("grpc.initial_reconnect_backoff_ms", 200), ("grpc.max_reconnect_backoff_ms", 500)]
 
@@ -92,13 +94,7 @@ class Rpc(Scenario):
         "deduplicates requests, completes the order and logs `shipped`. `dashboard` shows the depot's stock. After a "
         "restart, the checkout sends every unfinished order again."
     )
-    tools = (
-        "import grpc\n"
-        "from grpc_health.v1 import health_pb2, health_pb2_grpc\n\n"
-        "with grpc.insecure_channel(outage.server.url) as channel:\n"
-        "    stub = health_pb2_grpc.HealthStub(channel)\n"
-        "    print(stub.Check.future(health_pb2.HealthCheckRequest(), timeout=3).code())"
-    )
+    tools = "grpcurl -plaintext -max-time 5 {address} grpc.health.v1.Health/Check"
     programs = (
         ProgramSpec("depot", "depot.py"),
         ProgramSpec("checkout", "checkout.py"),
@@ -126,7 +122,6 @@ class Rpc(Scenario):
         settings = SETTINGS.format(
             region=region,
             release=release,
-            port=ports["depot"],
             workers=workers,
             timeout_s=choose([0.8, 1.0, 1.2]),
             retry_delay_s=choose([0.5, 0.8, 1.0]),
@@ -134,6 +129,7 @@ class Rpc(Scenario):
             stock_interval_s=choose([10, 15, 20]),
         )
         (folder / "settings.py").write_text(settings, "utf-8")
+        write_address(folder, "DEPOT", f"127.0.0.1:{ports['depot']}")
         if self.cause is FIELD_NUMBERS:
             plant(folder / "depot.proto", "items = 4", "items = 5")
             plant(folder / "depot.proto", "gift_wrap = 5", "gift_wrap = 4")

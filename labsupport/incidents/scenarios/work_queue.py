@@ -97,10 +97,9 @@ class WorkQueue(Scenario):
         "messages go to `invoices.dead`. The queue also carries a few other jobs, which need not finish for you."
     )
     tools = (
-        'outage.server.cli("rabbitmqctl list_queues name messages_ready messages_unacknowledged consumers")\n'
-        'outage.server.cli("rabbitmqctl list_channels name messages_unacknowledged")\n'
-        "# Channels are listed by port, and one of them is the web shop's.\n"
-        "outage.server.url  # With your own pika connection, `basic_get` can inspect or move a queued message."
+        "rabbitmqctl list_queues name messages_ready messages_unacknowledged --formatter pretty_table\n"
+        "rabbitmqctl list_channels name messages_unacknowledged  # One channel is the web shop's.\n"
+        "# To inspect or move a message, connect pika to outage.server.url in a cell, and use basic_get."
     )
     programs = (ProgramSpec("worker-1", "worker.py"), ProgramSpec("worker-2", "worker.py"))
     causes = (MISSING_ACK, DELAY_QUEUE, PREFETCH, POISON)

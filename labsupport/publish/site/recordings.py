@@ -28,7 +28,7 @@ from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernel
 from labsupport import formats, locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LabError, SetupError, disk_errors_explained
-from labsupport.files import locked, write_atomically
+from labsupport.files import INCIDENT_FOLDER, locked, write_atomically
 from labsupport.lessons import catalogue
 from labsupport.processes import orphans
 from labsupport.publish import release
@@ -41,6 +41,7 @@ TWINS_SETUP = "__import__('importlib').import_module('labsupport.publish.site.tw
 # These variables would make the run use the builder's own progress file, or behave as it does under nbgrader.
 UNWANTED_VARIABLES = ("LAB_PROGRESS_FILE", "NBGRADER_EXECUTION")
 OVERWRITTEN_TEXT = re.compile(r"^.*\r(?=[^\n])", re.MULTILINE)
+INCIDENT_LINK = re.compile(rf'<a href="{INCIDENT_FOLDER}/[^"]*">([^<]*)</a>')  # The website has no such files.
 
 Outputs = dict[str, list[nbformat.NotebookNode]]  # The outputs of each code cell, by the cell's ID.
 
@@ -127,7 +128,8 @@ def _run(lesson: Lesson, solved: nbformat.NotebookNode) -> Outputs:
     scratch = orphans.private_directory("recording")
     try:
         folder = scratch / "lessons"
-        shutil.copytree(catalogue.notebook_folder(lesson), folder, ignore=shutil.ignore_patterns("*.ipynb", ".*"))
+        ignored = shutil.ignore_patterns("*.ipynb", ".*", INCIDENT_FOLDER)
+        shutil.copytree(catalogue.notebook_folder(lesson), folder, ignore=ignored)
         _execute(lesson, notebook, folder)
     finally:
         orphans.discard(scratch)
@@ -193,7 +195,10 @@ def _failure(lesson: Lesson, cell: nbformat.NotebookNode, error: Exception) -> L
 def _tidy(outputs: list[nbformat.NotebookNode], folder: Path) -> list[nbformat.NotebookNode]:
     """Return a cell's outputs without widgets, erased status lines and the names of this machine."""
     for output in outputs:
-        output.get("data", {}).pop(WIDGET_MIME, None)
+        data = output.get("data", {})
+        data.pop(WIDGET_MIME, None)
+        if "text/html" in data:
+            data["text/html"] = INCIDENT_LINK.sub(r"\1", data["text/html"])
     kept = _with_joined_streams([output for output in outputs if output.get("data") != {}])
     return [redaction.without_machine_names(output, folder) for output in kept]
 

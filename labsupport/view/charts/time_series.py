@@ -36,6 +36,8 @@ class TimeSeries(Card):
     'Load, in requests per second over 3 s. sent: starts at 10, ranges from 10 to 30, ends at 20.'
     """
 
+    _step_s = 1  # A subclass can let each value cover several seconds.
+
     def __init__(self, title: str, unit: str, series: Mapping[str, Sequence[float]]) -> None:
         lengths = {len(values) for values in series.values()}
         are_valid = all(0 <= value < math.inf for values in series.values() for value in values)
@@ -47,7 +49,7 @@ class TimeSeries(Card):
         self.title = title
         self.unit = unit
         self.series = {name: list(values) for name, values in series.items()}
-        self.seconds = lengths.pop()
+        self.seconds = lengths.pop() * self._step_s
 
     @property
     def summary(self) -> str:
@@ -61,7 +63,7 @@ class TimeSeries(Card):
     def table(self) -> Table:
         """Return a table with one row per second."""
         columns = zip(*self.series.values(), strict=True)
-        rows = [(str(second), *(f"{value:g}" for value in values)) for second, values in enumerate(columns)]
+        rows = [(str(step * self._step_s), *(f"{value:g}" for value in row)) for step, row in enumerate(columns)]
         return Table("", ("second", *self.series), rows)
 
     def text(self) -> str:
@@ -101,7 +103,7 @@ class TimeSeries(Card):
             if second <= self.seconds:
                 parts.append(text(x_of(second), BOTTOM + 16, f"{second:g}", 'text-anchor="middle"'))
         for name, stroke in self._strokes().items():
-            # A value holds for a whole second, so the line is drawn in steps.
-            steps = (f"{y_of(value)}H{x_of(second + 1)}" for second, value in enumerate(self.series[name]))
+            # A value holds until the next one, so the line is drawn in steps.
+            steps = (f"{y_of(value)}H{x_of(step * self._step_s)}" for step, value in enumerate(self.series[name], 1))
             parts.append(f'<path d="M{LEFT} {"V".join(steps)}" {stroke}/>')
         return svg(WIDTH, HEIGHT, self.summary, parts, 'style="max-width:100%;height:auto"')
