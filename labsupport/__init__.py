@@ -62,6 +62,7 @@ _HOME_OF = {
     "RedisCluster": "services",
     "start_all": "services",
     "running_services": "services",
+    "server_url": "services.commands.tool",
     "spawn": "workbench.process",
     "watch_messages": "workbench.watch",
     "crash_at_every_message": "workbench.crashes",
@@ -138,7 +139,7 @@ def _show_pictures() -> None:
 
 
 def _extend_kernel() -> None:
-    """In a Jupyter kernel, make the stop button end an ``await``, and add advice about a fresh or outdated kernel."""
+    """In a Jupyter kernel, make the stop button end an ``await``, add advice to errors, and offer the tools."""
     shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     if shell is None or not hasattr(shell, "kernel") or sys.platform in ("emscripten", "win32"):
         return
@@ -147,6 +148,8 @@ def _extend_kernel() -> None:
     shell._has_labsupport = True  # Reloading this module must not add the hooks again.
     for module in ("processes.stop_button", "notebook.error_advice", "notebook.stale_protobuf"):
         importlib.import_module(f"labsupport.{module}").install(shell)
+    if importlib.import_module("labsupport.locations").enclosing_course():  # Another project keeps its own `psql`.
+        importlib.import_module("labsupport.processes.tool_launchers").add_to_path()
 
 
 def _find_user_packages() -> None:

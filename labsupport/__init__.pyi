@@ -44,6 +44,7 @@ from labsupport.processes.orphans import private_directory as private_directory
 from labsupport.services.cassandra import Cassandra as Cassandra
 from labsupport.services.cassandra import open_session as open_session
 from labsupport.services.celery import CeleryWorkers as CeleryWorkers
+from labsupport.services.commands.tool import server_url as server_url
 from labsupport.services.dynamodb import DynamoDB as DynamoDB
 from labsupport.services.etcd import Etcd as Etcd
 from labsupport.services.gearman import Gearman as Gearman

@@ -43,12 +43,16 @@ def verified_line(system: str, path: str, content: bytes, downloader: Downloader
     return f"{system} {path} {hashlib.sha256(content).hexdigest()}\n"
 
 
-def kafka_tools_line() -> str:
-    """Return the line of Kafka's tools. The consumer-group command needs no dependency that the broker lacks."""
-    version = services.Kafka.pin.version
-    path = f"org/apache/kafka/kafka-tools/{version}/kafka-tools-{version}.jar"
+def tool_lines(kind: type[MavenService]) -> str:
+    """Return the lines of the files that only a system's command-line tools need."""
     downloader = Downloader()
-    return verified_line("kafka-tools", path, downloader.read(f"{jars.repository()}/{path}"), downloader)
+    lines = []
+    for coordinate in kind.tool_maven:
+        group, artifact, version = coordinate.split(":")
+        path = f"{group.replace('.', '/')}/{artifact}/{version}/{artifact}-{version}.jar"
+        content = downloader.read(f"{jars.repository()}/{path}")
+        lines.append(verified_line(f"{kind.pin.system}-tools", path, content, downloader))
+    return "".join(lines)
 
 
 def main() -> None:
@@ -56,7 +60,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         kinds = [kind for kind in services.kinds() if issubclass(kind, MavenService)]
         sections = ["".join(lines_of(kind, Path(folder).resolve())) for kind in kinds]
-    jars.LOCK.write_text("\n".join([HEADER, *sections, kafka_tools_line()]), "utf-8")
+    jars.LOCK.write_text("\n".join([HEADER, *sections, "".join(map(tool_lines, kinds))]), "utf-8")
 
 
 if __name__ == "__main__":

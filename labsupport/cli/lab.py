@@ -16,10 +16,22 @@ def main(arguments: argparse.Namespace) -> int:
     folder = commands.folder_for_lab()
     page, greeting = progress.way_back(folder / "lessons")
     return jupyterlab.main(
-        arguments, folder, page or jupyterlab.FIRST_LESSON, greeting, lambda: progress.map_page(folder / "lessons")
+        arguments,
+        folder,
+        page or jupyterlab.FIRST_LESSON,
+        greeting,
+        lambda: progress.map_page(folder / "lessons"),
+        _add_pages,
     )
 
 
 def extend_server(server: Any, lessons: Path) -> None:
     """Prepare a plain ``jupyter lab`` for the lessons. Installed copies of jupyter_labsupport.py call this by name."""
     jupyterlab.extend(server, lessons, lambda: progress.map_page(lessons))
+    _add_pages(server)
+
+
+def _add_pages(server: Any) -> None:
+    from labsupport.cli import management_page  # Jupyter must not be imported before its variables are set.
+
+    management_page.serve(server)

@@ -25,7 +25,7 @@ REMOVING = ".labsupport-removing"  # The suffix of an entry whose removal has be
 VENV_ENTRY = r"bin|etc|include|lib|lib64|man|share|pyvenv\.cfg|\.lock|\.gitignore|\.DS_Store|labsupport-[a-z-]+"
 # The names of the course's entries in each folder of its cache.
 CACHE_ENTRIES = {
-    "jars": r"(cassandra|kafka|zookeeper)-\d+(\.\d+)+(\.lock|\.partial)?",
+    "jars": r"(cassandra|kafka|zookeeper)(-tools)?-\d+(\.\d+)+(\.lock|\.partial)?",
     "java": r".+-[0-9a-f]{12}\.jsa",
     "site": r"pyodide-[\d.]+\.tgz|packages-[0-9a-f]{16}",
     "site/recordings": r".+-[0-9a-f]{16}\.json",

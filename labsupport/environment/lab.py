@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport import locations
-from labsupport.environment import diagnosis, isolate, jupyter_settings, kernel_startup
+from labsupport.environment import diagnosis, isolate, jupyter_settings, kernel_startup, terminal
 from labsupport.environment.packages import ROOT
 from labsupport.errors import SetupError
 from labsupport.processes import private_network
@@ -33,11 +33,12 @@ def main(
     page: str = FIRST_LESSON,
     greeting: str = "",
     course_map: Callable[[], str] | None = None,
+    add_pages: Callable[[Any], None] | None = None,
 ) -> int:
     """Serve the lessons of a working folder, by default those of this checkout, until Ctrl-C.
 
     The browser opens `page`, a URL relative to the lessons, and `greeting` is printed below its address.
-    `course_map` returns the HTML that the button of that name shows.
+    `course_map` returns the HTML that the button of that name shows. `add_pages` is called with the server.
     """
     lessons = (folder or ROOT) / "lessons"
     if not (lessons / FIRST_LESSON).exists():
@@ -63,6 +64,9 @@ def main(
     app = LabApp.initialize_server(argv=[*preferences, *settings])
     if course_map:
         _serve_map(app, course_map)
+    if add_pages:
+        add_pages(app)
+    terminal.configure(app)
     app.log.addFilter(lambda record: "To access the server" not in record.getMessage())  # our own line says it
     # A closed terminal stops the course as Ctrl-C does; kernels end with it.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
@@ -76,6 +80,7 @@ def main(
 def extend(server: Any, lessons: Path, course_map: Callable[[], str]) -> None:
     """Add the course's defaults and its map to a server that the user has started, and keep their configuration."""
     _add_defaults(os.environ)
+    terminal.configure(server)
     manager = server.kernel_manager
     is_configured = any("transport_encryption" in server.config.get(name, {}) for name in manager.section_names())
     if manager.has_trait("transport_encryption") and not is_configured:

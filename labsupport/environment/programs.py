@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from labsupport.environment import frozen, installing, program_cache
-from labsupport.processes import cancellation
+from labsupport.processes import cancellation, tool_launchers
 
 # Debian keeps servers where only root's PATH looks; Homebrew's sbin is on nobody's PATH by default.
 _ALSO_LOOK_IN = (
@@ -36,14 +36,23 @@ _SYSTEMD = "/run/systemd/system"  # there when systemd runs the machine
 MAX_DETAIL_CHARACTERS = 60
 
 
+def _folders(path: str = "") -> list[str]:
+    return tool_launchers.without_launchers(path or os.environ.get("PATH", os.defpath))
+
+
+def environment_without_launchers() -> dict[str, str]:
+    """Return the environment for a real tool. A version manager's wrapper looks the tool up on PATH again."""
+    return {**os.environ, "PATH": os.pathsep.join(_folders())}
+
+
 def on_path(name: str, path: str = "") -> str | None:
     """Where a program is on PATH (or on `path`), or where an ordinary PATH does not look; None if it is not here."""
-    return shutil.which(name, path=os.pathsep.join([path or os.environ.get("PATH", os.defpath), *_ALSO_LOOK_IN]))
+    return shutil.which(name, path=os.pathsep.join([*_folders(path), *_ALSO_LOOK_IN]))
 
 
 def all_on_path(names: Sequence[str]) -> list[str]:
     """Return every program with one of the names, ordered by name and then by its position on PATH."""
-    folders = dict.fromkeys([*os.environ.get("PATH", os.defpath).split(os.pathsep), *_ALSO_LOOK_IN])
+    folders = dict.fromkeys([*_folders(), *_ALSO_LOOK_IN])
     found: dict[str, str] = {}
     for name in names:
         for folder in folders:

@@ -89,13 +89,13 @@ def rabbitmq_version(file: str) -> str:
     return os.path.basename(found[0]).removeprefix("rabbit-").removesuffix(".ez") if found else ""
 
 
-def needed_applications(plugins: Path) -> list[Path]:
-    """Return the directory of each Erlang application in `plugins` that RabbitMQ needs, directly or indirectly.
+def needed_applications(plugins: Path, application: str = "rabbit") -> list[Path]:
+    """Return the directory of each Erlang application in `plugins` that `application` needs, even indirectly.
 
     Omitting the others speeds up the boot, because Erlang searches every directory for each module that it loads.
     """
     installed = {file.stem: file for file in plugins.glob("*/ebin/*.app")}
-    needed, open_ = [], ["rabbit"]
+    needed, open_ = [], [application]
     while open_:
         if file := installed.pop(open_.pop(), None):
             needed.append(file.parents[1])
@@ -164,8 +164,8 @@ def ask(erlang: str, home: Path, port: int, expression: str, *, timeout_s: float
             check=False,
         )
     except subprocess.TimeoutExpired:
-        raise ServiceError("RabbitMQ did not respond to a query about its queues.") from None
+        raise ServiceError("RabbitMQ did not respond to the course's request.") from None
     answer = asked.stdout.strip()
     if asked.returncode or not answer.startswith("{ok, "):
-        raise ServiceError("A query about RabbitMQ's queues failed.", cause=answer + asked.stderr)
+        raise ServiceError("The course's request to RabbitMQ failed.", cause=answer + asked.stderr)
     return answer.removeprefix("{ok, ").removesuffix("}")

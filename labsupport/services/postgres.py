@@ -14,21 +14,26 @@ import contextlib
 import ctypes
 import dataclasses
 import os
+import re
 import secrets
 import signal
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
+from urllib.parse import unquote, urlsplit
 
 from labsupport.environment import programs
 from labsupport.environment.program_cache import InstallError
 from labsupport.errors import LearnerError, ServiceError, SetupError
-from labsupport.processes import orphans, reaper, server_user
+from labsupport.files import locked, write_atomically
+from labsupport.processes import orphans, reaper, server_user, tool_launchers
 from labsupport.processes.owned import OwnedProcess
+from labsupport.services.install import tools as native_tools
 from labsupport.services.install.pins import Origin, Pin, numbers
-from labsupport.services.lifecycle.base import Service
 from labsupport.services.lifecycle.node import ServiceNode, environment
+from labsupport.services.lifecycle.operator_tool import ELSEWHERE, Invocation, ServiceWithTool, option, target_at
+from labsupport.services.lifecycle.records import ServerRecord
 from labsupport.services.probes import NotYet, postgres
 
 SETTINGS = {
@@ -53,6 +58,8 @@ IPC_RMID = 0  # This command of shmctl(2) has the same number on Linux and macOS
 SHARED_MEMORY_LINE = 6
 STATUS_LINE = 7
 EXIT_TIMEOUT_S = 10.0
+# This matches a tool's argument that names a server, as a URL or as a list of settings.
+CONNECTION_STRING = re.compile(r"(--dbname=|-d)?(postgres(ql)?://|(\w+ *=.* )?(host|hostaddr|port|service) *=)")
 
 
 class _PostgresPin(Pin):
@@ -62,7 +69,7 @@ class _PostgresPin(Pin):
         return programs.install_line([dataclasses.replace(self, apt="postgresql")])
 
 
-class PostgreSQL(Service):
+class PostgreSQL(ServiceWithTool):
     """One PostgreSQL server, or several independent ones. Clients connect to a node's `url`.
 
     Each server has an empty database `lab`, which belongs to the user in the URL.
@@ -99,6 +106,8 @@ class PostgreSQL(Service):
     clients = ("psycopg",)
     no_leader = "its servers are independent databases"
     room_mb = 60
+    tools = tool_launchers.TOOLS["PostgreSQL"]
+    tool = tools[0]
 
     def __init__(self, nodes: int = 1, *, port: int | None = None, superuser: bool = False) -> None:
         super().__init__(nodes, port=port)
@@ -121,6 +130,47 @@ class PostgreSQL(Service):
                 f"{node.name} did not create a database.", cause=str(error), do="read its log with .logs()"
             ) from None
         return f"{node.url.removesuffix(self.path)}/{name}"
+
+    @classmethod
+    def fetch_tool(cls) -> None:
+        cls._find_tool(cls.tool)
+
+    @classmethod
+    def _find_tool(cls, name: str) -> str:
+        # The server's packages from conda-forge lack a library that only psql needs, so it has a list of its own.
+        return native_tools.find(native_tools.Tool(name, commands=(name,), conda="psql", brew=cls.pin.brew), cls.pin)
+
+    @classmethod
+    def _target(cls, arguments: list[str], variables: Mapping[str, str]) -> str:
+        if any(map(CONNECTION_STRING.match, arguments)) or variables.keys() & {"PGSERVICE", "PGHOSTADDR"}:
+            return ELSEWHERE
+        host = option(arguments, "-h", "--host") or variables.get("PGHOST", "")
+        return target_at(host, option(arguments, "-p", "--port") or variables.get("PGPORT", ""))
+
+    @classmethod
+    def _invocation(
+        cls, tool: str, arguments: list[str], server: ServerRecord | None, variables: Mapping[str, str]
+    ) -> Invocation:
+        argv = [cls._find_tool(tool), *arguments]
+        if server is None:
+            return Invocation(argv, {})
+        node = cls._node_for_clients(server)
+        url = urlsplit(node.url)
+        # Unlike PGPASSWORD, a password file does not follow psql's \connect to another server.
+        password_file = Path(server.directory, f"pgpass-{node.port}")
+        password = re.sub(r"[:\\]", r"\\\g<0>", unquote(url.password or ""))
+        with locked(password_file.parent):
+            password_file.touch(mode=0o600)
+            lines = [f"{host}:{node.port}:*:*:{password}\n" for host in (node.host, "localhost")]
+            write_atomically(password_file, "".join(lines), durable=False)
+        connection = {
+            "PGHOST": node.host,
+            "PGPORT": str(node.port),
+            "PGUSER": variables.get("PGUSER") or unquote(url.username or ""),
+            "PGDATABASE": variables.get("PGDATABASE") or unquote(url.path.lstrip("/")),
+            "PGPASSFILE": str(password_file),
+        }
+        return Invocation(argv, connection, ignored=() if "PGUSER" in variables else ("PGPASSWORD",))
 
     def _execute(self, node: ServiceNode, statement: str, timeout_s: float) -> None:
         postgres.execute(

@@ -41,6 +41,12 @@ def test_a_malformed_command_is_explained(command):
         Etcd().cli(command)
 
 
+@pytest.mark.parametrize("rest", ["| grep a", "|wc", "> file", "2>&1", "&& ls"])
+def test_a_pipe_is_refused_instead_of_ignored(rest):
+    with pytest.raises(LearnerError, match="!etcdctl get key"):
+        Etcd().cli(f"etcdctl get key {rest}")
+
+
 def test_an_external_rabbitmq_gets_the_command_for_its_container(monkeypatch, capsys):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         monkeypatch.setenv(RabbitMQ.pin.variable, f"amqp://127.0.0.1:{listener.getsockname()[1]}")
@@ -56,7 +62,7 @@ def test_rabbitmqctl_lists_a_queue_on_any_node(nodes, capsys):
         with pika.BlockingConnection(pika.URLParameters(rabbit.urls[-1])) as connection:
             connection.channel().queue_declare("jobs", durable=True)
         rabbit.cli("rabbitmqctl list_queues --silent name messages")
-    assert capsys.readouterr().out == "jobs  0\n"
+    assert capsys.readouterr().out == "jobs\t0\n"
 
 
 @pytest.mark.long

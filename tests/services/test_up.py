@@ -136,9 +136,9 @@ def test_fetch_installs_everything_except_the_developer_tools(monkeypatch):
     monkeypatch.setattr(jars, "class_path", lambda pin, *coordinates: brought.append(f"JARs of {pin.title}"))
     monkeypatch.setattr(pins.Pin, "install_program", lambda pin, retry=False: brought.append(pin.title))
     monkeypatch.setattr(prefetch.program_cache, "forget_if_damaged", lambda source: None)
-    monkeypatch.setattr("labsupport.services.install.etcdctl.find", lambda server: brought.append("etcdctl"))
+    monkeypatch.setattr("labsupport.services.install.tools.find", lambda tool, server=None: brought.append(tool.title))
     assert prefetch.main(argparse.Namespace()) == 0
-    assert {"etcdctl", "JARs of kafka-tools"} <= set(brought)
+    assert {"etcdctl", "psql", "redis-cli", "JARs of kafka-tools", "JARs of zookeeper-tools"} <= set(brought)
     assert {"kafka", "spark", "Gearman", "RabbitMQ", "JARs of ZooKeeper"} <= set(brought)
     assert not {"dev", "Chromium"} & set(brought)
 

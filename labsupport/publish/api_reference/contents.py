@@ -13,7 +13,7 @@ TOPICS = {
     "Histories and consistency": "History Operation Ending linearizable Linearizable transactions",
     "Services": (
         "Cassandra open_session CeleryWorkers DynamoDB Etcd Gearman Kafka Nats PostgreSQL RabbitMQ Redis "
-        "RedisCluster Spark ZooKeeper start_all running_services Proxy load_thrift find_thrift_compiler "
+        "RedisCluster Spark ZooKeeper start_all running_services server_url Proxy load_thrift find_thrift_compiler "
         "serve_in_background"
     ),
     "Workbench": "spawn watch_messages crash_at_every_message clean_up",

@@ -5,13 +5,14 @@ from __future__ import annotations
 import argparse
 import contextlib
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from labsupport import environment, services
 from labsupport.environment import conda_forge, program_cache, programs
 from labsupport.environment.programs import SystemPackage
 from labsupport.errors import SetupError
 from labsupport.services import thrift
+from labsupport.services.install import tools as native_tools
 from labsupport.services.install.pins import Pin, ProgramMissing
 from labsupport.services.lifecycle.operator_tool import ServiceWithTool
 
@@ -91,17 +92,23 @@ def bring_all(*more: str, also: Sequence[SystemPackage] = (), without: Sequence[
         if kind.pin.title not in missing and kind.pin.extra not in without:
             kind.fetch()
             missing += _bring_tool(kind)
+    grpcurl = native_tools.GRPCURL
+    if grpcurl.sources() or programs.can_install(grpcurl):
+        missing += _try_tool(grpcurl.title, lambda: native_tools.find(grpcurl))
     return missing
 
 
 def _bring_tool(kind: type[services.Service]) -> list[str]:
     """Install a system's command-line tool, which no check needs. Return its name in a list if that fails."""
-    if issubclass(kind, ServiceWithTool):
-        try:
-            kind.fetch_tool()
-        except SetupError as error:
-            print(error, file=sys.stderr)
-            return [kind.tool]
+    return _try_tool(kind.tool, kind.fetch_tool) if issubclass(kind, ServiceWithTool) else []
+
+
+def _try_tool(name: str, install: Callable[[], object]) -> list[str]:
+    try:
+        install()
+    except SetupError as error:
+        print(error, file=sys.stderr)
+        return [name]
     return []
 
 

@@ -49,6 +49,7 @@ def up(arguments: argparse.Namespace) -> int:
         with contextlib.suppress(cancellation.Canceled), cancellation.when(lambda: bool(received)):
             start_all(*services, external=False)
             for service in services:
+                service.offer_to_tools()
                 print(f"export {service.pin.variable}={shlex.quote(','.join(service.urls))}", flush=True)
             print("Running until Ctrl-C, or: python3 -m labsupport down", file=sys.stderr, flush=True)
             while not received:  # `signal.pause` would miss a signal that has just arrived, or reaches another thread.

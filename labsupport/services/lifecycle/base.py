@@ -14,6 +14,7 @@ to tell that a node is ready (`_probe`). docs/extending.md has a complete exampl
     diagnosis       explains why a service cannot start
     display         formats the status
     registry        tracks the running services
+    records         describes them to the user's other processes
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ from labsupport.environment import frozen
 from labsupport.errors import LearnerError, ServiceError, SetupError, disk_errors_explained
 from labsupport.processes import cancellation, orphans
 from labsupport.services.install.pins import FoundProgram, Pin
-from labsupport.services.lifecycle import cluster_state, diagnosis, display, notebook_errors
+from labsupport.services.lifecycle import cluster_state, diagnosis, display, notebook_errors, records
 from labsupport.services.lifecycle.diagnosis import PORT_TAKEN as PORT_TAKEN
 from labsupport.services.lifecycle.diagnosis import StartAgain as StartAgain
 from labsupport.services.lifecycle.display import without_password as without_password
@@ -131,6 +132,8 @@ class Service:
         self._phase = "not started"  # The later phases are "starting", "running" and "stopped".
         self._cell, self._run = notebook_errors.this_run()
         self._is_from_cell = is_called_from_cell()
+        self._is_incident = False
+        self._record_directory: Path | None = None  # It exists while the service is offered to tools.
         self._nodes: list[ServiceNode] = []
         # These are the supporting processes that are not nodes, such as Redis sentinels or Erlang's port mapper.
         self._others: list[ServiceNode] = []
@@ -294,6 +297,8 @@ class Service:
             self.ready_ms = (time.perf_counter() - began) * 1000
             self._phase = "running"
             _registry.add(self)
+            if self._is_from_cell:
+                self.offer_to_tools()
         notebook_errors.install(running_services)
         return self
 
@@ -359,6 +364,9 @@ class Service:
         if self._owner != os.getpid():
             # This process was forked from the one that started the service, so it must not stop the parent's servers.
             return
+        if self._record_directory is not None:
+            orphans.discard(self._record_directory)
+            self._record_directory = None
         processes = self._everybody()
         for node in processes:
             if node._lives():
@@ -529,6 +537,65 @@ class Service:
         if isinstance(self.nodes[0], ForeignNode):
             self.nodes[0]._refuse()
 
+    # ---- Access from other processes
+
+    def offer_to_tools(self, *, incident: bool = False) -> None:
+        """Let the command-line tools and `server_url` find this running service, until it stops.
+
+        This is automatic for a service that a notebook's cell creates.
+
+        Args:
+            incident: Whether the service belongs to an incident, and so comes before the notebook's other servers.
+        """
+        with self._life:
+            self._must_run()
+            self._is_incident = incident
+            self._record_directory = self._record_directory or orphans.private_directory("record")
+            self._update_record()
+
+    def links(self) -> dict[str, str]:
+        """Return the addresses of the system's own web pages in this JupyterLab, by title."""
+        return {}
+
+    def _update_record(self) -> None:
+        if directory := self._record_directory:
+            with contextlib.suppress(OSError):  # Another thread has stopped the service, or the disk is full.
+                records.write(self._record(directory))
+
+    def _record(self, directory: Path) -> records.ServerRecord:
+        is_external = any(isinstance(node, ForeignNode) for node in self._nodes)
+        nodes = [
+            records.NodeRecord(
+                name=node.name,
+                url=node.url,
+                host=node.host,
+                port=node.port,
+                directory="" if is_external else str(node._directory),
+                pid=node.pid,
+                is_helper=node in self._others,
+            )
+            for node in self._everybody()
+        ]
+        return records.ServerRecord(
+            system=self.pin.system,
+            directory=str(directory),
+            owner=self._owner,
+            origin=os.path.basename(os.environ.get("JPY_SESSION_NAME", "")) or f"process {self._owner}",
+            network=records.network(),
+            nodes=nodes,
+            details={} if is_external else self._details_for_tools(),
+            is_incident=self._is_incident,
+        )
+
+    def _details_for_tools(self) -> dict[str, str]:
+        """Return the values that this system's tools need besides the addresses of the nodes."""
+        return {}
+
+    @classmethod
+    def _node_for_clients(cls, server: records.ServerRecord) -> records.NodeRecord:
+        """Return the node for a client that takes only one address."""
+        return server.running()[0]
+
     # ---- Waiting
 
     def _until(
@@ -584,7 +651,7 @@ class Service:
         return display.as_text(self._headline(), self._node_states())
 
     def _repr_html_(self) -> str:
-        return display.as_html(self._headline(), self._node_states())
+        return display.as_html(self._headline(), self._node_states(), self.links())
 
     @ClassProperty
     @old_name(use="pin.system")

@@ -19,7 +19,7 @@ from labsupport.environment.installing import StatusLine
 from labsupport.errors import LabError, SetupError
 from labsupport.processes import free_memory, orphans
 from labsupport.services.install import jars, java
-from labsupport.services.install.pins import FoundProgram
+from labsupport.services.install.pins import FoundProgram, Pin
 from labsupport.services.lifecycle.base import Service
 
 FLAGS = """
@@ -168,6 +168,9 @@ class MavenService(JavaService):
     """A Java service whose JAR files are downloaded from Maven Central."""
 
     maven: tuple[str, ...]  # These are the system's Maven artifacts. install/jars.txt adds their dependencies.
+    # The command-line tools also need these artifacts, without their dependencies. They have their own list and
+    # directory, so that the server starts from a cache that lacks them.
+    tool_maven: tuple[str, ...] = ()
 
     @classmethod
     def find_program(cls) -> FoundProgram:
@@ -185,6 +188,17 @@ class MavenService(JavaService):
 
     def _jars(self) -> list[Path]:
         return jars.class_path(self.pin, *self.maven)
+
+    @classmethod
+    def _tool_jars(cls) -> list[Path]:
+        pin = Pin(title=f"{cls.pin.system}-tools", version=cls.pin.version)
+        return jars.class_path(pin, *cls.tool_maven) if cls.tool_maven else []
+
+    @classmethod
+    def _java_for_tools(cls) -> list[str]:
+        """Return the start of a tool's command line, up to the name of its main class."""
+        class_path = os.pathsep.join(map(str, [*jars.class_path(cls.pin, *cls.maven), *cls._tool_jars()]))
+        return [cls.find_java().path, *FLAGS.split(), "-Xmx256m", *cls.java_options, "-cp", class_path]
 
 
 def write_properties(file: Path, settings: Mapping[str, object]) -> None:

@@ -1,18 +1,25 @@
-"""Run a system's own command-line tool, such as `etcdctl`, against a running service."""
+"""Run a system's own command-line tools, such as `etcdctl`, against a running service."""
 
 from __future__ import annotations
 
 import re
 import shlex
 import subprocess
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from labsupport.environment import programs
 from labsupport.errors import LearnerError, ServiceError, SetupError
 from labsupport.processes import orphans
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services.lifecycle.base import Service
 from labsupport.services.lifecycle.node import environment
+from labsupport.services.lifecycle.records import ServerRecord
+
+ELSEWHERE = "elsewhere"  # This target matches no node, so the tool runs without the course's address and password.
+SHELL_OPERATOR = re.compile(r"(?<=\s)(?:[|<;&]+|2?>+)")
+QUOTED = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.""")
 
 
 class Invocation(NamedTuple):
@@ -20,23 +27,37 @@ class Invocation(NamedTuple):
 
     argv: list[str]
     variables: dict[str, str]
+    ignored: tuple[str, ...] = ()  # The tool does not inherit variables whose names start with one of these.
 
 
 class ServiceWithTool(Service):
-    """A service whose system has a command-line tool for operators."""
+    """A service whose system has command-line tools for operators."""
 
-    tool: str  # This is the tool's name, as the system's documentation spells it.
+    tools: tuple[str, ...]  # These are the tools' names, as the system's documentation spells them.
+    tool: str  # This is the main one, which messages use as their example.
+    _help_arguments: tuple[str, ...] = ("--help", "--version")  # Each of these alone needs no server.
 
     @classmethod
     def fetch_tool(cls) -> None:
-        """Download the tool unless it comes with the server. The service starts without it."""
+        """Download the tools unless they come with the server. The service starts without them."""
 
-    def _invocation(self, arguments: list[str], home: Path) -> Invocation:
-        """Return how to run the tool in the temporary directory `home`, or raise `SetupError` if it is unavailable."""
+    @classmethod
+    def _target(cls, arguments: list[str], variables: Mapping[str, str]) -> str:
+        """Return the node's name or port that the user has given a tool, `ELSEWHERE`, or "" if they gave none."""
+        raise NotImplementedError
+
+    @classmethod
+    def _invocation(
+        cls, tool: str, arguments: list[str], server: ServerRecord | None, variables: Mapping[str, str]
+    ) -> Invocation:
+        """Return how to run a tool, or raise `SetupError` if it is unavailable.
+
+        `server` is None if the user has named a server of their own. `variables` is the user's environment.
+        """
         raise NotImplementedError
 
     def cli(self, command: str, timeout_s: float = 120.0) -> None:
-        """Run the system's command-line tool, and print its output as a terminal would.
+        """Run one of the system's command-line tools against this server, and print its output.
 
         The course supplies the server's address. If the tool is unavailable, this prints the reason instead, so that
         the rest of a notebook still runs.
@@ -46,37 +67,60 @@ class ServiceWithTool(Service):
             timeout_s: How long the tool may run.
 
         Raises:
-            LearnerError: The command is not a call of this system's tool.
+            LearnerError: The command is not a call of one of this system's tools, or contains a pipe.
             ServiceError: No node is running, or the tool did not finish in time.
         """
-        arguments = _arguments(command, self.tool)
+        tool, *arguments = _words(command, self.tools)
         self._running()
         home = orphans.private_directory("tool")
         try:
-            _run(command, self._invocation(arguments, home), home, timeout_s)
+            record = self._record(home)
+            target = self._target(arguments, {})
+            server = record.only(target) if target else record
+            _run(command, self._invocation(tool, arguments, server, {}), home, timeout_s)
         except SetupError as error:
             print(error)
         finally:
-            orphans.kill_inside(home)
             orphans.discard(home)
 
 
-def _arguments(command: str, tool: str) -> list[str]:
-    problem = f"{command!r} is not a call of {tool}."
-    do = f'pass the command line as one string, such as "{tool} --help"'
+def option(arguments: Sequence[str], *flags: str) -> str:
+    """Return the last value of an option in any of the forms "-p 1", "-p1" and "--port=1", or "" if it is absent."""
+    value = ""
+    for argument, following in zip(arguments, [*arguments[1:], ""], strict=False):
+        for flag in flags:
+            if argument == flag:
+                value = following
+            elif argument.startswith(f"{flag}=" if len(flag) > 2 else flag):
+                value = argument.removeprefix(flag).removeprefix("=")
+    return value
+
+
+def target_at(host: str, port: str) -> str:
+    """Return the target for a host and a port that the user has given. Either can be ""."""
+    is_local_port = port and host in ("127.0.0.1", "localhost")
+    return port if is_local_port or not host else ELSEWHERE
+
+
+def _words(command: str, tools: Sequence[str]) -> list[str]:
+    do = f'pass the command line as one string, such as "{tools[0]} --help"'
+    if not isinstance(command, str):
+        raise LearnerError(f"{command!r} is not a string.", do=do)
     try:
-        words = shlex.split(command) if isinstance(command, str) else []
+        words = shlex.split(command)
     except ValueError as error:
-        raise LearnerError(problem, cause=str(error).lower(), do=do) from None
-    if words[:1] != [tool]:
-        raise LearnerError(problem, do=do)
-    return words[1:]
-
-
-def _aligned(text: str) -> str:
-    """Widen the tab stops, so that the columns of rabbitmqctl line up with their long headings."""
-    fields = re.findall(r"(?:^|(?<=\t))([^\t\n]*)\t", text, re.MULTILINE)
-    return text.expandtabs(max(map(len, fields), default=0) + 2)
+        raise LearnerError(f"{command!r} is incomplete.", cause=str(error).lower(), do=do) from None
+    if not words or words[0] not in tools:
+        raise LearnerError(
+            f"{command!r} does not start with one of this system's tools: {', '.join(tools)}.",
+            do=f'start with the name of the tool, as in "{tools[0]} --help"',
+        )
+    if found := SHELL_OPERATOR.search(QUOTED.sub("_", command)):
+        raise LearnerError(
+            f"cli() does not use a shell, so it cannot apply the {found[0]} in this command.",
+            do=f"quote it if it is an argument, or run this in a cell: !{command}",
+        )
+    return words
 
 
 def _run(command: str, invocation: Invocation, home: Path, timeout_s: float) -> None:
@@ -84,8 +128,7 @@ def _run(command: str, invocation: Invocation, home: Path, timeout_s: float) -> 
     with output.open("wb") as file:
         process = OwnedProcess(
             invocation.argv,
-            cwd=home,
-            env=environment(home, **invocation.variables),
+            env=environment(home, PATH=programs.environment_without_launchers()["PATH"], **invocation.variables),
             stdin=subprocess.DEVNULL,
             stdout=file,
             stderr=subprocess.STDOUT,
@@ -100,6 +143,6 @@ def _run(command: str, invocation: Invocation, home: Path, timeout_s: float) -> 
         ) from None
     finally:
         process.end()
-        print(_aligned(output.read_text("utf-8", errors="replace").strip("\n")))
+        print(output.read_text("utf-8", errors="replace").strip("\n"))
     if status != 0:
         print(f"(exit status {status})")

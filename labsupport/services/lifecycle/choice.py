@@ -1,0 +1,80 @@
+"""Choose the running server that a tool or a program in a terminal should use.
+
+The choice is never a guess between notebooks, because a tool can delete data. These rules narrow it down, in order:
+
+1. A variable such as LAB_KAFKA_NODE names a node.
+2. A process that a kernel has started prefers that kernel's servers.
+3. An incident's server comes before the other servers of the same kernel.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+
+from labsupport.errors import ServiceError
+from labsupport.services.install.pins import Pin
+from labsupport.services.lifecycle import records
+from labsupport.services.lifecycle.records import ServerRecord
+
+
+def choose(pin: Pin, command: str, node: str = "") -> ServerRecord:
+    """Return the one server of a system that this process should use.
+
+    Args:
+        pin: The system.
+        command: The user's command, for the advice in an error.
+        node: The name or port of a node that the server must have.
+
+    Raises:
+        ServiceError: There is no such server, there are several, or it is in an isolated kernel.
+    """
+    variable = f"LAB_{pin.system.upper()}_NODE"
+    servers = [server for server in records.read(pin.system) if not node or server.only(node)]
+    if not servers:
+        raise ServiceError(
+            f"No notebook is running {pin.title}.",
+            cause="the cell that starts it has not run, the server was stopped, or the kernel was restarted",
+            do=f"run the lesson's cell that starts {pin.title}, or pass the address of a server of your own",
+        )
+    named = "" if node.isdigit() else os.environ.get(variable, "")
+    matching = [server for server in servers if not named or server.only(named)]
+    if not matching:
+        raise ServiceError(
+            f"{variable} is {named}, which is not a node of a running {pin.title} server:\n{_listed(servers)}",
+            do=f"unset {variable}, or set it to one of these ports",
+        )
+    reachable = [server for server in matching if server.network == records.network()]
+    if not reachable:
+        raise ServiceError(
+            f"The {pin.title} server of {matching[0].origin} cannot be reached from here.",
+            cause="an isolated kernel has a network of its own",
+            do=f"run the command in a cell of that notebook, as in: !{command} ...",
+        )
+    servers = _preferred(reachable)
+    if len(servers) > 1:
+        example = f"{variable}={servers[0].nodes[0].port} {command} ..."
+        raise ServiceError(
+            f"{len(servers)} {pin.title} servers are running:\n{_listed(servers)}",
+            do=f"stop those that you no longer need, or choose one by its port, as in: {example}",
+        )
+    if len(reachable) > 1 and servers[0].is_incident:
+        print(f"(Using the incident's {pin.title} server.)", file=sys.stderr)
+    return servers[0].only(node or named) or servers[0]
+
+
+def _preferred(servers: list[ServerRecord]) -> list[ServerRecord]:
+    import psutil
+
+    ancestors = {os.getpid(), *(parent.pid for parent in psutil.Process().parents())}
+    servers = [server for server in servers if server.owner in ancestors] or servers
+    owners_with_incident = {server.owner for server in servers if server.is_incident}
+    return [server for server in servers if server.is_incident or server.owner not in owners_with_incident]
+
+
+def _listed(servers: list[ServerRecord]) -> str:
+    lines = []
+    for server in servers:
+        nodes = ", ".join(f"{node.name} on port {node.port}" for node in server.nodes if not node.is_helper)
+        lines.append(f"  {server.origin}{' (incident)' if server.is_incident else ''}: {nodes}")
+    return "\n".join(lines)
