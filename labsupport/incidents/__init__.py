@@ -10,5 +10,7 @@ compare those two records, so neither depends on a metric that the learner's pro
     programs/    the files that are copied into the learner's folder
     deployment   runs the programs, the server and the traffic as one service
     watch        decides whether the system has recovered
-    cards        the alert, the runbook, the verdict and the account
+    faults       injects the lesson's faults into the recovered system
+    verdict      judges the repair and the diagnosis
+    cards        the alert, the runbook and the account
 """

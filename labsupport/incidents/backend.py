@@ -6,13 +6,14 @@ theirs to change. Its state is a few files in the directory that `STATE_VARIABLE
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from labsupport import files
 
@@ -20,15 +21,18 @@ STATE_VARIABLE = "SHOP_BACKEND"
 ORDERS = "orders.jsonl"
 LEDGER = "ledger.jsonl"
 REQUESTS = "requests.jsonl"
+CATCHES = "catches.jsonl"
 TOKEN_FILE = "highest_token.txt"  # This file is in the learner's folder, so that an operator can correct it.
 
 ITEM_S = 0.005
 STEP_ITEMS = 20
+HOLD_POLL_INTERVAL_S = 0.05
 REPORT_S = 2 * 60 * 60
 # The first attempt at an order with one of these payments is refused, with this delay before the next one.
 PAYMENT_DELAYS_S = {"transfer": 0.5, "voucher": 24 * 60 * 60}
 
 Order = dict[str, Any]
+Step = Literal["prepare", "complete", "error"]
 
 
 class Parcel(NamedTuple):
@@ -54,6 +58,49 @@ class StaleToken(Exception):
     """Raised for a fencing token that is lower than one that the backend has already accepted."""
 
 
+class Trap:
+    """The verdict's means of catching the first program that reaches a step with an unfinished order.
+
+    At "prepare" and "complete", that function blocks until the trap is released. At "error", `complete` fails once.
+    The trap is a file, which a program claims by renaming it, so only one call is ever caught.
+
+    Attributes:
+        program: The name of the program, once `has_caught` has returned true.
+        order_id: The order that it was working on.
+        token: The fencing token of its call.
+    """
+
+    program = ""
+    order_id = ""
+    token: int | None = None
+
+    def __init__(self, state: Path, step: Step) -> None:
+        self._state = state
+        self._file = state / f"trap-{step}"
+
+    def set(self) -> None:
+        """Begin to wait for a program."""
+        (self._state / CATCHES).unlink(missing_ok=True)
+        self._file.touch()
+
+    def has_caught(self) -> bool:
+        """Return whether a program has reached the step, and fill in the attributes if so."""
+        if catches := entries(self._state / CATCHES):
+            self.program, self.order_id, self.token = catches[-1]
+        return bool(catches)
+
+    @property
+    def has_returned(self) -> bool:
+        """Whether the caught call has returned or raised an exception."""
+        return (self._state / f"returned-{self.order_id}").exists()
+
+    def release(self) -> None:
+        """Remove the trap, and let a caught program continue."""
+        self._file.unlink(missing_ok=True)
+        for held in self._state.glob("held-*"):
+            held.unlink()
+
+
 def append(path: Path, entry: Any) -> None:
     """Append a line of JSON with a single write, so that several processes can share the file."""
     with path.open("ab", buffering=0) as file:
@@ -70,9 +117,41 @@ def _state(name: str) -> Path:
     return Path(os.environ[STATE_VARIABLE], name)
 
 
+def _completed() -> set[str]:
+    return {entry["id"] for entry in entries(_state(LEDGER))}
+
+
+def _is_caught(step: Step, order_id: str, token: int | None = None) -> bool:
+    """Claim the `Trap` at this step, if one is set. Losing a duplicate would prove nothing, so duplicates pass."""
+    trap = _state(f"trap-{step}")
+    if not trap.exists() or order_id in _completed():
+        return False
+    try:
+        trap.rename(_state(f"held-{order_id}"))
+    except FileNotFoundError:  # Another program was faster.
+        return False
+    append(_state(CATCHES), [sys.argv[-1], order_id, token])
+    return True
+
+
+@contextlib.contextmanager
+def _trap_point(
+    step: Step, order_id: str, token: int | None = None, keep_going: Callable[[], object] = lambda: True
+) -> Iterator[None]:
+    """Delay the block for as long as a `Trap` holds this call and its caller still wants the result."""
+    is_caught = _is_caught(step, order_id, token)
+    try:
+        while is_caught and _state(f"held-{order_id}").exists() and keep_going():
+            time.sleep(HOLD_POLL_INTERVAL_S)
+        yield
+    finally:
+        if is_caught:
+            _state(f"returned-{order_id}").touch()
+
+
 def waiting_orders(source: str) -> list[Order]:
     """Return the orders from `source`, "web" or "partner", that have not been completed, oldest first."""
-    completed = {entry["id"] for entry in entries(_state(LEDGER))}
+    completed = _completed()
     return [order for order in entries(_state(ORDERS)) if order["source"] == source and order["id"] not in completed]
 
 
@@ -83,10 +162,11 @@ def prepare(order: Order, keep_going: Callable[[], object] = lambda: True) -> Pa
     if delay_s and not attempted.exists():
         attempted.touch()
         raise TryLater(delay_s)
-    for done in range(0, order["items"], STEP_ITEMS):
-        if not keep_going():
-            raise Abandoned(f"stopped after {done} of {order['items']} items")
-        time.sleep(ITEM_S * min(STEP_ITEMS, order["items"] - done))
+    with _trap_point("prepare", order["id"], keep_going=keep_going):
+        for done in range(0, order["items"], STEP_ITEMS):
+            if not keep_going():
+                raise Abandoned(f"stopped after {done} of {order['items']} items")
+            time.sleep(ITEM_S * min(STEP_ITEMS, order["items"] - done))
     return Parcel(order["id"], order["items"])
 
 
@@ -95,16 +175,19 @@ def complete(parcel: Parcel, token: int | None = None) -> None:
 
     Raises:
         StaleToken: The system uses fencing, and `token` is missing or outdated.
+        ConnectionError: The ledger is temporarily unavailable.
     """
-    entry = {"id": parcel.order_id, "items": parcel.items, "at": time.time(), "by": sys.argv[-1], "token": token}
+    if _is_caught("error", parcel.order_id):
+        raise ConnectionError("the ledger is temporarily unavailable")
     token_file = Path(sys.argv[0]).with_name(TOKEN_FILE)
-    with files.locked(_state("lock")):
+    with _trap_point("complete", parcel.order_id, token), files.locked(_state("lock")):
         if token_file.exists():
             highest = int(token_file.read_text("utf-8").strip() or 0)
             if token is None or token < highest:
                 raise StaleToken(f"token {token} is outdated")
             if token > highest:
                 files.write_atomically(token_file, f"{token}\n", durable=False)
+        entry = {"id": parcel.order_id, "items": parcel.items, "at": time.time(), "by": sys.argv[-1], "token": token}
         append(_state(LEDGER), entry)
 
 

@@ -125,7 +125,9 @@ class Incident(Card):
         print(f"Stopped {', '.join(program.name for program in chosen)}.")
 
     def resolve(self, cause: str | None = None) -> Card:
-        """Watch the system handle its backlog and some new orders, and return the verdict, which is truthy for a pass.
+        """Watch the system recover, inject the lesson's faults, and return the verdict, which is truthy for a pass.
+
+        A repair that clears the alert but does not survive a fault is only mitigated, which is not a pass.
 
         Args:
             cause: The name of the cause. Without it, this only lists the candidates, and records no attempt.

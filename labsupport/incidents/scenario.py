@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 import random
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -16,6 +17,19 @@ from labsupport.services.lifecycle.base import Service
 TRIGGER_STEP = 4
 # With librdkafka's default partitioner, consecutive names go to partitions 0, 1 and 2 of three.
 CUSTOMERS = ("ann", "ida", "bob", "eve", "val", "dan")
+# Work must resume this soon after a fault. Common defaults fit, such as Kafka's session timeout of 45 s.
+FAILOVER_S = 60.0
+
+
+class Fault(enum.Enum):
+    """A fault that a repaired system must survive. The value is its name for the learner."""
+
+    CRASH = "a crash during work"
+    CLIENT_CRASH = "a crash of the client"
+    MACHINE_FAILURE = "a machine failure during work"
+    LEADER_PAUSE = "a paused leader"
+    HUNG_CALL = "a call that hangs"
+    TEMPORARY_ERROR = "a temporary error in the backend"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -64,6 +78,10 @@ class Scenario:
         other_files: The files in programs/ that are copied besides the programs.
         candidates: The description of each cause that the learner may name, including some that never occur.
         stall_s: How long a healthy system can go without completing an order, with a margin.
+        faults: The faults that the verdict injects after the recovery, in order.
+        client: The program that `Fault.CLIENT_CRASH` kills.
+        loss_advice: What to change if a crash or a pause loses an order.
+        stall_advice: What to change if work does not resume after it.
     """
 
     lesson: ClassVar[str]
@@ -74,6 +92,10 @@ class Scenario:
     candidates: ClassVar[Mapping[str, str]]
     causes: ClassVar[tuple[Cause, ...]]
     stall_s: ClassVar[float] = 4.0
+    faults: ClassVar[tuple[Fault, ...]] = ()
+    client: ClassVar[str]
+    loss_advice: ClassVar[str] = ""
+    stall_advice: ClassVar[str] = "Read the logs to find out what the programs were waiting for."
 
     def __init__(self, seed: int) -> None:
         self.seed = seed
@@ -109,6 +131,10 @@ class Scenario:
 
     def disconnect(self) -> None:
         """Close the connection that `submit` uses. The same thread calls both."""
+
+    def dead_letters(self) -> int:
+        """Return how many messages have been set aside on the server, or raise `OSError` if it does not respond."""
+        return 0
 
     def objection(self, completions: Sequence[Mapping[str, Any]]) -> str:
         """Return what is still wrong although no order is waiting, or "". It must not name the cause.

@@ -45,14 +45,16 @@ class Traffic:
 
     Attributes:
         error: Why the server is not accepting the current order, or "".
+        state: The backend's directory.
     """
 
     def __init__(self, scenario: Scenario, state: Path) -> None:
         self.error = ""
         self.began_at = time.time()
         self._scenario = scenario
-        self._state = state
+        self.state = state
         self._accepted: list[tuple[float, backend.Order]] = []
+        self._written_off_at: dict[str, float] = {}
         self._burst = Burst(0)
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._run, name="incident traffic", daemon=True)
@@ -62,6 +64,11 @@ class Traffic:
         """Begin to submit `size` orders, in place of any unfinished burst."""
         self._burst = Burst(size)
         return self._burst
+
+    def write_off(self) -> None:
+        """End the burst, and stop waiting for the unfinished orders, which a verdict's own fault may have destroyed."""
+        self.burst(0)
+        self._written_off_at |= dict.fromkeys(self.waiting(), time.time())
 
     def stop(self) -> None:
         """Tell the thread to submit no more orders."""
@@ -73,12 +80,15 @@ class Traffic:
 
     def completions(self) -> list[dict[str, Any]]:
         """Return the entries of the backend's ledger."""
-        return backend.entries(self._state / backend.LEDGER)
+        return backend.entries(self.state / backend.LEDGER)
 
     def spans(self) -> dict[str, tuple[float, float | None]]:
-        """Return when each order was accepted and when it was first completed with all its items, oldest first."""
+        """Return when each order was accepted, and first completed with all its items or written off, oldest first."""
         completed_at = {(entry["id"], entry["items"]): entry["at"] for entry in reversed(self.completions())}
-        return {order["id"]: (at, completed_at.get((order["id"], order["items"]))) for at, order in self._accepted[:]}
+        return {
+            order["id"]: (at, self._written_off_at.get(order["id"]) or completed_at.get((order["id"], order["items"])))
+            for at, order in self._accepted[:]
+        }
 
     def waiting(self) -> dict[str, float]:
         """Return how many seconds each unfinished order has waited, oldest first."""
@@ -119,7 +129,7 @@ class Traffic:
         while not self._stopping.is_set():
             try:
                 self._scenario.submit(order, number, step)
-                backend.append(self._state / backend.ORDERS, order)
+                backend.append(self.state / backend.ORDERS, order)
             # The learner may stop the server at any time, and each client library has its own exceptions for that.
             except Exception as error:
                 self.error = repr(error)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from labsupport.errors import ServiceError
 from labsupport.incidents import cards
 from labsupport.incidents.deployment import Deployment
-from labsupport.incidents.watch import watch
+from labsupport.incidents.faults import Trial, inject
+from labsupport.incidents.watch import BUSY, watch_recovery
 from labsupport.node.verdict import Outcome
 from labsupport.notebook.progress import record_activity
 from labsupport.view.cards import Card
@@ -18,6 +20,13 @@ _LOOK = {
     Outcome.UNKNOWN: (OLIVE, "? Unknown"),
     Outcome.NOT_STARTED: (GREY, "○ No cause named yet"),
 }
+_MITIGATED = "△ Mitigated, but not resolved"
+_SUMMARIES = {
+    Outcome.PASS: "Your repair works, and it lasts.",
+    Outcome.FAIL: "The system is not repaired.",
+    Outcome.UNKNOWN: "Your repair could not be judged.",
+}
+_MARKS = {Outcome.PASS: "✓", Outcome.FAIL: "✗", Outcome.UNKNOWN: "?"}
 
 
 class Resolution(cards.Page):
@@ -25,12 +34,14 @@ class Resolution(cards.Page):
 
     Attributes:
         outcome: The verdict as an `Outcome`.
+        is_mitigated: Whether the system recovered, but then did not survive a fault. The outcome is then a failure.
     """
 
-    def __init__(self, outcome: Outcome, parts: Sequence[str | Card]) -> None:
+    def __init__(self, outcome: Outcome, parts: Sequence[str | Card], *, is_mitigated: bool = False) -> None:
         accent, headline = _LOOK[outcome]
-        super().__init__(headline, parts, accent)
+        super().__init__(_MITIGATED if is_mitigated else headline, parts, accent)
         self.outcome = outcome
+        self.is_mitigated = is_mitigated
 
     def __bool__(self) -> bool:
         return self.outcome is Outcome.PASS
@@ -39,19 +50,50 @@ class Resolution(cards.Page):
 def judge(
     system: Deployment, named: str, *, account: Sequence[str | Card], remarks: Callable[[], Sequence[str]]
 ) -> Resolution:
-    """Return the verdict on the system and on the cause that the learner named, and record the attempt."""
-    scenario = system.scenario
-    outcome, observed = watch(system)
-    parts: list[str | Card] = [observed]
-    if outcome is Outcome.FAIL:
-        parts.append("The cause that you named is judged only once the system has recovered.")
-        parts += [*remarks(), cards.chart(system.traffic)]
-    elif outcome is Outcome.PASS and named != scenario.cause.name:
-        outcome = Outcome.FAIL
-        parts.append(f'The system has recovered, but "{named}" was not the cause.')
-        parts.append("Read the logs from before your repair, with `outage.logs(lines=200)`.")
+    """Return the verdict on the repair and on the diagnosis, and record the attempt.
+
+    Args:
+        system: The running system.
+        named: The cause that the learner named.
+        account: The explanation that follows a pass.
+        remarks: Returns the remarks that follow a failed repair.
+    """
+    earlier_remarks = remarks()  # A fault restarts programs, which would hide that they ran outdated code.
+    trials = _try_repair(system)
+    repair = trials[-1].outcome
+    is_mitigated = repair is Outcome.FAIL and len(trials) > 1
+    is_diagnosed = named == system.scenario.cause.name
+    outcome = Outcome.FAIL if repair is Outcome.PASS and not is_diagnosed else repair
+
+    diagnosis = "Your diagnosis is right." if is_diagnosed else f'Your diagnosis is wrong: the cause is not "{named}".'
+    summary = "Your repair cleared the alert, but did not last." if is_mitigated else _SUMMARIES[repair]
+    parts: list[str | Card] = [f"{diagnosis} {summary}", *(f"{_MARKS[each.outcome]} {each.text}" for each in trials)]
+    if is_mitigated:
+        parts.append(f"{trials[-1].advice} Orders lost to this fault do not count against your next attempt.".strip())
+        parts += earlier_remarks
+    elif repair is Outcome.FAIL:
+        parts += [*earlier_remarks, cards.chart(system.traffic)]
+    elif outcome is Outcome.FAIL:
+        parts.append("To find the cause, read the logs from before your repair.")
     elif outcome is Outcome.PASS:
         parts += [cards.chart(system.traffic), *account]
     if outcome is not Outcome.UNKNOWN:
-        record_activity(scenario.lesson, "incident", has_passed=outcome is Outcome.PASS)
-    return Resolution(outcome, parts)
+        record_activity(system.scenario.lesson, "incident", has_passed=outcome is Outcome.PASS)
+    return Resolution(outcome, parts, is_mitigated=is_mitigated)
+
+
+def _try_repair(system: Deployment) -> list[Trial]:
+    """Return the result of the recovery and then of each fault, up to the first that is not a pass."""
+    trials = []
+    try:
+        print("Submitting new orders. Each step can take about a minute if orders wait.", flush=True)
+        recovery = watch_recovery(system)
+        trials.append(Trial(recovery.outcome, recovery.text))
+        for fault in system.scenario.faults:
+            if trials[-1].outcome is not Outcome.PASS:
+                break
+            print(f"Injecting {fault.value}.", flush=True)
+            trials.append(inject(system, fault))
+    except (OSError, ServiceError) as error:
+        trials.append(Trial(Outcome.UNKNOWN, f"The system did not respond to the audit: {error}\n{BUSY}"))
+    return trials

@@ -5,6 +5,7 @@ import re
 
 import pika
 
+from labsupport import incident
 from labsupport.incidents.catalogue import SCENARIOS
 from labsupport.node.verdict import Outcome
 from tests.waiting import until
@@ -12,6 +13,16 @@ from tests.waiting import until
 
 def seed_of(lesson, cause):
     return 1 + [each.name for each in SCENARIOS[lesson].causes].index(cause)
+
+
+@contextlib.contextmanager
+def alerting(lesson, cause):
+    outage = incident(lesson, seed=seed_of(lesson, cause))
+    try:
+        until(lambda: "ALERT" in repr(outage), "the alert")
+        yield outage
+    finally:
+        outage.stop()
 
 
 def verdict(outage, cause):
@@ -85,7 +96,7 @@ REPAIRS = {
         "reused request ids": lambda outage: outage.edit(
             "checkout.py", 'f"{client_id}/{next(request_numbers)}"', "f\"for-{order['id']}\""
         ),
-        "deadline too short": lambda outage: set_number(outage, "SHIP_TIMEOUT_S", 30),
+        "deadline too short": lambda outage: set_number(outage, "SHIP_TIMEOUT_S", 6),
         "mismatched field numbers": restore_field_numbers,
     },
     "05": {
@@ -96,7 +107,7 @@ REPAIRS = {
     },
     "09": {
         "leader key without a lease": lambda outage: etcdctl(outage, "del scheduler/leader"),
-        "lease expires during work": lambda outage: set_number(outage, "LEASE_TTL_S", 20),
+        "lease expires during work": lambda outage: set_number(outage, "LEASE_TTL_S", 10),
         "isolated etcd member": use_another_member,
         "tokens went backward": lambda outage: (outage.folder / "highest_token.txt").write_text("0"),
     },

@@ -5,9 +5,9 @@ import re
 
 import pytest
 
-from labsupport import Outcome, ServiceError, incident
+from labsupport import Outcome, ServiceError
 from labsupport.incidents.catalogue import SCENARIOS
-from tests.incidents.repairs import DROP_BACKLOG, REPAIRS, reset_offsets, seed_of, set_number, verdict
+from tests.incidents.repairs import DROP_BACKLOG, REPAIRS, alerting, reset_offsets, set_number, verdict
 from tests.waiting import until
 
 SECOND_TIER = {("02", "mismatched field numbers")}
@@ -33,14 +33,10 @@ EVIDENCE = {
 }
 
 
-@contextlib.contextmanager
-def alerting(lesson, cause):
-    outage = incident(lesson, seed=seed_of(lesson, cause))
-    try:
-        until(lambda: "ALERT" in repr(outage), "the alert")
-        yield outage
-    finally:
-        outage.stop()
+@pytest.fixture(autouse=True)
+def no_time_for_retries(monkeypatch):
+    """Do not wait for the retry loops in this file, which never end."""
+    monkeypatch.setattr("labsupport.incidents.watch.ACTIVE_STALL_S", 0)
 
 
 def shows_evidence(outage, pattern, capsys):
@@ -61,6 +57,7 @@ def assert_stalls(outage, lesson, cause, after):
     """Assert that the verdict fails because of what it watched, and not because a program is down."""
     result = verdict(outage, cause)
     assert result.outcome is Outcome.FAIL, f"{after}: {result}"
+    assert "Your diagnosis is right. The system is not repaired." in repr(result), f"{after}: {result}"
     assert re.search("Orders still waiting|Every order (is|was)", repr(result)), f"{after}: {result}"
     assert [name for name in SCENARIOS[lesson].candidates if name in repr(result)] == []
     return result

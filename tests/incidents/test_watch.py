@@ -33,8 +33,8 @@ class Script:
     def waiting(self):
         return dict.fromkeys(self.orders[int(self.now / self.order_s) :], self.now)
 
-    def spans(self):
-        return self.orders
+    def dead_letters(self):
+        return 0
 
     def completions(self):
         return []
@@ -59,8 +59,43 @@ NEVER = float("inf")
     ids=str,
 )
 def test_only_a_stall_with_enough_processor_time_fails(script, outcome, monkeypatch):
-    script = Script(**script)
+    assert watch.watch_recovery(deploy(Script(**script), monkeypatch)).outcome is outcome
 
+
+@pytest.mark.parametrize(
+    ("recovers_at", "is_logging", "dead_letter_at", "outcome"),
+    [
+        (25, False, NEVER, Outcome.FAIL),
+        (25, True, NEVER, Outcome.PASS),
+        (50, True, NEVER, Outcome.FAIL),
+        (50, True, 25, Outcome.PASS),
+        (NEVER, True, 25, Outcome.FAIL),
+    ],
+)
+def test_retries_and_dead_letters_earn_more_time(recovers_at, is_logging, dead_letter_at, outcome, monkeypatch):
+    script = Script(order_s=NEVER)
+    script.waiting = lambda: dict.fromkeys(script.orders if script.now < recovers_at else [], script.now)
+    script.dead_letters = lambda: int(script.now >= dead_letter_at)
+    assert watch.watch_recovery(deploy(script, monkeypatch, is_logging)).outcome is outcome
+
+
+@pytest.mark.parametrize(
+    ("resumes_at", "starved_share", "outcome"),
+    [(61, 0, Outcome.PASS), (70, 0, Outcome.FAIL), (NEVER, 0.9, Outcome.UNKNOWN)],
+)
+def test_a_failover_may_take_its_whole_limit(resumes_at, starved_share, outcome, monkeypatch):
+    script = Script(order_s=NEVER, starved_share=starved_share)
+    script.waiting = lambda: dict.fromkeys(script.orders if script.now < resumes_at else [], script.now)
+    assert watch.watch(deploy(script, monkeypatch), 3, failover_s=60).outcome is outcome
+
+
+def test_dead_lettering_every_order_fails(monkeypatch):
+    script = Script(order_s=NEVER)
+    script.dead_letters = lambda: int(script.now)
+    assert watch.watch_recovery(deploy(script, monkeypatch)).outcome is Outcome.FAIL
+
+
+def deploy(script, monkeypatch, is_logging=False):
     class CpuWait:
         def __init__(self, pid):
             self.read_s = lambda: script.now * script.starved_share
@@ -68,5 +103,5 @@ def test_only_a_stall_with_enough_processor_time_fails(script, outcome, monkeypa
     monkeypatch.setattr(watch, "time", SimpleNamespace(monotonic=lambda: script.now, sleep=script.sleep))
     monkeypatch.setattr("labsupport.processes.stalls.time", watch.time)
     monkeypatch.setattr("labsupport.processes.platforms.CpuWait", CpuWait)
-    system = SimpleNamespace(scenario=script, traffic=script, nodes=[], programs={})
-    assert watch.watch(system).outcome is outcome
+    monkeypatch.setattr(watch, "_silence_s", lambda system: 0 if is_logging else NEVER)
+    return SimpleNamespace(scenario=script, traffic=script, nodes=[], programs={})

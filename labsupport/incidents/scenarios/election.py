@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.incidents import backend
-from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario
+from labsupport.incidents.scenario import FAILOVER_S, TRIGGER_STEP, Cause, Fault, ProgramSpec, Scenario
 from labsupport.services import etcd_client
 from labsupport.services.etcd import Etcd
 from labsupport.services.lifecycle.polling import poll_until
@@ -93,7 +93,8 @@ class Election(Scenario):
         "The web shop stores each order in a three-member etcd cluster, under `orders/`. The schedulers elect a leader "
         "with the key `scheduler/leader`. The leader completes each order and deletes its key. The backend checks the "
         "leader's fencing token, which is the revision at which it created the leader key. The backend keeps the "
-        "highest token in highest_token.txt, which you can edit. Only an elected leader may work."
+        "highest token in highest_token.txt, which you can edit. Only an elected leader may work, and another "
+        "scheduler must take over if the leader pauses."
     )
     tools = (
         'outage.server.cli("etcdctl endpoint health --command-timeout=3s")\n'
@@ -114,6 +115,12 @@ class Election(Scenario):
         "split brain": "Two schedulers lead at once, and undo each other's work.",
     }
     stall_s = 6.0
+    faults = (Fault.LEADER_PAUSE,)
+    loss_advice = "Delete an order's key only after the order is complete, so that the next leader can find it."
+    stall_advice = (
+        "No scheduler can take over until the leader key expires. Attach it to a lease with a TTL of at most "
+        f"{FAILOVER_S:g} s, and renew the lease during long work."
+    )
     _member = 0  # This is the index of the member that receives the orders.
 
     def new_server(self) -> Etcd:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from labsupport.incidents.backend import Order
-from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario
+from labsupport.incidents.scenario import FAILOVER_S, TRIGGER_STEP, Cause, Fault, ProgramSpec, Scenario
 from labsupport.services.kafka import Kafka
 
 TOPIC = "orders"
@@ -111,7 +111,8 @@ class Pipeline(Scenario):
     description = (
         "The web shop writes orders to the topic `orders`, which has three partitions, and `importer` adds those of a "
         "partner shop. `billing-1` and `billing-2` share the topic in the group `billing`, and complete the orders. "
-        "`analytics` reads the topic for statistics. A message that is not an order may be skipped."
+        "`analytics` reads the topic for statistics. A message that is not an order may be skipped. No order may be "
+        "lost if a consumer crashes or the backend fails temporarily."
     )
     tools = (
         'outage.server.cli("kafka-consumer-groups.sh --list")\n'
@@ -135,6 +136,15 @@ class Pipeline(Scenario):
         "unflushed producer": "Messages stay in a producer's buffer and never reach the broker.",
     }
     stall_s = 8.0
+    faults = (Fault.MACHINE_FAILURE, Fault.TEMPORARY_ERROR)
+    loss_advice = (
+        "A partition's next owner starts at the committed offset, so commit an offset only after its order is "
+        "complete. By default, automatic commits do not wait for that."
+    )
+    stall_advice = (
+        "The group reassigns a failed consumer's partitions only after `session.timeout.ms`, so keep that timeout "
+        f"within {FAILOVER_S:g} s."
+    )
     _producer: Any = None
 
     def new_server(self) -> Kafka:
@@ -184,21 +194,34 @@ class Pipeline(Scenario):
     def disconnect(self) -> None:
         self._producer = None
 
-    def objection(self, completions: Sequence[Mapping[str, Any]]) -> str:
+    def dead_letters(self) -> int:
+        return self._length(lambda topic: topic != TOPIC and not topic.startswith("__"), "READ_UNCOMMITTED")
+
+    def _length(self, includes: Callable[[str], bool], isolation_level: str) -> int:
+        """Return the sum of the end offsets of the topics that `includes` accepts."""
         from confluent_kafka import IsolationLevel, KafkaException, TopicPartition
         from confluent_kafka.admin import AdminClient, OffsetSpec
 
         admin = AdminClient(self.server.options)
-
-        def total_length(level: Any) -> int:
-            wanted = {TopicPartition(TOPIC, number): OffsetSpec.latest() for number in range(PARTITIONS)}
+        try:
+            wanted = {
+                TopicPartition(name, number): OffsetSpec.latest()
+                for name, topic in admin.list_topics(timeout=TIMEOUT_S).topics.items()
+                if includes(name)
+                for number in topic.partitions
+            }
+            if not wanted:
+                return 0
+            level = IsolationLevel[isolation_level]
             responses = admin.list_offsets(wanted, isolation_level=level, request_timeout=TIMEOUT_S)
             return sum(response.result().offset for response in responses.values())
-
-        try:
-            is_readable = total_length(IsolationLevel.READ_UNCOMMITTED) <= total_length(IsolationLevel.READ_COMMITTED)
         except KafkaException as error:
             raise ConnectionError(str(error)) from None
-        if is_readable:
+
+    def objection(self, completions: Sequence[Mapping[str, Any]]) -> str:
+        def is_orders(topic: str) -> bool:
+            return topic == TOPIC
+
+        if self._length(is_orders, "READ_UNCOMMITTED") <= self._length(is_orders, "READ_COMMITTED"):
             return ""
         return "Every order was billed, but a new consumer with default settings cannot reach the end of the topic."

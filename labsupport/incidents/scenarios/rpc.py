@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from labsupport.incidents import backend
-from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario, plant
+from labsupport.incidents.scenario import TRIGGER_STEP, Cause, Fault, ProgramSpec, Scenario, plant
 
 PRODUCTS = ("tea", "jam", "oil", "rice", "salt", "flour", "honey", "cocoa", "beans", "oats")
 LARGE_ORDER_ITEMS = 400
@@ -90,7 +90,8 @@ class Rpc(Scenario):
     description = (
         "`checkout` sends each accepted order to `depot` with the unary call `Ship`, one at a time. The depot "
         "deduplicates requests, completes the order and logs `shipped`. `dashboard` shows the depot's stock. After a "
-        "restart, the checkout sends every unfinished order again."
+        "restart, the checkout sends every unfinished order again. The system must survive a call that hangs, and a "
+        "crash of the depot or the checkout."
     )
     tools = (
         "import grpc\n"
@@ -116,6 +117,12 @@ class Rpc(Scenario):
         "unhandled exception": "A bug makes the server's method raise an exception.",
     }
     stall_s = 5.0
+    faults = (Fault.HUNG_CALL, Fault.CRASH, Fault.CLIENT_CRASH)
+    client = "checkout"
+    loss_advice = (
+        "The client must retry a failed call, and the server must not respond or store the request ID until the "
+        "order is complete."
+    )
 
     def set_up(self, folder: Path, state: Path, ports: Mapping[str, int]) -> None:
         choose = self.random.choice

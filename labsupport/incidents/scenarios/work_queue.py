@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.incidents.backend import Order
-from labsupport.incidents.scenario import TRIGGER_STEP, Cause, ProgramSpec, Scenario
+from labsupport.incidents.scenario import TRIGGER_STEP, Cause, Fault, ProgramSpec, Scenario
 from labsupport.services.rabbitmq import RabbitMQ
 
 QUEUE = "invoices"
@@ -94,7 +94,8 @@ class WorkQueue(Scenario):
     description = (
         "The web shop publishes a job for each order to the queue `invoices`, and two workers complete the orders. A "
         "job whose payment has not cleared waits in `invoices.retry`, and is safe to try again at any time. Rejected "
-        "messages go to `invoices.dead`. The queue also carries a few other jobs, which need not finish for you."
+        "messages go to `invoices.dead`. The queue also carries a few other jobs, which need not finish for you. "
+        "No order may be lost if a worker crashes or the backend fails temporarily."
     )
     tools = (
         'outage.server.cli("rabbitmqctl list_queues name messages_ready messages_unacknowledged consumers")\n'
@@ -113,14 +114,24 @@ class WorkQueue(Scenario):
         "unroutable messages": "The producer's routing key matches no queue.",
         "too few workers": "Jobs arrive faster than healthy workers can process them.",
     }
+    faults = (Fault.CRASH, Fault.TEMPORARY_ERROR)
+    loss_advice = (
+        "The broker redelivers only unacknowledged jobs, so acknowledge a job after its order is complete. With "
+        "`auto_ack=True`, a job counts as acknowledged as soon as the broker sends it."
+    )
     _channel: Any = None
 
     def new_server(self) -> RabbitMQ:
         return RabbitMQ()
 
     def set_up(self, folder: Path, state: Path, ports: Mapping[str, int]) -> None:
-        self._connect()
-        self.disconnect()
+        # The queues are declared only here, so that the learner can replace one with a queue of another type.
+        with self._connect() as connection:
+            channel = connection.channel()
+            channel.queue_declare(DEAD_QUEUE, durable=True)
+            for queue, target in DEAD_LETTERS_TO.items():
+                arguments = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": target}
+                channel.queue_declare(queue, durable=True, arguments=arguments)
         # No limit is harmless with a blocked delay queue, so the setting alone does not identify a cause.
         prefetch = 0 if self.cause in (PREFETCH, DELAY_QUEUE) else self.random.choice([1, 2])
         settings = SETTINGS.format(prefetch=prefetch, error_pause_s=self.random.choice([0.4, 0.5, 0.6]))
@@ -146,22 +157,18 @@ class WorkQueue(Scenario):
         for body in [*bodies, json.dumps(order)]:
             self._publish(body)
 
-    def _connect(self) -> None:
+    def _connect(self) -> Any:
         import pika
 
         url = f"{self.server.url}?heartbeat=0&blocked_connection_timeout={TIMEOUT_S}&stack_timeout={TIMEOUT_S}"
-        self._channel = pika.BlockingConnection(pika.URLParameters(url)).channel()
-        self._channel.confirm_delivery()
-        self._channel.queue_declare(DEAD_QUEUE, durable=True)
-        for queue, target in DEAD_LETTERS_TO.items():
-            arguments = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": target}
-            self._channel.queue_declare(queue, durable=True, arguments=arguments)
+        return pika.BlockingConnection(pika.URLParameters(url))
 
     def _publish(self, body: str) -> None:
         import pika
 
         if self._channel is None:
-            self._connect()
+            self._channel = self._connect().channel()
+            self._channel.confirm_delivery()
         properties = pika.BasicProperties(delivery_mode=pika.DeliveryMode.Persistent)
         self._channel.basic_publish("", QUEUE, body, properties, mandatory=True)
 
@@ -172,6 +179,17 @@ class WorkQueue(Scenario):
             with contextlib.suppress(pika.exceptions.AMQPError, OSError):
                 self._channel.connection.close()
         self._channel = None
+
+    def dead_letters(self) -> int:
+        import pika
+
+        try:
+            with self._connect() as connection:
+                return int(connection.channel().queue_declare(DEAD_QUEUE, passive=True).method.message_count)
+        except pika.exceptions.ChannelClosedByBroker:  # The learner has deleted the queue.
+            return 0
+        except pika.exceptions.AMQPError as error:
+            raise ConnectionError(repr(error)) from None
 
     def objection(self, completions: Sequence[Mapping[str, Any]]) -> str:
         held = sum(self.server.queue_depth(QUEUE, TIMEOUT_S))
