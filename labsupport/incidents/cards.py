@@ -112,6 +112,20 @@ class _Links(Card):
         return f"{self.label}: {', '.join(map(str, self.paths))}"
 
 
+class _WebPage(Card):
+    """A link to one of the server's own pages, which opens in a new tab."""
+
+    def __init__(self, title: str, address: str) -> None:
+        self.title = title
+        self.address = address
+
+    def html(self) -> str:
+        return f'<p><b>Server:</b> <a href="{escape(self.address)}" target="_blank">{escape(self.title)}</a></p>'
+
+    def text(self) -> str:
+        return f"{self.title}: {self.address}"
+
+
 class _Code(Card):
     def __init__(self, source: str) -> None:
         self.source = source
@@ -164,6 +178,7 @@ def changes(diff: str, notes: Sequence[str]) -> Page:
 def runbook(scenario: Scenario, folder: IncidentFolder, address: str) -> Page:
     """Return the description of the system and of the operator's tools, which is the same for every cause."""
     logs = [folder.shown(folder.log_of(spec.name)) for spec in scenario.programs]
+    pages = scenario.server.links() if scenario.server else {}
     tools = scenario.tools.replace("{address}", address)
     rows = [(call.format(program=scenario.programs[0].name), effect) for call, effect in COMMANDS]
     parts: list[str | Card] = [
@@ -172,7 +187,8 @@ def runbook(scenario: Scenario, folder: IncidentFolder, address: str) -> Page:
         "5 ms per item, and `complete` is idempotent. Orders arrive slowly while you investigate.",
         _Links("Files", [folder.shown(folder.path / name) for name in file_names(folder.path)]),
         _Links("Logs", logs),
-        "A link opens the file as it is now. In a terminal (File > New > Terminal) in this notebook's folder, you can "
+        *(_WebPage(title, url) for title, url in pages.items()),
+        "The editor does not refresh a log. In a terminal (File > New > Terminal) in this notebook's folder, you can "
         "follow the logs and use the system's own tools:",
         _Code(f"tail -f {shlex.quote(str(logs[0].parent))}/*  # Ctrl-C ends this.\n{tools}"),
         Table("", ("In a cell", "Effect"), rows),

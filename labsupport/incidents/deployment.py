@@ -44,13 +44,11 @@ class Program(ServiceNode):
     """One of the learner's programs.
 
     Attributes:
-        started_at: When it was last started, as a Unix time.
         sources: The contents of the files with which it was last started.
     """
 
     spec: ProgramSpec
     sources: dict[str, bytes]
-    started_at = 0.0
     _log_start = 0
 
     @property
@@ -66,7 +64,6 @@ class Program(ServiceNode):
             self._log_start = log.tell()
         *_, script, _name = argv or self._argv
         self.sources = sources_in(Path(script).parent)
-        self.started_at = time.time()
         super()._launch(argv)
 
 
@@ -141,6 +138,7 @@ class Deployment(Service):
         scenario = self.scenario
         if scenario.server is not None:
             scenario.server.start(external=False)
+            scenario.server.offer_to_tools(incident=True)
         self._unedited = self._folder("shop")
         self._state = self._folder("backend")
         for name in {*(spec.file for spec in scenario.programs), *scenario.other_files}:

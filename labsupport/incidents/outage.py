@@ -158,7 +158,7 @@ class Incident(Card):
         if outdated := system.outdated_programs():
             print("Restarting the programs whose files have changed.")
             self.restart(*(program.name for program in outdated))
-        return verdict.judge(system, named, account=self._account(), remarks=self._remarks)
+        return verdict.judge(system, named, account=self._account(), remarks=self._remarks())
 
     def hint(self, number: int = 1) -> Card:
         """Return the hints up to `number`. The first lists the possible causes, and the others point to evidence."""
@@ -220,7 +220,7 @@ class Incident(Card):
             edits = "`outage.diff()` shows your saved changes"
         else:
             edits = "No program or setting has a saved change"
-        return [*self._unapplied_edits(), f"{edits}. For help, call `outage.hint()`."]
+        return [f"{edits}. For help, call `outage.hint()`."]
 
     def _running(self) -> Deployment:
         if not self.is_running:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from labsupport.errors import ServiceError
 from labsupport.incidents import cards
@@ -47,18 +47,15 @@ class Resolution(cards.Page):
         return self.outcome is Outcome.PASS
 
 
-def judge(
-    system: Deployment, named: str, *, account: Sequence[str | Card], remarks: Callable[[], Sequence[str]]
-) -> Resolution:
+def judge(system: Deployment, named: str, *, account: Sequence[str | Card], remarks: Sequence[str]) -> Resolution:
     """Return the verdict on the repair and on the diagnosis, and record the attempt.
 
     Args:
         system: The running system.
         named: The cause that the learner named.
         account: The explanation that follows a pass.
-        remarks: Returns the remarks that follow a failed repair.
+        remarks: The remarks that follow a failed repair.
     """
-    earlier_remarks = remarks()  # A fault restarts programs, which would hide that they ran outdated code.
     trials = _try_repair(system)
     repair = trials[-1].outcome
     is_mitigated = repair is Outcome.FAIL and len(trials) > 1
@@ -70,9 +67,9 @@ def judge(
     parts: list[str | Card] = [f"{diagnosis} {summary}", *(f"{_MARKS[each.outcome]} {each.text}" for each in trials)]
     if is_mitigated:
         parts.append(f"{trials[-1].advice} Orders lost to this fault do not count against your next attempt.".strip())
-        parts += earlier_remarks
+        parts += remarks
     elif repair is Outcome.FAIL:
-        parts += [*earlier_remarks, cards.chart(system.traffic)]
+        parts += [*remarks, cards.chart(system.traffic)]
     elif outcome is Outcome.FAIL:
         parts.append("To find the cause, read the logs from before your repair.")
     elif outcome is Outcome.PASS:

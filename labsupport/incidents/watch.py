@@ -155,6 +155,6 @@ def _describe(waiting: Mapping[str, float], new: Collection[str], stalled_s: flo
     if completed == len(new):
         text += (
             " Find out whether a server or a program still holds the earlier orders. Only if they were skipped or "
-            "permanently deleted, call `outage.stop()` and start the incident again."
+            "permanently deleted, call `outage.start_over()`."
         )
     return text

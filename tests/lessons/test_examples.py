@@ -101,9 +101,10 @@ def test_an_rpc_client_fails_after_ctrl_c_in_the_servers_terminal_and_reconnects
     ports.give_back([port])
 
 
-def test_no_job_is_lost_after_ctrl_c_in_the_workers_terminal(terminal):
+def test_no_job_is_lost_after_ctrl_c_in_the_workers_terminal(terminal, monkeypatch):
     with RabbitMQ().start(external=False) as broker:
         broker.offer_to_tools()
+        monkeypatch.setenv("LAB_RABBITMQ_NODE", str(broker.port))  # Other tests run brokers too.
         producer = terminal("12_work_queues", "jobs_producer.py")
         worker = terminal("12_work_queues", "jobs_worker.py", 600)
         worker.expect("started job 1")

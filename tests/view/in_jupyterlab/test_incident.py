@@ -3,10 +3,14 @@
 import re
 
 import nbformat
+import pytest
 from playwright.sync_api import expect
 
+from labsupport.processes import orphans
 from tests import given
 from tests.machine import skip_if_a_program_is_missing
+from tests.view.in_jupyterlab.computer import Computer
+from tests.view.in_jupyterlab.conftest import LAB_SETTINGS
 from tests.view.walk import PANEL, Learner
 from tests.waiting import until
 
@@ -17,6 +21,18 @@ SCREEN = f"""() => {{
     const buffer = {PANEL}?.content?._term?.buffer.active;
     return Array.from({{length: buffer?.length}}, (_, row) => buffer.getLine(row).translateToString(true)).join('\\n');
 }}"""
+
+
+@pytest.fixture
+def lab(tmp_path):
+    """Start a JupyterLab with its own temporary directory, so that its terminal finds no broker of another test."""
+    computer = Computer(tmp_path, LAB_SETTINGS)
+    temporary = orphans.private_directory("lab")
+    computer.environment["TMPDIR"] = str(temporary)
+    with computer.serve("labsupport", "lab") as address:
+        url, token = re.match(r"(http://[^/]+/).*token=(\w+)", address).groups()
+        yield {"url": url, "token": token, "course": computer.course}
+    orphans.discard(temporary)
 
 
 def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(lab, open_notebook, screenshot):
