@@ -144,7 +144,7 @@ def open_notebook(lab, new_context):
         if line.type == "error" and not line.text.startswith((*theirs, "Error: widget model not found")):
             errors.append(line.text)
 
-    def open_one(*cells: str, name: str = "") -> NotebookPage:
+    def open_one(*cells: str, name: str = "", has_tabs: bool = False) -> NotebookPage:
         file = lab["course"] / "lessons" / f"{name or next(names)}.ipynb"
         if cells:
             kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
@@ -153,7 +153,7 @@ def open_notebook(lab, new_context):
         page = context.new_page()
         page.on("pageerror", lambda error: errors.append(f"{error}\n{error.stack}"))
         page.on("console", heard)
-        page.goto(f"{lab['url']}doc/tree/{file.name}?token={lab['token']}")
+        page.goto(f"{lab['url']}{'lab' if has_tabs else 'doc'}/tree/{file.name}?token={lab['token']}")
         notebook = NotebookPage(page, file)
         notebook.ready()
         opened.append(notebook)

@@ -10,7 +10,6 @@ from labsupport.processes import orphans
 from tests import given
 from tests.machine import skip_if_a_program_is_missing
 from tests.view.in_jupyterlab.computer import Computer
-from tests.view.in_jupyterlab.conftest import LAB_SETTINGS
 from tests.view.walk import PANEL, Learner
 from tests.waiting import until
 
@@ -26,7 +25,7 @@ SCREEN = f"""() => {{
 @pytest.fixture
 def lab(tmp_path):
     """Start a JupyterLab with its own temporary directory, so that its terminal finds no broker of another test."""
-    computer = Computer(tmp_path, LAB_SETTINGS)
+    computer = Computer(tmp_path, {"@jupyterlab/docmanager-extension/plugin.jupyterlab-settings": {"autosave": False}})
     temporary = orphans.private_directory("lab")
     computer.environment["TMPDIR"] = str(temporary)
     with computer.serve("labsupport", "lab") as address:
@@ -40,12 +39,11 @@ def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(lab, open
     lesson = nbformat.read(given.path("lessons/12_work_queues.ipynb"), 4)
     lesson.cells = [cell for cell in lesson.cells if cell.id.startswith(("a-12-incident", "summary"))]
     nbformat.write(lesson, lab["course"] / "lessons" / "on_call.ipynb")
-    notebook = open_notebook(name="on_call")
+    notebook = open_notebook(name="on_call", has_tabs=True)
     page = notebook.page
     page.set_viewport_size(LAPTOP)
     learner = Learner(page, "incident")
     learner.wait_for_kernel()
-    page.get_by_role("switch", name="Simple").click()  # A learner's JupyterLab has tabs.
 
     def go_to_tab(title):
         page.locator("#jp-main-dock-panel .lm-TabBar-tab", has_text=title).click()
@@ -53,7 +51,7 @@ def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(lab, open
     def shows(pattern):
         until(lambda: re.search(pattern, page.evaluate(SCREEN)), f"the terminal to show {pattern}")
 
-    page.get_by_role("heading", name="An incident in a work queue").click()
+    learner.cell("a-12-incident-start").locator(".cm-content").click()
     learner.run_down_to("summary")
     learner.sees("alert", learner.scroll_to("a-12-incident-start").get_by_text("Backlog since the start", exact=True))
     runbook = learner.scroll_to("a-12-incident-runbook")
