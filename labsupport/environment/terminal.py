@@ -24,6 +24,7 @@ def configure(server: Any) -> None:
     def change_shell() -> None:
         if launchers and (manager := server.web_app.settings.get("terminal_manager")):
             manager.shell_command = shell_command(manager.shell_command, launchers)
+            manager.term_settings.setdefault("cwd", server.root_dir)  # The File menu's command names no folder.
 
     server.io_loop.add_callback(change_shell)  # The terminals' extension may not have been loaded yet.
 

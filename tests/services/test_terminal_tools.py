@@ -241,7 +241,7 @@ def test_tools_of_grpc(shell):
 @pytest.mark.skipif(not other_user.CAN_SWITCH_USER, reason="the other tests already run as an ordinary user")
 def test_every_tool_runs_as_an_ordinary_user(tmp_path):
     # In a user namespace, the user has no privileges, but can still read an interpreter in root's home directory.
-    as_user = ["unshare", f"--map-user={other_user.OTHER_UID}", f"--map-group={other_user.OTHER_UID}"]
+    as_user = ["unshare", "--map-user=nobody", f"--map-group={other_user.OTHER_UID}"]
     tests = [sys.executable, "-m", "pytest", "-n0", f"--basetemp={tmp_path}", __file__, "-k", "tools_of"]
     subprocess.run([*as_user, *tests], env={**os.environ, "USER": "learner"}, check=True)
 

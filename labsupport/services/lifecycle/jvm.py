@@ -171,6 +171,7 @@ class MavenService(JavaService):
     # The command-line tools also need these artifacts, without their dependencies. They have their own list and
     # directory, so that the server starts from a cache that lacks them.
     tool_maven: tuple[str, ...] = ()
+    tool_java_module = ""  # This is like `java_module`, but only the tools need it.
 
     @classmethod
     def find_program(cls) -> FoundProgram:
@@ -198,7 +199,8 @@ class MavenService(JavaService):
     def _java_for_tools(cls) -> list[str]:
         """Return the start of a tool's command line, up to the name of its main class."""
         class_path = os.pathsep.join(map(str, [*jars.class_path(cls.pin, *cls.maven), *cls._tool_jars()]))
-        return [cls.find_java().path, *FLAGS.split(), "-Xmx256m", *cls.java_options, "-cp", class_path]
+        runtime = java.find(*cls.java_versions, f"The tool for {cls.pin.title}", cls.tool_java_module)
+        return [runtime.path, *FLAGS.split(), "-Xmx256m", *cls.java_options, "-cp", class_path]
 
 
 def write_properties(file: Path, settings: Mapping[str, object]) -> None:
