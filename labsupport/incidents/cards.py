@@ -189,8 +189,8 @@ def runbook(scenario: Scenario, folder: IncidentFolder, address: str) -> Page:
         _Links("Logs", logs),
         *(_WebPage(title, url) for title, url in pages.items()),
         "The editor does not refresh a log. In a terminal (File > New > Terminal) in this notebook's folder, you can "
-        "follow the logs and use the system's own tools:",
-        _Code(f"tail -f {shlex.quote(str(logs[0].parent))}/*  # Ctrl-C ends this.\n{tools}"),
+        "follow the logs until you press Ctrl-C, and use the system's own tools:",
+        _Code(f"tail -f {shlex.quote(str(logs[0].parent))}/*\n{tools}"),
         Table("", ("In a cell", "Effect"), rows),
     ]
     return Page("Runbook", parts)

@@ -100,8 +100,9 @@ class Election(Scenario):
     )
     tools = (
         "etcdctl endpoint health\n"
-        "etcdctl endpoint status -w table  # IS LEADER is about etcd's own Raft leader.\n"
-        "etcdctl get scheduler/leader -w fields  # To choose a member, add --endpoints=URL."
+        "etcdctl endpoint status -w table\n"
+        "etcdctl get scheduler/leader -w fields\n"
+        "# IS LEADER is about etcd's own Raft leader. To choose a member, add --endpoints=URL."
     )
     programs = tuple(ProgramSpec(f"scheduler-{number}", "scheduler.py") for number in (1, 2, 3))
     causes = (NO_LEASE, SHORT_LEASE, ISOLATED, TOKENS)

@@ -99,7 +99,8 @@ class WorkQueue(Scenario):
     )
     tools = (
         "rabbitmqctl list_queues name messages_ready messages_unacknowledged --formatter pretty_table\n"
-        "rabbitmqctl list_channels name messages_unacknowledged  # One channel is the web shop's.\n"
+        "rabbitmqctl list_channels name messages_unacknowledged --formatter pretty_table\n"
+        "# Channels are listed by port, and one of them is the web shop's.\n"
         "# To inspect or move a message, connect pika to outage.server.url in a cell, and use basic_get."
     )
     programs = (ProgramSpec("worker-1", "worker.py"), ProgramSpec("worker-2", "worker.py"))

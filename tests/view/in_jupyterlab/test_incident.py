@@ -11,7 +11,6 @@ from tests import given
 from tests.machine import skip_if_a_program_is_missing
 from tests.view.in_jupyterlab.computer import Computer
 from tests.view.walk import PANEL, Learner
-from tests.waiting import until
 
 LAPTOP = {"width": 1366, "height": 768}
 VERDICT_TIMEOUT_MS = 400_000
@@ -49,7 +48,7 @@ def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(lab, open
         page.locator("#jp-main-dock-panel .lm-TabBar-tab", has_text=title).click()
 
     def shows(pattern):
-        until(lambda: re.search(pattern, page.evaluate(SCREEN)), f"the terminal to show {pattern}")
+        learner.wait(f"/{pattern}/.test(({SCREEN})())")
 
     learner.cell("a-12-incident-start").locator(".cm-content").click()
     learner.run_down_to("summary")
@@ -63,13 +62,11 @@ def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(lab, open
     page.locator(".lm-Menu").get_by_text("Terminal", exact=True).click()
     shows(r"\S")
     page.locator(".jp-Terminal").click()
-    page.keyboard.type(f"{list_queues} | grep -v dead\n")
+    page.keyboard.type(f"{list_queues} | grep invoices; {follow_logs}\n")
     shows(r"invoices\W+\d+\W+\d+")
-    page.keyboard.type(f"{follow_logs}\n")
     shows("needs no invoice")
     page.keyboard.press("Control+c")
     screenshot(page, "incident-terminal")
-    page.keyboard.type("exit\n")
 
     go_to_tab("on_call")
     editor = page.locator(".jp-FileEditor:visible")
