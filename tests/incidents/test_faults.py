@@ -128,6 +128,8 @@ def test_request_ids_that_repeat_after_a_restart_are_only_a_mitigation():
         assert result.is_mitigated and not result, result
         assert re.search(f"✗ checkout was killed.*{STALLED}", repr(result))
         assert_undisturbed(outage)
+        REPAIRS["02"][cause](outage)
+        assert_resolved(outage, cause)
 
 
 @pytest.mark.long
@@ -173,6 +175,15 @@ def test_the_stop_button_leaves_every_program_running(lesson, cause, method, mon
             verdict(outage, cause)
         assert_undisturbed(outage)
         assert "Your diagnosis is right. Your repair works" in repr(verdict(outage, cause))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("lesson", "cause"), [("05", "rebalance loop"), ("09", "lease expires during work"), ("12", "poison message")]
+)
+def test_more_time_does_not_rescue_an_endless_loop(lesson, cause):
+    with alerting(lesson, cause) as outage:
+        assert "The system is not repaired." in repr(verdict(outage, cause))
 
 
 OTHER_REPAIRS = {
