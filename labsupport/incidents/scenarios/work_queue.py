@@ -98,8 +98,8 @@ class WorkQueue(Scenario):
         "No order may be lost if a worker crashes or the backend fails temporarily."
     )
     tools = (
-        "rabbitmqctl list_queues name messages_ready messages_unacknowledged --formatter pretty_table\n"
-        "rabbitmqctl list_channels name messages_unacknowledged --formatter pretty_table\n"
+        "rabbitmqctl list_queues name messages_ready messages_unacknowledged consumers | expand -t 25\n"
+        "rabbitmqctl list_channels name messages_unacknowledged\n"
         "# Channels are listed by port, and one of them is the web shop's.\n"
         "# To inspect or move a message, connect pika to outage.server.url in a cell, and use basic_get."
     )
