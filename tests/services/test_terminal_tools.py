@@ -145,10 +145,13 @@ def test_tools_of_rabbitmq(shell, offer):
     subprocess.run([sys.executable, "-c", program], check=True)
     assert shell("echo rest | { rabbitmqctl list_queues -s name type; cat; }") == "jobs\tquorum\nrest\n"
     assert "leader" in shell("rabbitmq-queues -n rabbit-0 quorum_status jobs")
-    settings = shell("rabbitmq-diagnostics environment")
+    settings = shell("rabbitmq-diagnostics report")
     assert "default_user" in settings and rabbit.password not in settings
     assert shell("echo '6 * 7.' | rabbitmqctl eval") == "42\n"
     assert shell.words >= set(RabbitMQ.tools)
+    before = listeners(rabbit.nodes[0])
+    _, port = rabbitmq_management.page_of(*records.read("rabbitmq"))
+    assert listeners(rabbit.nodes[0]) - before == {("127.0.0.1", port)}
 
 
 @pytest.mark.long
