@@ -11,8 +11,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pexpect
 import pytest
+from pexpect.popen_spawn import PopenSpawn
 
 from labsupport import RabbitMQ, ZooKeeper
 from labsupport.services.network import ports
@@ -54,15 +54,15 @@ def test_a_copy_of_a_program_passes_its_test(program, tmp_path, monkeypatch):
 
 @pytest.fixture
 def terminal(tmp_path):
-    """Return a function that runs a lesson's command for one of its programs in a new pseudo-terminal."""
+    """Return a function that runs a lesson's command for one of its programs in a new process."""
     shutil.copytree(EXAMPLES / "two_terminals", tmp_path / "examples" / "two_terminals")
     started = []
 
     def start(lesson, program, *arguments):
         path = re.search(rf"python (\S+/{program})", (ROOT / "solutions" / f"{lesson}.ipynb").read_text("utf-8"))[1]
-        child = pexpect.spawn(
-            sys.executable,
-            [path, *map(str, arguments)],
+        # pexpect.spawn runs Python code after a fork, which can deadlock if earlier tests have left gRPC's threads.
+        child = PopenSpawn(
+            [sys.executable, "-u", path, *map(str, arguments)],
             cwd=tmp_path,
             env={**os.environ, "PYTHONPATH": str(ROOT)},
             encoding="utf-8",
@@ -76,13 +76,13 @@ def terminal(tmp_path):
     yield start
     signal.signal(signal.SIGINT, handler)
     for child in started:
-        child.kill(signal.SIGKILL)
+        child.proc.kill()
         child.wait()
-        child.close()
+        child.sendeof()
 
 
 def press_ctrl_c(child):
-    child.sendintr()
+    child.kill(signal.SIGINT)
     output = child.read()
     assert child.wait() == 0 and "Traceback" not in output, output
 
