@@ -5,6 +5,7 @@
         logs/worker-1.log        the output of the current system
         earlier/1/worker.py      an edited source that had to be replaced
         .original/worker.py      the source as it was handed out, from which edits are recognized
+        .scripted/worker.py      the source as `outage.edit` left it, if nothing else had changed it
 
 The folder outlives the kernel. An edited source is never overwritten before it has been saved under earlier/.
 """
@@ -15,6 +16,7 @@ import contextlib
 import difflib
 import itertools
 import os
+import shutil
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -69,6 +71,7 @@ class IncidentFolder:
         if self.path.name != name:
             self.notes.append(f"Another kernel is running this seed, so your files are in `{self.shown(self.path)}`.")
         self._originals = self.path / ".original"
+        self._scripted = self.path / ".scripted"
 
     def release(self) -> None:
         """Let another incident use the folder."""
@@ -96,15 +99,27 @@ class IncidentFolder:
             lines += difflib.unified_diff(old, new, f"{name} (original)", name, lineterm="")
         return "\n".join(lines)
 
+    def write_for_script(self, name: str, content: bytes) -> None:
+        """Change a file for a cell or a script, which will expect the original again when it runs in a new kernel."""
+        edited = self.edited()
+        if name not in edited or edited[name] == sources_in(self._scripted).get(name):
+            self._scripted.mkdir(exist_ok=True)
+            files.write_atomically(self._scripted / name, content, durable=False)
+        files.write_atomically(self.path / name, content, durable=False)
+
     def hand_out(self, fresh: Mapping[str, bytes]) -> None:
-        """Write the sources of a new system. Keep each edited one, unless its original has changed."""
+        """Write the sources of a new system. Keep each one that was edited by hand, unless its original has changed."""
         originals, edited = sources_in(self._originals), self.edited()
         outdated = {name: edited[name] for name in edited if name in fresh and fresh[name] != originals.get(name)}
         if outdated:
             self.notes.append(f"The course has replaced files that you had edited. {self._set_aside(outdated)}")
+        scripted = dict(sorted((edited.items() & sources_in(self._scripted).items()) - outdated.items()))
+        if scripted:
+            self.notes.append(f"The start undid your earlier calls of `outage.edit`. {self._set_aside(scripted)}")
+        shutil.rmtree(self._scripted, ignore_errors=True)
         self._originals.mkdir(exist_ok=True)
         for name, content in fresh.items():
-            if name in outdated or name not in edited:
+            if name in outdated or name in scripted or name not in edited:
                 _write_if_different(self.path / name, content)
             _write_if_different(self._originals / name, content)
 

@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from labsupport import files
 from labsupport.errors import LearnerError
 from labsupport.incidents import cards, verdict
 from labsupport.incidents.deployment import Deployment, Program
@@ -86,7 +85,8 @@ class Incident(Card):
     def edit(self, file: str, old: str, new: str) -> None:
         """Replace the one occurrence of `old` in a file with `new`, and print all your changes so far.
 
-        This is for scripts; in JupyterLab, use the editor. Repeating an edit changes nothing.
+        This is for scripts; in JupyterLab, use the editor. Repeating an edit changes nothing. A new start of the
+        incident restores a file that only this method has changed, so that the script can run again.
 
         Raises:
             LearnerError: `old` does not occur exactly once, or the result is not valid Python. The file is unchanged.
@@ -111,7 +111,7 @@ class Incident(Card):
             edited = text.replace(old, new)
             if path.suffix == ".py":
                 _require_python(file, edited)
-            files.write_atomically(path, edited, durable=False)
+            self._system.files.write_for_script(file, edited.encode())
             print(f"Changed {file}. {RELOAD_ADVICE}")
         if self._system.files.edited():
             print(self.diff())

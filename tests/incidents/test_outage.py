@@ -200,3 +200,24 @@ def test_the_chart_shows_the_start_the_peak_and_the_recovery_however_long_the_in
     assert "starts at 0, ranges from 0 to 7, ends at 0" in chart.text()
     assert chart.seconds >= outage_s + since_repair_s
     assert len(chart.table().rows) <= cards.CHART_STEPS + 2
+
+
+@pytest.mark.second
+def test_cells_that_call_edit_run_again_in_a_new_kernel_and_spare_the_editors_changes(outage):
+    def run_cells(started):
+        started.edit("settings.py", "REGION =", "ZONE = 1\nREGION =")
+        started.edit("settings.py", "ZONE = 1", "ZONE = 2")
+        started.edit("settings.py", " of all three programs", "")
+        started.edit("checkout.py", "sent = set()", "sent = set([])")
+        return repr(started.diff())
+
+    with (outage.folder / "checkout.py").open("a") as file:
+        file.write("# typed in the editor\n")
+    changes = run_cells(outage)
+    outage._system.stop()
+    again = incident("02", seed=outage.seed)
+    try:
+        assert run_cells(again) == changes
+        assert "ZONE = 2" in (again.folder / "earlier/1/settings.py").read_text()
+    finally:
+        again.stop()
