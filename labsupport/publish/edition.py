@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.files import write_atomically
+from labsupport.files import INCIDENT_FOLDER, write_atomically
 from labsupport.lessons import catalogue, omissions
 from labsupport.publish import conversion, glossary, lineage, structure, term, versions
 from labsupport.publish.conversion import UNEDITED
@@ -38,7 +38,7 @@ FOR_LEARNERS = (
 LESSON_PAGES = (glossary.FILE_NAME, "SOURCE_DOCUMENT.md")  # The notebooks link to these pages in lessons/.
 LESSON_TESTS = ("conftest.py", "test_exercises.py")  # With these in lessons/, pytest checks the answers.
 OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
-NOT_GIVEN_OUT = re.compile(r"(^|/)(\.(?!devcontainer/)|__pycache__)|\.py[co]$")
+NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
 SIGN_OF_ANSWERS = re.compile(rb'BEGIN SOLUTION|"instructor-only"|"x-\d\d(?:-\d+)?"|"solution": ?true')
 WORKFLOW = ".github/workflows/classroom.yml"
 WORKFLOW_TEMPLATE = locations.PACKAGE / "workspace" / "templates" / "classroom.yml"
