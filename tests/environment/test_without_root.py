@@ -208,6 +208,7 @@ def test_a_download_with_a_known_defect_is_refused(mirror):
 def test_fetch_replaces_a_damaged_program_and_keeps_an_intact_one(mirror, monkeypatch):
     monkeypatch.setattr(prefetch, "_pins", lambda: [DEMO])
     monkeypatch.setattr(prefetch.services, "kinds", list)
+    monkeypatch.setattr(prefetch.native_tools, "find", lambda tool: tool.title)
     monkeypatch.setattr(prefetch.environment, "add", lambda *extras: None)
     assert prefetch.main(None) == prefetch.main(None) == 0
     assert mirror.requests == ["demo"]
