@@ -61,8 +61,8 @@ def test_rabbitmqctl_lists_a_queue_on_any_node(nodes, capsys):
     with RabbitMQ(nodes) as rabbit:
         with pika.BlockingConnection(pika.URLParameters(rabbit.urls[-1])) as connection:
             connection.channel().queue_declare("jobs", durable=True)
-        rabbit.cli("rabbitmqctl list_queues --silent name messages")
-    assert capsys.readouterr().out == "jobs\t0\n"
+        rabbit.cli("rabbitmqctl list_queues --quiet name messages_ready consumers")
+    assert capsys.readouterr().out == "name  messages_ready  consumers\njobs  0               0\n"
 
 
 @pytest.mark.long

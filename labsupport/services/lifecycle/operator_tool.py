@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 import shlex
 import subprocess
@@ -28,6 +29,7 @@ class Invocation(NamedTuple):
     argv: list[str]
     variables: dict[str, str]
     ignored: tuple[str, ...] = ()  # The tool does not inherit variables whose names start with one of these.
+    prints_table: bool = False  # Tabs separate the columns of its output, so `cli` aligns them.
 
 
 class ServiceWithTool(Service):
@@ -123,6 +125,14 @@ def _words(command: str, tools: Sequence[str]) -> list[str]:
     return words
 
 
+def _aligned(text: str) -> str:
+    """Pad each column to its own width. With tabs, a number can appear under the previous column's heading."""
+    rows = [line.split("\t") for line in text.split("\n")]
+    columns = itertools.zip_longest(*(row[:-1] for row in rows), fillvalue="")
+    widths = [max(map(len, column)) + 2 for column in columns]
+    return "\n".join("".join(map(str.ljust, row[:-1], widths)) + row[-1] for row in rows)
+
+
 def _run(command: str, invocation: Invocation, home: Path, timeout_s: float) -> None:
     output = home / "output"
     with output.open("wb") as file:
@@ -143,6 +153,7 @@ def _run(command: str, invocation: Invocation, home: Path, timeout_s: float) -> 
         ) from None
     finally:
         process.end()
-        print(output.read_text("utf-8", errors="replace").strip("\n"))
+        text = output.read_text("utf-8", errors="replace").strip("\n")
+        print(_aligned(text) if invocation.prints_table else text)
     if status != 0:
         print(f"(exit status {status})")
