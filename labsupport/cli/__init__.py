@@ -231,8 +231,13 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     problems.add_argument("--title", default="Distributed systems", metavar="TEXT", help="default: %(default)s")
     problems.add_argument("--replace", action="store_true", help="overwrite a different paper in DIR")
 
-    # The site shows runs of the solved notebooks, which an installed package does not have.
+    # The lectures and the site are made from the solved notebooks, which an installed package does not have.
     if not locations.INSTALLED:
+        words = "generate a lecture notebook and its slides for each lesson, in lectures/"
+        lectures = command("lectures", "labsupport.publish.lectures.command", words)
+        words = "only these lessons, such as 02,05 (default: Part I, which is 00-14)"
+        lectures.add_argument("--lessons", nargs="+", metavar="NN,NN", help=words)
+
         words = "build a static website with the course as a book and as notebooks that run in a browser"
         site = command("site", "labsupport.publish.site.command", words, needs_programs=True)
         site.add_argument("--out", type=Path, required=True, metavar="DIR", help="the folder for the site")

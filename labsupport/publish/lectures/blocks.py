@@ -1,0 +1,79 @@
+"""Split a lesson into the paragraphs and code cells from which its lecture is made.
+
+The text comes from the learners' notebook, so a lecture cannot contain anything that is withheld from them.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from labsupport.publish import conversion
+from labsupport.publish.versions import source_of
+
+HEADING = re.compile(r"#{1,6} +(.*)")
+COLLAPSED = re.compile(r"<details>.*?</details>", re.DOTALL)
+# A paragraph is a heading, or a run of other lines. A blank line inside a code fence does not end it.
+PARAGRAPH = re.compile(r"^#{1,6} .*|(?:^ *```(?s:.*?)^ *```.*\n?|^(?!#{1,6} ).*\S.*\n?)+", re.MULTILINE)
+LOCAL_LINK = re.compile(r"(?<![!\w\]])\[([^\[\]]+)\]\((?!\w+:)[^)\s]*\)")
+LOCAL_IMAGE = re.compile(r"""(!\[.*?\]\(|<img [^>]*src=["'])(?!\w+:|/)""")
+
+
+@dataclasses.dataclass(frozen=True, eq=False)
+class Block:
+    """A code cell, or one paragraph, list, table or heading of a Markdown cell.
+
+    Attributes:
+        cell_id: The ID of its cell.
+        text: Its source, with the paths of images relative to the folder of the lectures.
+        is_code: Whether it is a code cell.
+        metadata: The metadata of its cell in the solved notebook.
+    """
+
+    cell_id: str
+    text: str
+    is_code: bool
+    metadata: dict[str, Any]
+
+    @property
+    def tags(self) -> list[str]:
+        return self.metadata.get("tags", [])
+
+    @property
+    def heading(self) -> str:
+        """The title of the section that this block starts, or "" if it is not a heading."""
+        match = HEADING.fullmatch(self.text)
+        return match[1] if match and not self.is_code else ""
+
+    @property
+    def is_figure(self) -> bool:
+        return not self.is_code and self.text.startswith(("![", "<img "))
+
+    @property
+    def is_caption(self) -> bool:
+        return not self.is_code and self.text.startswith("*Figure")
+
+
+def split(solved: str) -> Iterator[Block]:
+    """Yield the blocks of a solved notebook, given as JSON text, without its solutions and collapsed boxes."""
+    given = json.loads(conversion.learners_text(solved))["cells"]
+    metadata = {cell.get("id"): cell["metadata"] for cell in json.loads(solved)["cells"]}
+    for cell in given:
+        is_code = cell["cell_type"] == "code"
+        for text in [source_of(cell)] if is_code else _paragraphs(cell):
+            yield Block(cell["id"], text, is_code, metadata.get(cell["id"], {}))
+
+
+def _paragraphs(cell: dict[str, Any]) -> list[str]:
+    markdown = COLLAPSED.sub("", source_of(cell))
+    markdown = LOCAL_LINK.sub(r"\1", markdown)  # A deck cannot open a lesson's sections.
+    markdown = LOCAL_IMAGE.sub(r"\1../lessons/", markdown)
+    # A pasted image belongs to its cell, so it must become a part of the paragraph that moves to a slide.
+    for name, formats in cell.get("attachments", {}).items():
+        for media_type, data in formats.items():
+            encoded = "".join(data).replace("\n", "")
+            markdown = markdown.replace(f"(attachment:{name})", f"(data:{media_type};base64,{encoded})")
+    return [paragraph.rstrip() for paragraph in PARAGRAPH.findall(markdown)]

@@ -1,0 +1,152 @@
+"""Turn a lesson's predictions into polls, without running the lesson.
+
+The question and its options come from the call of `predict`, and the explanation from the call of `saw`. The rest is
+in the metadata of the `predict` cell, which ``release`` withholds from learners:
+
+    "poll": {"answer": ["ten"], "context": ["It sends one order ... kills the leader."]}
+
+`answer` lists the options that a run can give. `context` selects the passages that the slide shows above the question,
+each by its first words, and by its last if it ends before its paragraph does. A passage that starts in lowercase
+continues the previous one. The default is the preceding paragraph.
+"""
+
+from __future__ import annotations
+
+import ast
+import dataclasses
+import html
+import re
+import string
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from labsupport import statements
+from labsupport.problems.dice import Dice
+from labsupport.publish import conversion
+from labsupport.publish.lectures.blocks import Block
+
+
+@dataclasses.dataclass(frozen=True)
+class Poll:
+    """One prediction as Markdown, with the cells that ask it and that show its result. `key` is "" if unknown."""
+
+    asked_in: Block
+    answered_in: Block
+    context: list[str]
+    question: str
+    options: str
+    key: str
+    explanation: str
+
+
+def find(blocks: Sequence[Block], warn: Callable[[str], None]) -> list[Poll]:
+    """Return the polls of a lesson, and call `warn` for each one that is incomplete."""
+    results = {
+        str(call.get("name")): (block, str(call.get("because", "")))
+        for block in blocks
+        for call in _calls(block, "saw", ("name", "actual", "because"))
+    }
+    polls = []
+    for index, block in enumerate(blocks):
+        for call in _calls(block, "predict", ("name", "question", "options")):
+            if not ({"name", "question"} <= call.keys() and _strings(call.get("options"))):
+                warn(
+                    f"cell {block.cell_id} gives no poll. Pass `predict` a literal name, question and list of options."
+                )
+                continue
+            name = str(call["name"])
+            answered_in, because = results.get(name, (block, ""))
+            # Learners see the options in the same order in their notebooks.
+            lettered = zip(string.ascii_uppercase, Dice(name).shuffled(_strings(call["options"])), strict=False)
+            lines = {option: f"**{letter}.** {_as_markdown(option)}" for letter, option in lettered}
+            answers = _strings(_settings(block).get("answer"))
+            if not answers or not set(answers) <= lines.keys():
+                warn(
+                    f"the poll in cell {block.cell_id} has no key. "
+                    'Name one of its options in the cell\'s metadata, as in "poll": {"answer": ["yes"]}.'
+                )
+                answers = []
+            poll = Poll(
+                asked_in=block,
+                answered_in=answered_in,
+                context=_context(block, blocks[:index], blocks[index : blocks.index(answered_in)], warn),
+                question=f"**{_as_markdown(str(call['question']).strip())}**",
+                options="> " + "  \n> ".join(lines.values()),
+                key=", or ".join(lines[answer] for answer in answers),
+                explanation=_as_markdown(because),
+            )
+            polls.append(poll)
+    return polls
+
+
+def _settings(block: Block) -> dict[str, Any]:
+    settings = block.metadata.get("poll")
+    return settings if isinstance(settings, dict) else {}
+
+
+def _strings(value: object) -> list[str]:
+    """Return a list's items, or a single value, as strings."""
+    if value is None:
+        return []
+    return list(map(str, value)) if isinstance(value, (list, tuple)) else [str(value)]
+
+
+def _calls(block: Block, function: str, parameters: Sequence[str]) -> list[dict[str, Any]]:
+    """Return the literal arguments of each call of `function` in a cell, by parameter name."""
+    if not (block.is_code and f"{function}(" in block.text and statements.statements(block.text)):
+        return []
+    calls = []
+    for node in ast.walk(ast.parse(statements.as_python(block.text))):
+        if isinstance(node, ast.Call) and ast.unparse(node.func) == function:
+            arguments = dict(zip(parameters, node.args, strict=False))
+            arguments |= {keyword.arg: keyword.value for keyword in node.keywords if keyword.arg}
+            literals = {name: _literal(value) for name, value in arguments.items()}
+            calls.append({name: value for name, value in literals.items() if value is not None})
+    return calls
+
+
+def _literal(node: ast.expr) -> Any:
+    try:
+        return ast.literal_eval(node)
+    except (ValueError, TypeError):
+        return None
+
+
+def _context(block: Block, before: Sequence[Block], after: Sequence[Block], warn: Callable[[str], None]) -> list[str]:
+    """Return the passages that describe a poll's experiment. `after` ends before the experiment's result."""
+    preceding = [one.text for one in before if not (one.is_code or one.heading or one.is_figure)][-1:]
+    if "context" not in _settings(block):
+        return preceding
+    passages: list[str] = []
+    for selector in _strings(_settings(block)["context"]):
+        if not (passage := _passage(selector, [*after, *reversed(before)])):
+            warn(
+                f"the poll in cell {block.cell_id} shows the preceding paragraph, because the lesson no longer has "
+                f'the passage "{selector}". Correct "context" in the cell\'s metadata.'
+            )
+            return preceding
+        if passages and passage[0].islower():
+            passage = f"{passages.pop()} {passage}"
+        passages.append(passage)
+    return passages
+
+
+def _passage(selector: str, blocks: Sequence[Block]) -> str:
+    first, _, last = selector.partition(" ... ")
+    pattern = re.escape(first) + (f".*?{re.escape(last)}" if last else ".*")
+    for block in blocks:
+        if match := re.search(pattern, block.text, re.DOTALL):
+            is_program = block.is_code and not conversion.QUESTION.search(block.text)  # An earlier question is prose.
+            return f"```python\n{match[0]}\n```" if is_program else match[0]
+    return ""
+
+
+def _as_markdown(text: str) -> str:
+    """Escape plain text, such as the pattern ``order.*``, except for its spans in backticks."""
+    parts = re.split(r"(`[^`\n]+`)", text)
+    parts[::2] = [re.sub(r"[*\[\]\\`]|\b_+|_+\b", _entities, html.escape(part, quote=False)) for part in parts[::2]]
+    return "".join(parts)
+
+
+def _entities(match: re.Match[str]) -> str:
+    return "".join(f"&#{ord(character)};" for character in match[0])

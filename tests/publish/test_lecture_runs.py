@@ -1,0 +1,43 @@
+"""Every lecture runs in a fresh kernel, and its demonstration gives the result that the poll's key names."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import nbformat
+import pytest
+
+from labsupport.lessons import catalogue
+from labsupport.publish.lectures import blocks, polls
+from tests.lessons.kernel import opened, scratch  # noqa: F401
+from tests.lessons.shown import complaints, contradictions, text_of
+from tests.publish.test_lectures import PART_I, cell, lecture_of, solved
+
+CHEAP = "11"  # This lecture needs only the simulator.
+
+
+@pytest.mark.usefixtures("scratch")
+@pytest.mark.parametrize(
+    "number", [pytest.param(number, marks=[] if number == CHEAP else [pytest.mark.long]) for number in PART_I]
+)
+def test_a_lecture_runs_in_a_fresh_kernel(number, tmp_path):
+    lesson = solved(number)
+    lecture, _ = lecture_of(lesson)
+    parts = list(blocks.split(json.dumps(lesson)))
+    [poll] = [
+        one
+        for one in polls.find(parts, pytest.fail)
+        if any("demo" in block.tags for block in parts[parts.index(one.asked_in) : parts.index(one.answered_in)])
+    ]
+    # The lesson's own cell tells which option happened.
+    lecture.cells.insert(-1, cell(lesson, poll.answered_in.cell_id))
+    nbformat.write(lecture, tmp_path / "lecture.ipynb")
+
+    with opened(tmp_path / "lecture.ipynb", tmp_path) as book:
+        book.execute()
+    cells = [one for one in book.nb.cells if one.cell_type == "code"]
+    assert complaints(cells) == []
+    assert contradictions(cells, catalogue.lesson(number).notebook, solved=False) == []
+    result = re.search(r"\(no prediction\) +(.*?)  ", text_of(cells[-2]))[1]
+    assert result in poll.asked_in.metadata["poll"]["answer"]
