@@ -44,6 +44,7 @@ def test_the_command_writes_a_deck_with_figures_and_notes_that_git_ignores(tmp_p
     deck = (tmp_path / "lectures" / "lecture_10.slides.html").read_text("utf-8")
     assert 'src="data:image/svg+xml' in deck
     assert "../lessons/" not in deck
+    assert "<details>" not in deck
     assert '<aside class="notes">' in deck
     subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
     assert b"lecture" not in subprocess.check_output(["git", "status", "--porcelain"], cwd=tmp_path)

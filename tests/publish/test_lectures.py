@@ -68,7 +68,7 @@ def test_a_poll_describes_its_experiment_and_the_demonstration_precedes_the_answ
     assert "**C.** ten" in poll.source
     assert "Key: **C.** ten" in cell(lecture, f"{poll.id}-notes").source
     assert "**C.** ten" in answer.source
-    assert answer.metadata.jupyter.source_hidden
+    assert all(text.startswith("<details>") for text in [answer.source, *texts(lecture, "notes")])
     assert code_ids(lecture)[:6] == ["setup", "ahead", "cluster", "everything", "acks-harness", "acks-run"]
 
 

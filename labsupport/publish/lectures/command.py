@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport import locations
-from labsupport.errors import LabError, LearnerError, disk_errors_explained
+from labsupport.errors import LabError, disk_errors_explained
 from labsupport.lessons import catalogue
 from labsupport.publish import edition
 from labsupport.publish.lectures import deck, slides
@@ -52,7 +52,4 @@ def _generate(solved: Path, folder: LectureFolder) -> None:
     # With the lesson's own file name, a lecture could be mistaken for a learner's copy of the lesson.
     name = f"lecture_{solved.stem.partition('_')[0]}"
     notebook = folder.update_notebook(f"{name}.ipynb", slides.lecture(solved.read_text("utf-8"), warn))
-    path = folder.path / f"{name}.ipynb"
-    if all(cell.metadata.get("slideshow", {}).get("slide_type") in ("notes", "skip") for cell in notebook.cells):
-        raise LearnerError(f"{path} has no slide.", do="add one, or rename the file to get a new lecture")
-    folder.write(f"{name}.slides.html", deck.html(notebook, path))
+    folder.write(f"{name}.slides.html", deck.html(notebook, folder.path / f"{name}.ipynb"))

@@ -145,19 +145,20 @@ def _summary(paragraphs: Sequence[str]) -> list[Slide]:
 
 
 def _cells(slide: Slide, cell_id: str) -> Iterator[NotebookNode]:
-    yield _markdown(cell_id, "slide", slide.paragraphs, collapsed=slide.is_answer)
+    yield _markdown(cell_id, "slide", _collapsed("Answer", slide.paragraphs) if slide.is_answer else slide.paragraphs)
     for block in slide.code:
         yield _code(block, "-")
     if slide.notes:
-        # JupyterLab shows the first line of a collapsed cell, so that line must not be a poll's key.
-        yield _markdown(f"{cell_id}-notes", "notes", ["Speaker's notes", *slide.notes], collapsed=True)
+        yield _markdown(f"{cell_id}-notes", "notes", _collapsed("Speaker's notes", slide.notes))
 
 
-def _markdown(cell_id: str, slide_type: str, paragraphs: Sequence[str], *, collapsed: bool = False) -> NotebookNode:
-    cell = new_markdown_cell("\n\n".join(paragraphs), id=cell_id, metadata={"slideshow": {"slide_type": slide_type}})
-    if collapsed:
-        cell.metadata["jupyter"] = {"source_hidden": True}
-    return cell
+def _collapsed(label: str, paragraphs: Sequence[str]) -> list[str]:
+    """Put paragraphs in a closed box. Collapsing their cell would not last, because running it expands it."""
+    return [f"<details><summary>{label}</summary>", *paragraphs, "</details>"]
+
+
+def _markdown(cell_id: str, slide_type: str, paragraphs: Sequence[str]) -> NotebookNode:
+    return new_markdown_cell("\n\n".join(paragraphs), id=cell_id, metadata={"slideshow": {"slide_type": slide_type}})
 
 
 def _code(block: Block, slide_type: str = "skip") -> NotebookNode:
