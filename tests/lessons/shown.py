@@ -7,14 +7,31 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 from collections.abc import Sequence
 
 from labsupport.view.cards import VERDICT_MIME
+from tests.given import ROOT
+
+# Timing or chance can change the results of these predictions, so they are not compared with their polls' keys.
+UNCERTAIN = {"00-kill", "01-scale", "02-slow", "03-fastest", "03-gone", "04-race", "04-group", "04-slow", "04-kill"}
+
+
+def _claims(path: pathlib.Path) -> dict[str, list[str]]:
+    """Return the claims in a lesson's file, and add each poll's key as a claim about the cell that calls `saw`."""
+    claims = json.loads(path.read_text("utf-8"))
+    keys = {}
+    for cell in json.loads((ROOT / "solutions" / f"{path.stem}.ipynb").read_text("utf-8"))["cells"]:
+        for function, name in re.findall(r'^(predict|saw)\("([^"]+)"', "".join(cell["source"]), re.MULTILINE):
+            if function == "predict" and "poll" in cell["metadata"] and name not in UNCERTAIN:
+                keys[name] = ", or ".join(cell["metadata"]["poll"]["answer"])
+            elif name in keys:
+                claims.setdefault(cell["id"], []).append(f"  {keys[name]}  ")  # The spaces delimit a table's column.
+    return claims
+
 
 # For each lesson and cell, the output that the surrounding text promises. Figures that vary between runs are left out.
-CLAIMS = {
-    path.stem: json.loads(path.read_text("utf-8")) for path in pathlib.Path(__file__).with_name("claims").glob("*.json")
-}
+CLAIMS = {path.stem: _claims(path) for path in pathlib.Path(__file__).with_name("claims").glob("*.json")}
 
 
 def verdicts(cells: Sequence[dict]) -> dict[str, str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 
 import nbformat
 import pytest
@@ -11,7 +10,7 @@ import pytest
 from labsupport.lessons import catalogue
 from labsupport.publish.lectures import blocks, polls
 from tests.lessons.kernel import opened, scratch  # noqa: F401
-from tests.lessons.shown import complaints, contradictions, text_of
+from tests.lessons.shown import complaints, contradictions
 from tests.publish.test_lectures import PART_I, cell, lecture_of, solved
 
 CHEAP = "11"  # This lecture needs only the simulator.
@@ -30,7 +29,7 @@ def test_a_lecture_runs_in_a_fresh_kernel(number, tmp_path):
         for one in polls.find(parts, pytest.fail)
         if any("demo" in block.tags for block in parts[parts.index(one.asked_in) : parts.index(one.answered_in)])
     ]
-    # The lesson's own cell tells which option happened.
+    # The lesson's own cell shows the result, which `contradictions` compares with the key.
     lecture.cells.insert(-1, cell(lesson, poll.answered_in.cell_id))
     nbformat.write(lecture, tmp_path / "lecture.ipynb")
 
@@ -39,5 +38,3 @@ def test_a_lecture_runs_in_a_fresh_kernel(number, tmp_path):
     cells = [one for one in book.nb.cells if one.cell_type == "code"]
     assert complaints(cells) == []
     assert contradictions(cells, catalogue.lesson(number).notebook, solved=False) == []
-    result = re.search(r"\(no prediction\) +(.*?)  ", text_of(cells[-2]))[1]
-    assert result in poll.asked_in.metadata["poll"]["answer"]

@@ -10,6 +10,7 @@ import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell
 
 from labsupport.lessons import catalogue
+from labsupport.publish import conversion
 from labsupport.publish.lectures import slides
 from labsupport.publish.lectures.command import LAST_OF_PART_I
 
@@ -58,6 +59,12 @@ def test_a_lecture_is_complete_and_has_no_solution(number):
     assert shown.count("## Poll: ") == shown.count("### Answer") == keys == source.count("\npredict(")
     assert texts(lecture, "-")
     assert lecture.cells[-1].source.endswith("clean_up()")
+
+
+def test_learners_do_not_get_the_keys():
+    lesson = solved("05")
+    cell(lesson, "predict-acks").metadata.poll.answer = ["WITHHELD"]
+    assert "WITHHELD" not in conversion.learners_text(json.dumps(lesson))
 
 
 def test_a_poll_describes_its_experiment_and_the_demonstration_precedes_the_answer():
