@@ -3,7 +3,7 @@
 The question and its options come from the call of `predict`, and the explanation from the call of `saw`. The rest is
 in the metadata of the `predict` cell, which ``release`` withholds from learners:
 
-    "poll": {"answer": ["ten"], "context": ["It sends one order ... kills the leader."]}
+    "poll": {"answer": ["yes"], "context": ["First words ... last words."]}
 
 `answer` lists the options that a run can give. `context` selects the passages that the slide shows above the question,
 each by its first words, and by its last if it ends before its paragraph does. A passage that starts in lowercase
