@@ -17,11 +17,12 @@ from typing import NamedTuple
 from labsupport.incidents.backend import Step, Trap
 from labsupport.incidents.deployment import Deployment, Program
 from labsupport.incidents.scenario import FAILOVER_S, Fault
-from labsupport.incidents.watch import BUSY, POLL_INTERVAL_S, Observation, watch
+from labsupport.incidents.watch import BUSY, NEW_ORDERS, POLL_INTERVAL_S, Observation, watch
 from labsupport.node.verdict import Outcome
 
 PROBE_ORDERS = 3  # These reach every Kafka partition, and are too few to include a cause's trigger.
 AUTO_COMMIT_S = 6.0  # This is longer than Kafka's default auto.commit.interval.ms.
+CLOCK_TICKS_PER_S = (1, 10**3, 10**6, 10**9)
 
 
 class Trial(NamedTuple):
@@ -102,12 +103,20 @@ def _leader_pause(system: Deployment) -> Trial:
             return Trial(Outcome.FAIL, f"{action} {harm}", advice)
     if successor["token"] == trap.token:
         return Trial(Outcome.FAIL, f"{action} The old leader held the same token.", advice)
+    # All programs share one clock here, so no fault can show the harm.
+    if any(abs((successor["token"] or 0) // ticks - int(successor["at"])) < 3600 for ticks in CLOCK_TICKS_PER_S):
+        harm = "That token is a timestamp, so the backend would accept an old leader whose clock is ahead."
+        advice = "Derive the token from the leader key's revision. Note that the backend has stored the timestamp."
+        return Trial(Outcome.FAIL, f"{action} {harm}", advice)
     return Trial(Outcome.PASS, f"{action} The backend rejected the old leader's late write.")
 
 
 def _hung_call(system: Deployment) -> Trial:
     with _trapped(system, "prepare") as (trap, server):
         seen = watch(system, PROBE_ORDERS, failover_s=FAILOVER_S, retry_s=FAILOVER_S)
+        if seen.outcome is Outcome.PASS and not trap.has_returned:
+            # A quick retry can finish before the first call has noticed its cancellation.
+            seen = watch(system, NEW_ORDERS, failover_s=FAILOVER_S)
         is_abandoned = trap.has_returned
     action = f"One call for {trap.order_id} hung in {server.name}."
     if seen.outcome is Outcome.PASS and not is_abandoned:
@@ -126,11 +135,11 @@ def _temporary_error(system: Deployment) -> Trial:
         action = f"The backend raised one `ConnectionError` when {program.name} tried to complete {trap.order_id}."
     seen = _watch_failover(system)
     if seen.outcome is Outcome.FAIL and seen.waiting == (trap.order_id,):
-        if system.scenario.dead_letters() > dead_letters:
-            result = "The order was dead-lettered, so it is not lost, but a retry would have completed it."
-            return Trial(Outcome.PASS, f"{action} {result}")
         seen = watch(system, PROBE_ORDERS, retry_s=FAILOVER_S)
     advice = "Retry after a temporary error, and give up only on a message that can never be processed."
+    if seen.waiting == (trap.order_id,) and system.scenario.dead_letters() > dead_letters:
+        harm = "The order was dead-lettered, although a retry would have completed it."
+        return Trial(Outcome.FAIL, f"{action} {harm}", advice)
     return _audit(system, action, seen, advice)
 
 
@@ -151,7 +160,8 @@ def _trapped(system: Deployment, step: Step) -> Iterator[tuple[Trap, Program]]:
     try:
         trap.set()
         seen = watch(system, PROBE_ORDERS, failover_s=FAILOVER_S, until=trap.has_caught)
-        if seen.outcome is not Outcome.PASS:
+        # The error is raised at once, so a program may already have exited because of it.
+        if seen.outcome is not Outcome.PASS and not (step == "error" and trap.has_caught()):
             raise _NotInjected(seen.outcome, seen.text)
         if not trap.has_caught():
             raise _NotInjected(Outcome.FAIL, "Every order must go through `backend.prepare` and `backend.complete`.")

@@ -117,7 +117,9 @@ REPAIRS = {
         ),
         "blocked delay queue": move_first_retry,
         "unlimited prefetch": lambda outage: set_number(outage, "PREFETCH_COUNT", 1),
-        "poison message": lambda outage: outage.edit("worker.py", "requeue=True", "requeue=False"),
+        "poison message": lambda outage: outage.edit(
+            "worker.py", "requeue=True", "requeue=not isinstance(error, ValueError)"
+        ),
     },
 }
 

@@ -51,6 +51,7 @@ MISTAKES = {
                 'parcel, 1 + int(open(__file__.replace("scheduler.py", "highest_token.txt")).read())',
             ),
         ),
+        "token from the clock": ("a timestamp", ("scheduler.py", "parcel, token", "parcel, int(time.time())")),
         "no fencing": ("accepted its write", ("highest_token.txt", None, None)),
     },
     ("12", "missing acknowledgement"): {
@@ -61,6 +62,7 @@ MISTAKES = {
             ("worker.py", WORK, f"parcel = backend.prepare(job); {ACK}; backend.complete(parcel); return"),
         ),
         "ack after any error": (f"ConnectionError.*{LOST}", ("worker.py", "channel.basic_reject.*", ACK)),
+        "dead-letter after any error": ("dead-lettered", ("worker.py", "requeue=True", "requeue=False")),
     },
 }
 
@@ -195,6 +197,11 @@ OTHER_REPAIRS = {
         ("checkout.py", "    while True:", "    for attempt in itertools.count(1):"),
         ("checkout.py", "timeout=", "timeout=attempt * "),
     ),
+    "immediate retry": (
+        "02",
+        "deadline too short",
+        ("settings.py", r"SHIP_TIMEOUT_S = .*\n.*", "SHIP_TIMEOUT_S = 6\nRETRY_DELAY_S = 0.01"),
+    ),
     "default timeouts": ("05", "rebalance loop", ("settings.py", r' +"session.timeout.ms.*\n.*\n', "")),
     "token offset": ("09", "tokens went backward", ("scheduler.py", "parcel, token", "parcel, token + 10**7")),
     "renewal thread": (
@@ -227,8 +234,21 @@ def test_a_dead_letter_topic_loses_no_order():
         outage.server.create_topic("orders.dead", 1)
         save = 'dead = Producer(settings.CONNECTION); dead.produce("orders.dead", message.value()); dead.flush()'
         change(outage, "billing.py", "import Consumer", "import Producer, Consumer")
-        change(outage, "billing.py", "consumer.seek.*", save)
+        change(
+            outage, "billing.py", "consumer.seek", f"if isinstance(error, ValueError): {save}; return\n        \\g<0>"
+        )
         assert_resolved(outage, "poison message")
+
+
+@pytest.mark.long
+def test_an_exit_after_a_temporary_error_is_blamed_on_that_error():
+    cause = "poison message"
+    with alerting("12", cause) as outage:
+        edits = [("worker.py", "except Exception", "except ValueError"), ("worker.py", "requeue=True", "requeue=False")]
+        with running_with(outage, edits):
+            assert re.search(r"✗ .*ConnectionError.*worker-\d is stopped", repr(verdict(outage, cause)))
+        REPAIRS["12"][cause](outage)
+        assert_resolved(outage, cause)
 
 
 @pytest.mark.long
