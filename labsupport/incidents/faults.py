@@ -66,7 +66,7 @@ def _client_crash(system: Deployment) -> Trial:
         _kill_and_restart(system, client)
     action = f"{client.name} was killed during its call for {trap.order_id}, and was restarted."
     advice = "Compare its requests before and after the restart. A new request needs an ID that was never used before."
-    return _audit(system, action, watch(system, PROBE_ORDERS), advice)
+    return _audit(system, action, _watch_failover(system), advice)
 
 
 def _machine_failure(system: Deployment) -> Trial:
@@ -135,11 +135,11 @@ def _temporary_error(system: Deployment) -> Trial:
         action = f"The backend raised one `ConnectionError` when {program.name} tried to complete {trap.order_id}."
     seen = _watch_failover(system)
     if seen.outcome is Outcome.FAIL and seen.waiting == (trap.order_id,):
+        if system.scenario.dead_letters() > dead_letters:
+            result = "The order was dead-lettered, so it is not lost, but a retry would have completed it."
+            return Trial(Outcome.PASS, f"{action} {result}")
         seen = watch(system, PROBE_ORDERS, retry_s=FAILOVER_S)
     advice = "Retry after a temporary error, and give up only on a message that can never be processed."
-    if seen.waiting == (trap.order_id,) and system.scenario.dead_letters() > dead_letters:
-        harm = "The order was dead-lettered, although a retry would have completed it."
-        return Trial(Outcome.FAIL, f"{action} {harm}", advice)
     return _audit(system, action, seen, advice)
 
 

@@ -117,9 +117,7 @@ REPAIRS = {
         ),
         "blocked delay queue": move_first_retry,
         "unlimited prefetch": lambda outage: set_number(outage, "PREFETCH_COUNT", 1),
-        "poison message": lambda outage: outage.edit(
-            "worker.py", "requeue=True", "requeue=not isinstance(error, ValueError)"
-        ),
+        "poison message": lambda outage: outage.edit("worker.py", "requeue=True", "requeue=False"),
     },
 }
 

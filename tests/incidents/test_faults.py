@@ -62,7 +62,6 @@ MISTAKES = {
             ("worker.py", WORK, f"parcel = backend.prepare(job); {ACK}; backend.complete(parcel); return"),
         ),
         "ack after any error": (f"ConnectionError.*{LOST}", ("worker.py", "channel.basic_reject.*", ACK)),
-        "dead-letter after any error": ("dead-lettered", ("worker.py", "requeue=True", "requeue=False")),
     },
 }
 
@@ -234,9 +233,7 @@ def test_a_dead_letter_topic_loses_no_order():
         outage.server.create_topic("orders.dead", 1)
         save = 'dead = Producer(settings.CONNECTION); dead.produce("orders.dead", message.value()); dead.flush()'
         change(outage, "billing.py", "import Consumer", "import Producer, Consumer")
-        change(
-            outage, "billing.py", "consumer.seek", f"if isinstance(error, ValueError): {save}; return\n        \\g<0>"
-        )
+        change(outage, "billing.py", "consumer.seek.*", save)
         assert_resolved(outage, "poison message")
 
 

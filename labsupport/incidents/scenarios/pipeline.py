@@ -113,8 +113,8 @@ class Pipeline(Scenario):
     description = (
         "The web shop writes orders to the topic `orders`, which has three partitions, and `importer` adds those of a "
         "partner shop. `billing-1` and `billing-2` share the topic in the group `billing`, and complete the orders. "
-        "`analytics` reads the topic for statistics. A message that is not an order may be skipped. Every order must "
-        "be completed, even if a consumer crashes or the backend fails temporarily."
+        "`analytics` reads the topic for statistics. A message that is not an order may be skipped. No order may be "
+        "lost if a consumer crashes or the backend fails temporarily."
     )
     tools = (
         "kafka-consumer-groups.sh --list\n"

@@ -82,7 +82,7 @@ POISON = Cause(
         "The ready messages grew although the workers were busy, and `invoices.dead` stayed empty.",
     ),
     repair="Reject a job that cannot be parsed with `requeue=False`, so that it moves to `invoices.dead`, and restart "
-    "the workers. Keep retrying after other errors, which may be temporary.",
+    "the workers.",
     report="https://github.com/rabbitmq/rabbitmq-server/issues/1020",
 )
 
@@ -95,7 +95,7 @@ class WorkQueue(Scenario):
         "The web shop publishes a job for each order to the queue `invoices`, and two workers complete the orders. A "
         "job whose payment has not cleared waits in `invoices.retry`, and is safe to try again at any time. Rejected "
         "messages go to `invoices.dead`. The queue also carries a few other jobs, which need not finish for you. "
-        "Every order must be completed, even if a worker crashes or the backend fails temporarily."
+        "No order may be lost if a worker crashes or the backend fails temporarily."
     )
     tools = (
         "rabbitmqctl list_queues name messages_ready messages_unacknowledged consumers | expand -t 25\n"
