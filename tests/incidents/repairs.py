@@ -96,7 +96,7 @@ REPAIRS = {
         "reused request ids": lambda outage: outage.edit(
             "checkout.py", 'f"{client_id}/{next(request_numbers)}"', "f\"for-{order['id']}\""
         ),
-        "deadline too short": lambda outage: set_number(outage, "SHIP_TIMEOUT_S", 6),
+        "deadline too short": lambda outage: set_number(outage, "SHIP_TIMEOUT_S", 30),
         "mismatched field numbers": restore_field_numbers,
     },
     "05": {
@@ -107,7 +107,7 @@ REPAIRS = {
     },
     "09": {
         "leader key without a lease": lambda outage: etcdctl(outage, "del scheduler/leader"),
-        "lease expires during work": lambda outage: set_number(outage, "LEASE_TTL_S", 10),
+        "lease expires during work": lambda outage: set_number(outage, "LEASE_TTL_S", 20),
         "isolated etcd member": use_another_member,
         "tokens went backward": lambda outage: (outage.folder / "highest_token.txt").write_text("0"),
     },
