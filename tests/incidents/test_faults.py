@@ -136,12 +136,14 @@ def test_request_ids_that_repeat_after_a_restart_are_only_a_mitigation():
 @pytest.mark.long
 @pytest.mark.parametrize(("lesson", "cause"), MISTAKES)
 def test_each_mistake_is_mitigated_and_the_right_repair_is_then_resolved(lesson, cause, monkeypatch):
-    monkeypatch.setattr(faults, "FAILOVER_S", 8)
+    # Only the mistakes run with a shorter limit, which the deadline must then fit.
+    shorter = [("settings.py", "SHIP_TIMEOUT_S = .*", "SHIP_TIMEOUT_S = 6")] if lesson == "02" else []
     with alerting(lesson, cause) as outage:
         REPAIRS[lesson][cause](outage)
         for name, (harm, *edits) in MISTAKES[lesson, cause].items():
             print(f"Mistake: {name}")
-            with running_with(outage, edits):
+            with running_with(outage, shorter + edits), monkeypatch.context() as patch:
+                patch.setattr(faults, "FAILOVER_S", 8)
                 assert_mitigated(outage, cause, harm)
         assert_resolved(outage, cause)
 
