@@ -151,7 +151,7 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     check.add_argument("--full", action="store_true", help="has no effect: every check is the graded test")
     scope = check.add_mutually_exclusive_group()
     scope.add_argument("--stage", type=int, metavar="N", help="check only the exercise's first N stages")
-    scope.add_argument("--case", metavar="TITLE", help="repeat one simulated run: this test case, with the run's seed")
+    scope.add_argument("--case", metavar="TITLE", help="repeat one run: this test case, with the run's seed")
     words = "after a pass, search for a failing run on all cores (default: until you press Ctrl-C)"
     scope.add_argument("--search", type=float, nargs="?", const=float("inf"), metavar="MINUTES", help=words)
     check.add_argument(
