@@ -268,6 +268,8 @@ def swapped_arguments(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
     for call in code.all(ast.Call):
         name = name_of(call.func)
         passed = dict(zip(signatures.get(name, ()), map(name_of, call.args), strict=False))
+        if "other" in passed:  # A comparison, such as `is_newer(clock, other)`, is useful in both directions.
+            continue
         for parameter, argument in passed.items():
             if parameter < argument and passed.get(argument) == parameter:
                 text = f"`{parameter}` and `{argument}` seem swapped: the order is `{name}({', '.join(passed)})`."
