@@ -72,6 +72,11 @@ def judge(tmp_path, fork_server):
     return verdict_on
 
 
+def sleeps_after(child, line):
+    # `print` writes the newline separately, and only then is the line recorded.
+    return f"{line}\n" in child.printed and child.is_asleep
+
+
 def lines_of(verdict):
     return [event for event in verdict.record.events if event.kind is EventKind.LINE]
 
@@ -159,9 +164,9 @@ def test_a_held_message_and_those_behind_it_end_when_the_tap_lets_them_go(judge,
 @pytest.mark.parametrize(("ending", "lanes"), [("exit", ["worker"]), ("kill", ["worker #1", "worker"])])
 def test_the_end_of_a_process_does_not_end_its_successor_of_the_same_name(judge, ending, lanes):
     def overlap(stage, first):
-        stage.until(lambda: "up" in first.printed, "its output", by=first)
+        stage.until(lambda: sleeps_after(first, "up"), "its output", by=first)
         second = stage.launch("worker", call_it)
-        stage.until(lambda: "up" in second.printed, "its output", by=second)
+        stage.until(lambda: sleeps_after(second, "up"), "its output", by=second)
         if ending == "kill":
             first.kill()
         else:
@@ -408,12 +413,12 @@ def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_l
         @situation("first")
         def first(self):
             self.worker = self.launch("ann", call_it)
-            self.until(lambda: "early" in self.worker.printed, "its output")
+            self.until(lambda: sleeps_after(self.worker, "early"), "its output")
 
         @situation("second")
         def second(self):
             self.worker.terminate()
-            self.until(lambda: "late" in self.worker.printed, "its output")
+            self.until(lambda: sleeps_after(self.worker, "late"), "its output")
             self.must(False, misconception="", sentence="it is wrong")
 
     path = tmp_path / "work.py"
@@ -519,7 +524,7 @@ def test_a_compiled_library_with_relative_file_names_is_not_the_learners_code(ju
 
 def test_the_stack_of_a_stuck_process_has_only_the_learners_lines(judge):
     def look(stage, worker):
-        stage.until(lambda: "stuck" in worker.printed and worker.is_asleep, "its output", by=worker)
+        stage.until(lambda: sleeps_after(worker, "stuck"), "its output", by=worker)
         stage.must(False, misconception="", sentence="it is stuck", evidence=worker.where())
 
     line = "print('stuck'); time.sleep(60)"
