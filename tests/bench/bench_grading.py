@@ -14,7 +14,7 @@ checks, and labsupport runs only the answers.
 
 The last rows measure lessons whose exercises are checked against real servers. ``bench grading/peers`` leaves them out,
 ``grading/nbgrader`` leaves Otter out too, and ``grading/02,04`` measures only those lessons. ``grading/release,04``
-grades the same class with release 1.2.0 too.
+grades the same class with release 1.3.0 too.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ BROKER_LEARNERS, QUICK_BROKER_LEARNERS = 40, 8
 LESSON_LEARNERS, QUICK_LESSON_LEARNERS = 20, 4
 BROKER_LESSONS = ("02", "04", "12")
 NAME = "small"
-RELEASE = "308d9e2d"
+RELEASE = "57ba8c3f"
 
 WRONG = {
     "99.1": RIGHT["99.1"].replace("max(self.time, time)", "self.time"),
@@ -125,15 +125,13 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
                 return
         size = QUICK_BROKER_LEARNERS if quick else BROKER_LEARNERS
         numbers = [word for word in part.split(",") if word not in ("", "release")]
+        release = _compiled_release(Path(name, "release")) if "release" in part.split(",") else None
         for number in numbers or BROKER_LESSONS:
-            rate = _lesson_rate(Path(name, number), number, size)
+            rate = _lesson_rate(Path(name, number), number, size, answers_from=release or ROOT)
             case = f"{size} notebooks of lesson {number}, real servers, right and wrong answers"
             row = {"case": case, "value": rate, "unit": "/min", "goal": "at least 20 on 2 cores", "holds": rate >= 20}
-            if "release" in part.split(","):
-                row |= {
-                    "baseline": RELEASE,
-                    "baseline_value": _released_rate(Path(name, f"old-{number}"), number, size),
-                }
+            if release:
+                row |= {"baseline": RELEASE, "baseline_value": _released_rate(release, number, size)}
             yield row
 
 
@@ -235,13 +233,13 @@ def _real_lesson_row(folder: Path, peers: Peers, size: int) -> dict[str, Any]:
     return _row(f"{size} solved notebooks of lesson 00", rates[0], "nbgrader autograde", rates[1], 1)
 
 
-def _lesson_rate(folder: Path, number: str, size: int) -> float:
+def _lesson_rate(folder: Path, number: str, size: int, answers_from: Path) -> float:
     """Return the notebooks graded per minute for one lesson, with a mix of correct and wrong answers."""
     lesson = catalogue.lesson(number)
     submissions = folder / "in"
     answers = {
-        exercise.id: sorted((ROOT / "tests" / "right_answers" / exercise.id).glob("*.py"))
-        + sorted((ROOT / "tests" / "wrong_answers" / exercise.id).glob("*.py"))[:2]
+        exercise.id: sorted((answers_from / "tests" / "right_answers" / exercise.id).glob("*.py"))
+        + sorted((answers_from / "tests" / "wrong_answers" / exercise.id).glob("*.py"))[:2]
         for exercise in lesson.exercises
     }
     for index in range(size):
@@ -266,12 +264,16 @@ def _lesson_rate(folder: Path, number: str, size: int) -> float:
     return 60 * size / elapsed_s
 
 
-def _released_rate(folder: Path, number: str, size: int) -> float:
-    """Return the result of `_lesson_rate` in a copy of `RELEASE`."""
+def _compiled_release(folder: Path) -> Path:
     folder.mkdir()
     export(RELEASE, folder)
     subprocess.run([sys.executable, "-m", "compileall", "-q", "labsupport"], cwd=folder, check=True)
-    call = f"_lesson_rate(Path('class').absolute(), {number!r}, {size})"
+    return folder
+
+
+def _released_rate(folder: Path, number: str, size: int) -> float:
+    """Return the result of the `_lesson_rate` of the release in `folder`."""
+    call = f"_lesson_rate(Path('class-{number}').absolute(), {number!r}, {size})"
     program = f"from tests.bench.bench_grading import Path, _lesson_rate; print({call})"
     done = subprocess.run([sys.executable, "-c", program], cwd=folder, check=True, stdout=subprocess.PIPE, text=True)
     return float(done.stdout.splitlines()[-1])

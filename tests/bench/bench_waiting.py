@@ -13,7 +13,8 @@ Each row also gives the processor time of the whole machine, the time in which a
 which no process was ready to run. These overlap, so they do not add up to the elapsed time.
 
 ``bench waiting/08`` takes one lesson, ``bench waiting/05.2,07`` several exercises or lessons, and ``waiting/servers``
-all exercises on real servers. Run it on an idle Linux machine. ``bench waiting/release,08`` also measures 1.3.0.
+all exercises on real servers. Run it on an idle Linux machine. ``bench waiting/release,08`` also measures 1.3.0:
+its graded test for the solution, and its shorter default check for the wrong answers.
 """
 
 from __future__ import annotations
@@ -42,7 +43,8 @@ from tests.judging import default_answers
 RELEASE = "57ba8c3f"
 CALLS = ("first", "repeated", "failing")
 WRONG_ANSWERS = 2
-GOAL = 1.5  # On real servers, repeated and failing checks should take at most this multiple of the release's time.
+# All checks together should take at most these multiples of the release's time.
+GOALS = {"first": 0.6, "repeated": 0.6, "failing": 1.25}
 SAMPLE_INTERVAL_S = 0.02
 # This program runs in both releases. The names that it needs later begin with an underscore, because the solution's
 # cells run in the same namespace.
@@ -60,7 +62,7 @@ lesson = catalogue.lesson(exercise.id[:2])
 sys.path += lesson.modules()
 cells, _ = read(pathlib.Path("solutions", f"{lesson.notebook}.ipynb").read_bytes())
 [answer] = Pristine.of(lesson).only([exercise.id]).assemble(cells)
-_call = compile(exercise.call, "check", "eval")
+_call = compile(f"{exercise.call[:-1]}, full=True)", "check", "eval")
 _clock = time.monotonic
 _calls = []
 _starts = []
@@ -138,6 +140,7 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     for name, needs_servers in (("real servers", True), ("no servers", False)):
         if group := [one for one in exercises if one.needs_servers == needs_servers]:
             yield from summary(name, group, costs)
+    yield from summary("all", exercises, costs)
 
 
 def summary(name: str, exercises: Sequence[Exercise], costs: dict[str, list[dict[str, Cost]]]) -> Iterator[dict]:
@@ -146,8 +149,9 @@ def summary(name: str, exercises: Sequence[Exercise], costs: dict[str, list[dict
             [cost[call] for cost in version] for version in zip(*(costs[one.id] for one in exercises), strict=True)
         ]
         total = row(f"{name}, total, {call}", [Cost(*map(sum, zip(*version, strict=True))) for version in versions])
-        if "baseline" in total and call != "first" and exercises[0].needs_servers:
-            total |= {"goal": f"ratio <= {GOAL}", "holds": total["value"] <= GOAL * total["baseline_value"]}
+        if "baseline" in total and name == "all":
+            goal = GOALS[call]
+            total |= {"goal": f"ratio <= {goal}", "holds": total["value"] <= goal * total["baseline_value"]}
         yield total
         yield row(f"{name}, median, {call}", [statistics.median_high(version) for version in versions])
         yield row(f"{name}, slowest, {call}", [max(version) for version in versions])
