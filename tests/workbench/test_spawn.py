@@ -15,7 +15,13 @@ from labsupport import LearnerError, spawn
 from labsupport.processes import platforms
 from tests.kernels import lab_variables, started_kernel
 from tests.lessons.kernel import opened
-from tests.waiting import until
+from tests.waiting import LIMIT_S, until
+
+
+def expect_sleep_after(process, line):
+    # `print` writes the newline separately, and a signal just before `sleep` begins does not interrupt it.
+    process.expect(f"{line}\n")
+    until(lambda: process._life.child.is_asleep, "the process to sleep")
 
 
 def test_an_async_function_gets_its_arguments_the_folder_and_a_services_address(server):
@@ -39,18 +45,18 @@ def test_a_process_can_be_terminated_restarted_and_killed():
         time.sleep(600)
 
     process = spawn(worker)
-    process.expect("waiting")
+    expect_sleep_after(process, "waiting")
     with pytest.raises(LearnerError, match="did not print 'waiting' within"):
         process.expect("waiting", timeout_s=0)
     process.pause()
     assert process.terminate() == 3
     process.restart()
-    process.expect("waiting")
+    expect_sleep_after(process, "waiting")
     process.kill()
     assert (process.wait(), process.output) == (-signal.SIGKILL, "waiting\n" * 2)
 
 
-def test_the_same_name_replaces_a_process_after_it_has_closed_its_clients():
+def test_the_same_name_replaces_a_process_after_it_has_closed_its_clients(monkeypatch):
     def worker(version):
         try:
             print(version)
@@ -58,9 +64,10 @@ def test_the_same_name_replaces_a_process_after_it_has_closed_its_clients():
         finally:
             print("closed")
 
+    monkeypatch.setattr("labsupport.workbench.call.STOP_TIMEOUT_S", LIMIT_S)
     old = spawn(worker, "old")
     other = spawn(worker, "other", name="worker 2")
-    old.expect("old")
+    expect_sleep_after(old, "old")
     with pytest.raises(LearnerError, match="missing a required argument"):
         spawn(worker)
     assert old.running
