@@ -20,7 +20,10 @@ class CommandLife:
 
     @property
     def pids(self) -> list[int]:
-        return [] if self.program.process.has_ended() or self.error else self.program.pids
+        if self.program.process.has_ended() or self.error:
+            return []
+        # After the last process has exited, the supervisor still has to report the exit status.
+        return self.program.pids or [self.program.process._supervisor.pid]
 
     @property
     def error(self) -> str:

@@ -14,6 +14,7 @@ from labsupport.checks.answer import Answer
 from labsupport.copying.packing import pack
 from labsupport.errors import LearnerError
 from labsupport.observe.child import Child
+from labsupport.observe.child.process import SYNC_TIMEOUT_S
 from labsupport.observe.child.recording.entries import Detail
 from labsupport.observe.wiretap import one_line
 from labsupport.observe.wiretap.lenient import running_servers
@@ -93,7 +94,10 @@ class CallLife:
 
     @property
     def error(self) -> str:
-        if self.child.running or self.is_stopped or not self.child.broke_down:
+        if self.child.running or self.is_stopped:
+            return ""
+        self.child.wait(SYNC_TIMEOUT_S)  # Another thread may still be reading its last reports.
+        if not self.child.broke_down:
             return ""
         return "\n".join(self.child.failure.lines) if self.child.failure else f"exit status {self.child.exit_status}"
 
