@@ -144,6 +144,8 @@ class Watch:
         timer = IdleTimer(self._tap.shown)
         deadline = time.monotonic() + MAX_SETTLING_S
         while timer.idle_s < SETTLED_S and time.monotonic() < deadline:
+            if not self._tap.closed:
+                self._tap.call(lambda: None)  # A process may be asleep only because it is waiting for the tap.
             timer.wait(process.pid for process in spawned() if process.running)
         if timer.idle_s < SETTLED_S and any(process.running for process in spawned()):
             self.notes.append("The processes may still be working, and their later messages are not shown.")
