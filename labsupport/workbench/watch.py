@@ -25,7 +25,7 @@ from labsupport.observe.wiretap import DECODERS, Caption, WireEvent
 from labsupport.observe.wiretap.lenient import MAX_MESSAGES, Messages, running_servers
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.services.lifecycle.base import running_services
-from labsupport.services.network.relay import relayed_descriptors
+from labsupport.services.network.relay import connecting_ports, relayed_descriptors
 from labsupport.view.workbench import MessageDiagram
 from labsupport.workbench import driver, lanes
 from labsupport.workbench.kernel_tap import kernel_tap
@@ -198,9 +198,10 @@ def _bypassed_servers(pid: int) -> list[str]:
         connections = psutil.Process(pid).net_connections("tcp4")
     except psutil.Error:  # The process has just exited.
         return []
+    connecting = connecting_ports() if pid == os.getpid() else set()
     relayed = relayed | relayed_descriptors() if pid == os.getpid() else set()  # A relay may have connected meanwhile.
     ports = {each.raddr.port for each in connections if each.status == "ESTABLISHED" and each.fd not in relayed}
-    return sorted({servers[port].title for port in ports & servers.keys()})
+    return sorted({servers[port].title for port in (ports - connecting) & servers.keys()})
 
 
 def _end_active(cell_result: object = None) -> None:

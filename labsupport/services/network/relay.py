@@ -61,6 +61,12 @@ def relayed_descriptors() -> set[int]:
     return {sock.fileno() for relay in list(_relays) for link in list(relay.links) for sock in link.sockets}
 
 
+def connecting_ports() -> set[int]:
+    """Return the ports to which a relay is connecting. `relayed_descriptors` does not include those sockets yet."""
+    links = [link for relay in list(_relays) for link in list(relay.links)]
+    return {link.server_port for link in links if link.server_port and not link.far.sock}
+
+
 class Side(asyncio.StreamReader):
     """One of the two sockets of a relayed connection. Read from this object, and write to its `writer`.
 
@@ -204,6 +210,7 @@ class TcpLink:
         there.source = back.sink = self.near
         there.sink = back.source = self.far
         self.task: asyncio.Task  # This task relays the connection.
+        self.server_port: int | None = None  # This is set when the relay begins to connect to the server.
         self.is_abandoned = False  # If this is set while a new link is held, the server never sees the connection.
 
     @property
@@ -365,6 +372,7 @@ class Relay(LoopThread):
             if link.is_abandoned:
                 link.near.reset()
                 return
+            link.server_port = port
             try:
                 await asyncio.wait_for(link.far.open(host=host, port=port), CONNECT_S)
             except (OSError, asyncio.TimeoutError):
