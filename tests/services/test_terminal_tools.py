@@ -18,7 +18,7 @@ import pytest
 from labsupport import Cassandra, Etcd, Kafka, PostgreSQL, RabbitMQ, Redis, RedisCluster, ZooKeeper, server_url
 from labsupport.environment import programs, terminal
 from labsupport.errors import ServiceError
-from labsupport.processes import orphans, tool_launchers
+from labsupport.processes import orphans, reaper, tool_launchers
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services import rabbitmq_management
 from labsupport.services.install import tools
@@ -87,6 +87,13 @@ def interrupt(service, *command):
             process.wait(LIMIT_S)
         finally:
             process.kill()
+
+
+def has_exited(process):
+    try:
+        return process.status() == psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
+        return True
 
 
 def listeners(node):
@@ -284,8 +291,10 @@ def test_a_cell_prefers_its_kernels_server_and_a_killed_kernels_record_is_ignore
         assert first.run("!redis-cli config get port | tail -1").stdout.strip() == ports[0]
         assert "2 Redis servers" in shell("redis-cli ping", status=1)
         [record] = [record for record in records.read("redis") if record.only(ports[0])]
+        [its_reaper] = [each for each in psutil.Process(record.owner).children() if reaper.__file__ in each.cmdline()]
         first.manager.signal_kernel(signal.SIGKILL)
-        until(lambda: not first.manager.is_alive() and not os.path.exists(record.directory), "the cleanup")
+        until(lambda: not first.manager.is_alive() and has_exited(its_reaper), "the cleanup")
+        assert not os.path.exists(record.directory)
         os.mkdir(record.directory)  # This is what remains if the reaper is killed too.
         records.write(record)
         assert ports[1] in shell("redis-cli config get port")
