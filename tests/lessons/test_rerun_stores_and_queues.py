@@ -71,7 +71,9 @@ def test_edits_of_a_celery_task_and_of_an_answer_take_effect(tmp_path):
         assert lesson.run("unregistered").text == "24"
 
         lesson.run_cleanly("x-13-1", "own-13-1")
-        until(lambda: "total: 42" in lesson.run_cleanly("own-13-1-ledger"))
+        # The total is 42 after two tasks. The third must not run after the next run of the cell has emptied the ledger.
+        assert lesson.run("own", "for _ in range(3): process.expect('succeeded')").errors == []
+        assert "total: 42" in lesson.run_cleanly("own-13-1-ledger")
         run_edited(lesson, "x-13-1", "= read(invoice)", "= 2 * read(invoice)")
         run_edited(lesson, "own-13-1", '"B": 12', '"B": 5')
         until(lambda: "total: 70" in lesson.run_cleanly("own-13-1-ledger"))
