@@ -118,7 +118,9 @@ for key in [f"key{n}" for n in range(300, 420, 4)]:
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     """Yield labsupport's grading rate beside each other grader's, and its rates for lessons that need servers."""
-    with tempfile.TemporaryDirectory(prefix="bench-grading-") as name:
+    # A release below the temporary directory would be slower, because the sandbox cannot preload its checks there.
+    parent = user_cache_path(ensure_exists=True) if "release" in part.split(",") else None
+    with tempfile.TemporaryDirectory(prefix="bench-grading-", dir=parent) as name:
         if part in ("", "peers", "nbgrader"):
             yield from _peer_rows(Path(name), quick, with_otter=part != "nbgrader")
             if part:
