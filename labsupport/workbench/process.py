@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import contextvars
 import re
 import signal
@@ -27,6 +28,7 @@ REFRESH_INTERVAL_S = 0.25
 # A new process has connected and subscribed once it has been asleep for this long. A busy one gets `MAX_HEAD_START_S`.
 SETTLED_S = 0.1
 MAX_HEAD_START_S = 0.5
+LINE_TIMEOUT_S = 3.0  # After a match, `expect` waits this long for the rest of its line.
 
 _processes: dict[str, Process] = {}
 start_observers: list[Callable[[Process], None]] = []
@@ -115,6 +117,9 @@ class Process:
 
         match = self._until(search, f"print {pattern!r}", timeout_s)
         self._consumed: str = match.string[: match.end()]
+        # `print` writes each argument separately, so a kill right after the match could cut the line short.
+        with contextlib.suppress(LearnerError):
+            self._until(lambda: "\n" in self._life.child.printed[match.end() - 1 :], "end its line", LINE_TIMEOUT_S)
         return match
 
     def wait(self, timeout_s: float = TIMEOUT_S) -> int:

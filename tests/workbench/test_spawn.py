@@ -56,6 +56,21 @@ def test_a_process_can_be_terminated_restarted_and_killed():
     assert (process.wait(), process.output) == (-signal.SIGKILL, "waiting\n" * 2)
 
 
+def test_expect_waits_for_the_rest_of_a_line_but_does_not_require_it(monkeypatch):
+    def worker():
+        print("started", end="")
+        time.sleep(1)
+        print(" job 1\nnext: ", end="")
+        time.sleep(600)
+
+    process = spawn(worker)
+    monkeypatch.setattr("labsupport.workbench.process.LINE_TIMEOUT_S", LIMIT_S)
+    process.expect("started")
+    assert process.output.startswith("started job 1\n")
+    monkeypatch.setattr("labsupport.workbench.process.LINE_TIMEOUT_S", 0)
+    assert process.expect("next").group() == "next"
+
+
 def test_the_same_name_replaces_a_process_after_it_has_closed_its_clients(monkeypatch):
     def worker(version):
         try:
