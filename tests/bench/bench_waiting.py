@@ -49,7 +49,7 @@ SAMPLE_INTERVAL_S = 0.02
 # This program runs in both releases. The names that it needs later begin with an underscore, because the solution's
 # cells run in the same namespace.
 PROGRAM = """
-import json as _json, pathlib, sys, time
+import json as _json, linecache, pathlib, sys, time
 from labsupport import check, check_file as _check_file
 from labsupport.formats import VERSION
 from labsupport.grading.assembly.assemble import Pristine
@@ -79,7 +79,11 @@ def _timed_start(*arguments, **options):
         _starts.append([began, _clock()])
 
 Service.start = _timed_start
-exec("\\n".join(part.source for part in answer.parts))
+# As in a notebook, the code needs a file name and its source. Otherwise the check would not take it for the learner's.
+_source = "\\n".join(part.source for part in answer.parts)
+_name = "<ipython-input-1-solution>"
+linecache.cache[_name] = (len(_source), None, _source.splitlines(keepends=True), _name)
+exec(compile(_source, _name, "exec"))
 for _ in range(2):
     _start = _clock()
     _card = eval(_call)
