@@ -32,6 +32,16 @@ ERLANG_HOMES = (
 # For these RabbitMQ versions, `prepare` speeds up the boot by shortening the module lists in Erlang's .app files. That
 # is safe, because these versions are known to scan the listed modules only for rabbit_* attributes.
 SHORTENED = ("3.10.",)
+# For other versions, this expression loads the applications of which the boot needs most modules. Erlang compiles a
+# batch of modules on all cores, and copies its table of exported functions once per batch instead of once per module.
+# Larger batches would need more memory. A module that is not loaded here is still loaded when it is first called.
+LOAD_IN_BATCHES = """
+Modules = [list_to_atom(filename:basename(File, ".beam")) ||
+    Application <- [rabbit, rabbit_common, rabbitmq_prelaunch, ra, khepri, mnesia],
+    Directory <- [code:lib_dir(Application)], is_list(Directory),
+    File <- filelib:wildcard("ebin/*.beam", Directory)],
+[code:ensure_modules_loaded(lists:sublist(Modules, First, 16)) || First <- lists:seq(1, length(Modules), 16)]
+"""
 
 _asked = itertools.count()
 
@@ -116,7 +126,7 @@ def prepare(home: str, version: str, erlang: str, private: Path) -> list[str]:
     for directory in needed:
         (plugins / directory.name).symlink_to(directory)
     if not version.startswith(SHORTENED):
-        return ["-boot", "start_sasl"]
+        return ["-boot", "start_sasl", "-eval", " ".join(LOAD_IN_BATCHES.split())]
     descriptions.mkdir(mode=0o700)
     for directory in [*needed, *(Path(erlang).parents[1] / "lib").iterdir()]:
         for file in directory.glob("ebin/*.app"):
