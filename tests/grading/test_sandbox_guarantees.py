@@ -285,6 +285,7 @@ def test_mounts_below_a_visible_path_are_read_only(tmp_path, is_below_scratch):
         isolation._mount("none", shown / "frozen", flags=linux.MS_REMOUNT | linux.MS_RDONLY)
         isolation._mount("none", shown / "frozen", flags=linux.MS_REMOUNT | linux.MS_BIND)
         visible_below = isolation.enter_root([str(shown)], scratch, str(tmp_path / "root"))
+        assert (shown / "disk").is_dir(), "the zygote cannot import from this path"
         error = isolation.try_in_child(functools.partial(inspect, visible_below), isolation.fork_init)
         assert not error, error
 

@@ -115,6 +115,13 @@ def enter_root(visible: Sequence[str], scratch: str, mount_point: str, uid: int 
     for name in (".old", "dev/shm", scratch[1:]):
         (root / name).mkdir(parents=True, exist_ok=True)
     (root / "dev/fd").symlink_to("/proc/self/fd")
+    # The zygote mounts no scratch directory, and must still be able to import from the paths below it.
+    below_scratch = [path for path in bound if _staging_path(path, scratch) != path]
+    for path in below_scratch:
+        link = root / path[1:]
+        if not os.path.lexists(link):
+            link.parent.mkdir(parents=True, exist_ok=True)
+            link.symlink_to(_staging_path(path, scratch))
 
     os.chdir(root)
     libc_call("syscall", linux.syscall_number("pivot_root"), b".", b".old")
@@ -122,7 +129,7 @@ def enter_root(visible: Sequence[str], scratch: str, mount_point: str, uid: int 
     libc_call("umount2", b"/.old", linux.MNT_DETACH)
     os.rmdir("/.old")
     _make_mounts_read_only()
-    return [path for path in bound if _staging_path(path, scratch) != path]
+    return below_scratch
 
 
 def fork_init(offline: bool = False) -> int:
