@@ -140,6 +140,7 @@ def _logging_method(recorder: Recorder, name: str) -> Callable[..., None]:
     It records the learner's messages at every level, because a notebook's logging configuration does not reach a child.
     """
     original = getattr(logging.Logger, name)
+    library_files: set[str] = set()
 
     def record(logger: logging.Logger, arguments: tuple[Any, ...], exc_info: Any, caller: FrameType) -> str:
         """Record a call, and return the verb for the output that it may produce."""
@@ -147,6 +148,7 @@ def _logging_method(recorder: Recorder, name: str) -> Callable[..., None]:
             caller = caller.f_back
         error = _exception_in(exc_info)
         if not recorder.is_learners(caller.f_code):
+            library_files.add(caller.f_code.co_filename)
             return SILENT if error and recorder.exception(error, has_escaped=True) else LOGS
         if error:
             recorder.exception(error, has_escaped=False)
@@ -157,7 +159,12 @@ def _logging_method(recorder: Recorder, name: str) -> Callable[..., None]:
 
     @functools.wraps(original)
     def log(logger: logging.Logger, *arguments: Any, stacklevel: int = 1, **options: Any) -> None:
-        verb = recorder.guarded(record, logger, arguments, options.get("exc_info"), sys._getframe(1))
+        caller = sys._getframe(1)
+        # A client such as pika makes hundreds of disabled calls per connection, which leave nothing to record.
+        is_disabled = name == "debug" and not options and not logger.isEnabledFor(logging.DEBUG)
+        if is_disabled and caller.f_code.co_filename in library_files:
+            return
+        verb = recorder.guarded(record, logger, arguments, options.get("exc_info"), caller)
         with _Describing(LOGS if verb is None else verb):
             original(logger, *arguments, stacklevel=stacklevel + 1, **options)
 
