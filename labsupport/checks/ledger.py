@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import time
 from collections.abc import Iterator, Sequence
 from typing import Any
 
 import redis
+import redis.utils
 
 from labsupport.checks.consumer import Job, Store
 from labsupport.checks.consumer.base import ALMOST_AN_HOUR_S, MAX_CHECK_S
@@ -20,7 +22,8 @@ NO_EXPIRY = -1  # TTL returns this for a key that exists and never expires.
 
 
 def preload_client() -> None:
-    """Create a connection object without connecting. The first one searches all installed packages for a version."""
+    """Let the client look up its version once. Otherwise, it searches the installed packages for each connection."""
+    redis.utils.get_lib_version = functools.cache(redis.utils.get_lib_version)
     redis.Connection()
 
 
