@@ -10,11 +10,11 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import io
 import os
 import subprocess
 import sys
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from labsupport.processes import reaper
@@ -82,9 +82,9 @@ def thread_states(*pids: int) -> set[str]:
     states = set()
     for pid in pids:
         with contextlib.suppress(OSError):  # The process or a thread may exit at any moment.
-            for thread in Path(f"/proc/{pid}/task").iterdir():
+            for thread in os.listdir(f"/proc/{pid}/task"):
                 with contextlib.suppress(OSError, IndexError):
-                    states.add(_state_in(thread))
+                    states.add(_state_in(f"{pid}/task/{thread}"))
     return states
 
 
@@ -97,12 +97,24 @@ def is_stopped(pid: int) -> bool:
             return psutil.Process(pid).status() == psutil.STATUS_STOPPED
     else:
         with contextlib.suppress(OSError, IndexError):
-            return _state_in(Path(f"/proc/{pid}")) in STOPPED
+            return _state_in(str(pid)) in STOPPED
     return False
 
 
-def _state_in(folder: Path) -> str:
-    return (folder / "stat").read_bytes().rpartition(b")")[2].split()[0].decode()
+def read_proc(name: str) -> bytes:
+    """Return the contents of a file below /proc. Checks poll such files, and `pathlib` costs more than the read."""
+    fd = os.open(f"/proc/{name}", os.O_RDONLY)
+    try:
+        chunks = []
+        while chunk := os.read(fd, io.DEFAULT_BUFFER_SIZE):
+            chunks.append(chunk)
+        return b"".join(chunks)
+    finally:
+        os.close(fd)
+
+
+def _state_in(folder: str) -> str:
+    return read_proc(f"{folder}/stat").rpartition(b")")[2].split()[0].decode()
 
 
 class CpuWait:
@@ -133,7 +145,7 @@ class CpuWait:
         if PORTABLE:
             return None
         try:
-            return int(Path(f"/proc/{self._pid}/schedstat").read_bytes().split()[1]) / 1e9
+            return int(read_proc(f"{self._pid}/schedstat").split()[1]) / 1e9
         except (OSError, IndexError):  # The process has exited, or the kernel keeps no such statistics.
             return None
 

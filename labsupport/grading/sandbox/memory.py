@@ -11,7 +11,8 @@ import os
 import re
 import signal
 from collections.abc import Collection
-from pathlib import Path
+
+from labsupport.processes.platforms import read_proc
 
 # Unread data in pipes and sockets uses kernel memory that /proc does not report. The estimate of a sandbox's memory
 # therefore assumes that every such buffer is full.
@@ -22,7 +23,7 @@ QUEUEING_SOCKETS = re.compile(r"^\w+: \w+ \w+ \w+ (?:0002|\w+ 02 +0) ", re.MULTI
 # These are compiled here, in the zygote, because every sandbox would otherwise compile them again.
 RESIDENT_KB = re.compile(r"^(?:RssAnon|VmSwap|VmPTE):\s+(\d+) kB", re.MULTILINE)
 PROPORTIONAL_KB = re.compile(r"^(?:Pss|SwapPss|VmPTE):\s+(\d+) kB", re.MULTILINE)
-INIT_PID = "1"
+INIT_PID = 1
 
 
 def enforce(limit_mb: int) -> bool:
@@ -33,7 +34,7 @@ def enforce(limit_mb: int) -> bool:
     Returns:
         Whether processes were killed.
     """
-    queues = QUEUEING_SOCKETS.findall(_read(Path("/proc/net/unix")))
+    queues = QUEUEING_SOCKETS.findall(_read("net/unix"))
     pids = [int(name) for name in os.listdir("/proc") if name.isdigit()]
     if exceeds(limit_mb - len(queues) * QUEUE_MB, pids):
         # The limit can be exceeded although this sandbox has no process to kill. The total includes socket buffers, and
@@ -58,19 +59,19 @@ def _used_mb(pids: Collection[int], *, exact: bool) -> float:
     used_mb = 0.0
     for pid in pids:
         with contextlib.suppress(OSError):  # The process has exited in the meantime.
-            used_mb += _process_mb(Path("/proc", str(pid)), exact=exact)
+            used_mb += _process_mb(pid, exact=exact)
     return used_mb
 
 
-def _process_mb(process: Path, *, exact: bool) -> float:
-    """Return the memory of the process with this /proc directory. For the init process, count only its buffers."""
-    is_init = process.name == INIT_PID
-    report = _read(process / "status")
+def _process_mb(pid: int, *, exact: bool) -> float:
+    """Return the memory of a process. For the init process, count only its buffers."""
+    is_init = pid == INIT_PID
+    report = _read(f"{pid}/status")
     fields = RESIDENT_KB
     try:
-        descriptors = len(os.listdir(process / "fd"))
+        descriptors = len(os.listdir(f"/proc/{pid}/fd"))
         if exact and not is_init:
-            report += _read(process / "smaps_rollup")
+            report += _read(f"{pid}/smaps_rollup")
             fields = PROPORTIONAL_KB
     except PermissionError:
         # A process can hide `fd` and `smaps_rollup` with PR_SET_DUMPABLE. Its `status` file is always readable.
@@ -82,5 +83,5 @@ def _process_mb(process: Path, *, exact: bool) -> float:
     return buffers_mb + sum(map(int, kilobytes)) / 1024
 
 
-def _read(path: Path) -> str:
-    return path.read_text("utf-8", "replace")
+def _read(name: str) -> str:
+    return read_proc(name).decode("utf-8", "replace")
