@@ -187,6 +187,8 @@ class Retries(QueueConsumer):
     @situation("two jobs succeed after different numbers of retries", requirement=1)
     def jobs_recover(self) -> None:
         """Send jobs together that succeed on their second and on their last attempt."""
+        self.kill(self.worker, None, why="the next worker gets other delays")
+        self.start_with_short_delays()
         failures = {_flaky_job(f"flaky-{count}", count): count for count in (1, len(self.delays_ms))}
         self.story(*map(str, failures))
         for job in failures:
@@ -216,8 +218,6 @@ class Retries(QueueConsumer):
 
     @situation("a different worker process makes the next attempt", requirement=4)
     def killed_between_attempts(self) -> None:
-        self.kill(self.worker, None, why="the next worker gets other delays")
-        self.start_with_short_delays()
         job = self.next_job()
         left = len(self.delays_ms)
 
