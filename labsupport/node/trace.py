@@ -10,7 +10,7 @@ import functools
 import hashlib
 import json
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Any
 
 from labsupport.compat.old_names import old_name
@@ -158,7 +158,11 @@ class Trace(Sequence):
     @functools.cached_property
     def events(self) -> tuple[Event, ...]:
         """All events, as a tuple."""
-        return tuple(_explain(self.records, VectorClocks(self.nodes, self.records)))
+        return tuple(_explain(self.records, self._clocks))
+
+    @functools.cached_property
+    def _clocks(self) -> VectorClocks:
+        return VectorClocks(self.nodes, self.records)
 
     def __len__(self) -> int:
         return len(self.records)
@@ -171,11 +175,14 @@ class Trace(Sequence):
 
     def of_kind(self, *kinds: str) -> list[Event]:
         """Return the events whose kind is one of `kinds`."""
-        return [event for event in self.events if event.kind in kinds]
+        if "events" in vars(self):
+            return [event for event in self.events if event.kind in kinds]
+        # Building all events takes about as long as simulating them.
+        return list(_explain(self.records, self._clocks, kinds))
 
     def notes(self, what: str) -> list[dict[str, Any]]:
         """Return the values of each ``ctx.note(what, ...)`` call, with the extra keys "node" and "at_s"."""
-        found = [event for event in self.events if event.kind == "note" and event.label == what]
+        found = [event for event in self.of_kind("note") if event.label == what]
         return [{"node": event.node, "at_s": event.at_s, **(event.body or {})} for event in found]
 
     def history(self) -> History:
@@ -211,31 +218,30 @@ class Trace(Sequence):
         return [str(event) for event in self[-count:]]
 
 
-def _explain(records: list[tuple], clocks: VectorClocks) -> Iterator[Event]:
+def _explain(records: list[tuple], clocks: VectorClocks, kinds: Container[str] | None = None) -> Iterator[Event]:
+    """Yield the events of the given `kinds`, or all events."""
     sent: dict[int, int] = {}  # This maps each message's number to the index of its send event.
     handled: dict[str, int] = {}  # This maps each node to the index of the last event that it handled.
     for index, (at, kind, node, detail) in enumerate(records):
-        fields: dict[str, Any] = {}
-        if kind in ("send", "deliver", "lose"):
-            envelope = detail[0] if kind == "lose" else detail
-            number, source, dest, *packed = envelope
-            body = packed_body(*packed) if packed[0] is not None else json.loads(packed[1])["body"]
-            fields = {
-                "message": number,
-                "peer": dest if kind == "send" else source,
-                "body": body,
-                "label": detail[1] if kind == "lose" else str(body.get("type", "")),
-                "cause": sent.get(number) if kind != "send" else handled.get(node),
-            }
-        else:
-            fields = _fields(kind, detail)
-        if kind in ("save", "note") or (kind == "crash" and detail and detail != DISK_LOST):
-            fields["cause"] = handled.get(node)
-        elif kind == "start" or kind in STEPS:
-            handled[node] = index
+        cause = None
         if kind == "send":
-            sent[fields["message"]] = index
-        yield Event(index, at / 1_000_000, kind, node, clocks=clocks, **fields)
+            sent[detail[0]] = index
+            cause = handled.get(node)
+        elif kind in ("save", "note") or (kind == "crash" and detail and detail != DISK_LOST):
+            cause = handled.get(node)
+        elif kind in STEPS or kind == "start":
+            handled[node] = index
+        if kinds is not None and kind not in kinds:
+            continue
+        if kind in ("send", "deliver", "lose"):
+            number, source, dest, *packed = detail[0] if kind == "lose" else detail
+            body = packed_body(*packed) if packed[0] is not None else json.loads(packed[1])["body"]
+            label = detail[1] if kind == "lose" else str(body.get("type", ""))
+            peer = dest if kind == "send" else source
+            cause = cause if kind == "send" else sent.get(number)
+            yield Event(index, at / 1_000_000, kind, node, peer, number, body, label, cause, clocks)
+        else:
+            yield Event(index, at / 1_000_000, kind, node, cause=cause, clocks=clocks, **_fields(kind, detail))
 
 
 def _fields(kind: str, detail: Any) -> dict[str, Any]:

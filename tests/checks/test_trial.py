@@ -19,7 +19,7 @@ from labsupport.checks.trial import Trial
 from labsupport.lessons import catalogue
 from labsupport.node import messages
 from labsupport.node.contract import Node
-from labsupport.node.faults import Crash
+from labsupport.node.faults import Crash, Link
 from labsupport.node.verdict import Outcome
 from labsupport.notebook import cells
 from tests.checks.own_exercises import once_known, own
@@ -659,6 +659,30 @@ def test_a_case_that_tries_every_crash_point_is_not_repeated_with_a_process_per_
     for trial in trials:
         trial.play_case()
     assert {Trial.sample(trials, seed).title for seed in range(20)} == {"no fault"}
+
+
+def test_the_events_of_one_kind_equal_those_of_the_whole_trace():
+    @message
+    class Wave:
+        at: float
+
+    class Chatty(Node):
+        def on_start(self, ctx):
+            ctx.set_timer("tick", 0.1)
+
+        def on_timer(self, name, ctx):
+            ctx.send(ctx.peers[0], Wave(ctx.now()))
+            ctx.set_timer("tick", 0.1)
+
+        def on_wave(self, message, sender, ctx):
+            ctx.save(sender=sender)
+            ctx.note("greeted")
+
+    world = Sweeping({"Chatty": Chatty}, "no fault", seed=1).play(2, 2.0, link=Link(loss=0.5))
+    for kind in ("start", "timer", "send", "deliver", "lose", "save", "note"):
+        expected = [(event, event.clock) for event in world.trace if event.kind == kind]
+        assert expected
+        assert [(event, event.clock) for event in world.trace.of_kind(kind)] == expected
 
 
 def test_a_batch_does_not_swallow_an_interrupt(tmp_path):
