@@ -29,6 +29,7 @@ RUN_TIMEOUT_S = 5.0
 # This is the largest trace that a simulation in the child process may produce. The check repeats a larger simulation in
 # its own process, to find out whether it exceeds `MAX_REPORT_BYTES`.
 MAX_TRACE_BYTES = MAX_REPORT_BYTES // 4
+RECORD_BYTES = 50  # Each record of a trace counts this much, in addition to the values that a node chose.
 
 
 class Sample(NamedTuple):
@@ -85,6 +86,16 @@ class Screening(contextlib.AbstractContextManager["Screening"]):
             return {}
 
 
+def _estimated_bytes(records: Sequence[tuple]) -> int:
+    """Estimate how much data the nodes would report in a judged run. A message counts once, when it is sent."""
+    values = [
+        detail[4] if kind == "send" else detail  # This item of an envelope holds the message's fields.
+        for _, kind, _, detail in records
+        if kind not in ("deliver", "lose")
+    ]
+    return RECORD_BYTES * len(records) + len(ascii(values))
+
+
 def screen(given: Any, tell: Tell, trial: str, names: list[str], runs: list[tuple[str, int]], seed: int) -> None:
     """In the child process, simulate the test cases, and report each simulation that passes to the check.
 
@@ -103,7 +114,7 @@ def screen(given: Any, tell: Tell, trial: str, names: list[str], runs: list[tupl
             return super().play(*args, **kwargs)
 
         def require_small_trace(self) -> None:
-            if hasattr(self, "world") and len(ascii(self.world.records)) > MAX_TRACE_BYTES:
+            if hasattr(self, "world") and _estimated_bytes(self.world.records) > MAX_TRACE_BYTES:
                 raise OverflowError("the trace is too long for screening")
 
     def passed_trials() -> Any:
