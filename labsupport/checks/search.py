@@ -88,7 +88,7 @@ class Search:
 
     def _screen(self, answer: Answer, trial: type, runs: Runs) -> Runs:
         """Simulate `runs` in a child process. Return the first that did not pass there, and those after it."""
-        with Screening(answer, trial, runs, seed=0) as screening:
+        with Screening(answer, trial, runs, seed=0, processes=1) as screening:
             for index in range(len(runs)):
                 if not screening.next_run_passed():
                     return runs[index:]

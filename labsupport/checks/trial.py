@@ -190,7 +190,7 @@ class Trial:
 
     @classmethod
     def _screen(cls, answer: Answer, kinds: Mapping[str, type[Node]], run: Run, runs: Runs) -> Trial | None:
-        """Try a fast path: simulate all runs inside a child process, which reports only whether each passed.
+        """Try a fast path: simulate all runs inside child processes, which report only whether each passed.
 
         The first run that does not pass there is repeated (*judged*) in this process's simulator, to get a verdict.
 
@@ -207,16 +207,21 @@ class Trial:
             trial.play_case()
             return trial
 
+        suspect = None
+        chosen = None
         with Screening(answer, cls, runs, run.seed) as screening:
             for title, seed in _with_progress(run, runs):
                 # The first run confirms that the learner's class also works through a `RemoteNode` proxy.
                 if (title, seed) == runs[0]:
                     judge(title, seed)
                 if not screening.next_run_passed():
-                    judge(title, seed)
-                    return None
+                    suspect = title, seed
+                    break
                 run.record_goals(title, screening.has_reached_goals)
-            chosen = screening.reproduced_sample()
+            else:
+                chosen = screening.reproduced_sample()
+        if suspect:
+            judge(*suspect)  # The screening has ended, so it does not compete with this run for the cores.
         if chosen is None:
             return None
         run.situations[chosen.title] = PLAYING
@@ -284,24 +289,19 @@ class Trial:
 
     @staticmethod
     def sample(trials: Iterable[Trial], seed: int) -> Trial:
-        """Choose one of the finished `trials` to repeat, as a test that the learner's nodes are deterministic.
+        """Choose one of the finished `trials` to repeat, as a test that the learner's nodes are deterministic."""
+        return min(trials, key=lambda trial: trial._sample_rank(seed))
+
+    def _sample_rank(self, seed: int) -> float:
+        """Rank this finished trial for `sample`, which chooses the first trial with the lowest rank.
 
         The choice is a random trial in which no node restarted, or the first trial if there is none. That excludes a
         trial that tried every crash point, although its last simulation has no crash: the check would repeat all its
         simulations with a new process for every node.
         """
-        chosen: Trial | None = None
-        candidates = 0
-        generator = random.Random(seed)
-        for trial in trials:
-            has_restart = any(kind == "restart" for _, kind, *_ in trial.world.records)
-            is_candidate = not has_restart and not trial._has_tried_crash_points
-            candidates += is_candidate
-            if chosen is None or (is_candidate and generator.randrange(candidates) == 0):
-                chosen = trial
-        # There is at least one trial, because `Run` raises an error if a check has no test cases.
-        assert chosen is not None
-        return chosen
+        if self._has_tried_crash_points or any(record[1] == "restart" for record in self.world.records):
+            return 1.0
+        return random.Random(f"sample/{seed}/{self.seed}").random()
 
     def play_case(self) -> None:
         """Run the test case named `self.title`, and raise an exception if the learner's nodes fail it."""

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import random
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable
 from typing import ClassVar
 
 from labsupport.checks.run import Decided, Run, all_cases
@@ -35,11 +36,6 @@ def _is_opening(check: type[Trial], title: str) -> bool:
     return hasattr(getattr(check, all_cases(check)[title]), "is_opening")
 
 
-def without_opening(trials: Iterable[Trial]) -> Iterator[Trial]:
-    """Skip the opening case, which runs too little of an answer to reveal state that its nodes share."""
-    return (trial for trial in trials if not _is_opening(type(trial), trial.title))
-
-
 class WeightedTrial(Trial):
     """A trial that repeats only the methods named ``random_…`` and those with a `weight`.
 
@@ -63,9 +59,9 @@ class WeightedTrial(Trial):
         seeds = super()._seeds(run, times, generator)
         return {title: [0] if _is_opening(cls, title) else seeds[title] for title in seeds}
 
-    @staticmethod
-    def sample(trials: Iterable[Trial], seed: int) -> Trial:
-        return Trial.sample(without_opening(trials), seed)
+    def _sample_rank(self, seed: int) -> float:
+        """Avoid the opening case, which runs too little of an answer to reveal state that its nodes share."""
+        return math.inf if _is_opening(type(self), self.title) else super()._sample_rank(seed)
 
     @classmethod
     def _weight_of(cls, title: str) -> int:

@@ -624,6 +624,22 @@ def test_a_learner_screens_the_runs_that_the_grader_judges(tmp_path, monkeypatch
     assert set(judged) == {graded[0], sample}
 
 
+def test_the_number_of_screening_processes_changes_neither_the_sample_nor_the_printed_lines(tmp_path, monkeypatch):
+    monkeypatch.setattr(screening, "RUN_TIMEOUT_S", 120.0)
+    runs = [(Asking.asked.situation, seed) for seed in range(5)]
+
+    def screen(processes):
+        answer = answered(tmp_path, f"{RIGHT}    print(ctx.now(), hash('key'))\n")
+        with screening.Screening(answer, Asking, runs, seed=1, processes=processes) as screened:
+            assert all(screened.next_run_passed() for _ in runs)
+            sample = screened.reproduced_sample()
+        assert sample
+        assert answer.printed
+        return sample, set(answer.printed.splitlines()), len(answer.children)
+
+    assert screen(1) == screen(2) == screen(3)
+
+
 def test_a_failure_in_the_second_round_keeps_the_credit_for_the_other_cases(tmp_path):
     seeds = []
 

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
-from collections.abc import Callable, Iterable, Sequence
+import math
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from labsupport.checks.scripted import ScriptedTrial
-from labsupport.checks.trial import Nodes, Trial
+from labsupport.checks.trial import Nodes
 from labsupport.node.codec import body
 from labsupport.node.contract import Node
 from labsupport.node.faults import Link, Partition
@@ -111,11 +112,9 @@ class TransactionTrial(ScriptedTrial):
 
         self._delay = Interference(description="", selects=selects, delays_s=lambda: [until_s - self.world.now_s])
 
-    @staticmethod
-    def sample(trials: Iterable[Trial], seed: int) -> Trial:
-        """Choose a case with a single simulation, because the check repeats it with a new process for each node."""
-        short_trials = (trial for trial in trials if isinstance(trial, TransactionTrial) and trial.simulations == 1)
-        return ScriptedTrial.sample(short_trials, seed)
+    def _sample_rank(self, seed: int) -> float:
+        """Prefer a case with a single simulation, because the check repeats it with a new process for each node."""
+        return super()._sample_rank(seed) if self.simulations == 1 else math.inf
 
     def crash_at_each_save(self, run_and_judge: Callable[[], None]) -> None:
         """Call `run_and_judge` repeatedly, with a crash immediately before or after a different save each time."""

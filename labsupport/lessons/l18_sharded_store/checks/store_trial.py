@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, TypeVar
 
 from labsupport.checks.scripted import ScriptedTrial
-from labsupport.checks.trial import MAX_EVIDENCE_LINES, SEEDS, Trial
-from labsupport.checks.weighted import without_opening
+from labsupport.checks.trial import MAX_EVIDENCE_LINES, SEEDS
 from labsupport.lessons.l18_sharded_store.checks import model_scripts, random_scripts
 from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, NUM_SHARDS, group_of, shard_of
 from labsupport.lessons.l18_sharded_store.deployment import (
@@ -59,17 +58,12 @@ class StoreTrial(ScriptedTrial):
     owners: list[str]
     _deadline_s = DEADLINE_S
 
-    @staticmethod
-    def sample(trials: Iterable[Trial], seed: int) -> Trial:
-        """Run all trials, and choose the first as the one that is repeated with a process for each node.
+    def _sample_rank(self, seed: int) -> float:
+        """Rank all trials after the opening case equally, so that the first is repeated with a process for each node.
 
         The first case of each milestone uses all roles. A later one may have many deployments with many nodes.
         """
-        remaining = without_opening(trials)
-        first = next(remaining)
-        for _ in remaining:
-            pass  # Each iteration runs a trial, which is then dropped to free its trace.
-        return first
+        return max(super()._sample_rank(seed), 1.0)
 
     def play_once(self) -> None:
         with watchdog.watching(self.kinds.values()):
