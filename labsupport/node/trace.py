@@ -154,6 +154,7 @@ class Trace(Sequence):
 
     def __init__(self, nodes: Iterable[str], records: Iterable[tuple], seed: int | None = None) -> None:
         self.nodes, self.records, self.seed = tuple(nodes), list(records), seed
+        self._by_kinds: dict[tuple[str, ...], tuple[Event, ...]] = {}
 
     @functools.cached_property
     def events(self) -> tuple[Event, ...]:
@@ -178,7 +179,9 @@ class Trace(Sequence):
         if "events" in vars(self):
             return [event for event in self.events if event.kind in kinds]
         # Building all events takes about as long as simulating them.
-        return list(_explain(self.records, self._clocks, kinds))
+        if kinds not in self._by_kinds:
+            self._by_kinds[kinds] = tuple(_explain(self.records, self._clocks, kinds))
+        return list(self._by_kinds[kinds])
 
     def notes(self, what: str) -> list[dict[str, Any]]:
         """Return the values of each ``ctx.note(what, ...)`` call, with the extra keys "node" and "at_s"."""

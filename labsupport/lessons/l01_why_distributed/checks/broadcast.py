@@ -136,7 +136,8 @@ class Broadcasts(Trial):
         """
         last_sent_s: dict[tuple[str, str, int], float] = {}
         for event in self.sent:
-            carried = [value for value in values if mentions(event, value)]
+            content = text(event.fields)
+            carried = [value for value in values if str(value) in content]
             has_new_value = any((event.node, event.peer, value) not in last_sent_s for value in carried)
             at_s = event.at_s
             for value in carried or values:
@@ -325,9 +326,11 @@ class Broadcasts(Trial):
         if not must_stop:
             return values
         for event in self.sent:
+            if event.at_s < read_s + 2.0:
+                continue
             misconception = "no_dedupe" if trace[event.cause].kind == "deliver" else "resends_for_ever"
             self.must(
-                event.at_s < read_s + 2.0,
+                False,
                 misconception=misconception,
                 sentence=(
                     f"{event.node} sent {event.peer} a message at {event.at_s:.1f} s, when all nodes had every value"

@@ -169,9 +169,8 @@ def messages(trace: Trace, kind: str, wire_type: str, node: str = "", **fields: 
     """Return the "send" or "deliver" events of one message type, optionally at one node and with these field values."""
     return [
         event
-        for event in trace
+        for event in trace.of_kind(kind)
         if event.label == wire_type
-        and event.kind == kind
         and node in ("", event.node)
         and all(event.fields.get(name) == value for name, value in fields.items())
     ]
@@ -179,7 +178,7 @@ def messages(trace: Trace, kind: str, wire_type: str, node: str = "", **fields: 
 
 def has_crashed(trace: Trace, node: str) -> bool:
     """Return whether `node` crashed during the run."""
-    return any(event.node == node for event in trace.of_kind("crash"))
+    return any(record[1] == "crash" and record[2] == node for record in trace.records)
 
 
 def drop_incoming(node: str, nodes: Sequence[str], at_s: float, for_s: float) -> Partition:
