@@ -151,8 +151,9 @@ class Trial:
             return "this run passes. Now run the whole check, which tries other runs too"
         runs = cls._plan(run)
         with open_session(answer) as nodes, Apart(answer, nodes.kinds) as apart:
-            sample = cls._screen(answer, nodes.kinds, run, runs) if run.interactive else None
-            sample = sample or cls._play_all(nodes.kinds, run, runs, None if answer.in_process else answer)
+            if run.interactive and cls._screen(answer, nodes.kinds, run, runs):
+                return cls.passed
+            sample = cls._play_all(nodes.kinds, run, runs, None if answer.in_process else answer)
             # If the same seed gives a different trace, the nodes may share hidden state. In that case, test them again
             # with each node in its own process.
             if not sample.is_reproduced_by(nodes.kinds if answer.in_process else apart.kinds):
@@ -189,40 +190,49 @@ class Trial:
         return search.summary
 
     @classmethod
-    def _screen(cls, answer: Answer, kinds: Mapping[str, type[Node]], run: Run, runs: Runs) -> Trial | None:
-        """Try a fast path: simulate all runs inside a child process, which reports only whether each passed.
+    def _screen(cls, answer: Answer, kinds: Mapping[str, type[Node]], run: Run, runs: Runs) -> bool:
+        """Try a fast path: simulate all runs inside child processes, which report only whether each passed.
 
         The first run that does not pass there is repeated (*judged*) in this process's simulator, to get a verdict.
 
         Returns:
-            The same trial as `_play_all`, or None if the screening was inconclusive, so that all runs must be judged.
+            Whether all runs passed, and the sample has the same trace with a process for each node. If not, the
+            screening was inconclusive, and all runs must be judged.
 
         Raises:
             Decided: A judged run failed.
         """
 
         @functools.cache
-        def judge(title: str, seed: int) -> Trial:
-            trial = cls(kinds, title, seed, run)
-            trial.play_case()
-            return trial
+        def judge(title: str, seed: int) -> None:
+            cls(kinds, title, seed, run).play_case()
 
+        earlier_children = len(answer.children)
+        suspect = None
+        chosen = None
         with Screening(answer, cls, runs, run.seed) as screening:
             for title, seed in _with_progress(run, runs):
                 # The first run confirms that the learner's class also works through a `RemoteNode` proxy.
                 if (title, seed) == runs[0]:
                     judge(title, seed)
                 if not screening.next_run_passed():
-                    judge(title, seed)
-                    return None
+                    suspect = title, seed
+                    break
                 run.record_goals(title, screening.has_reached_goals)
-            chosen = screening.reproduced_sample()
+            else:
+                chosen = screening.reproduced_sample()
+        if suspect:
+            judge(*suspect)  # The screening has ended, so it does not compete with this run for the cores.
         if chosen is None:
-            return None
+            return False
         run.situations[chosen.title] = PLAYING
-        sample = judge(chosen.title, chosen.seed)
+        with Apart(answer, kinds) as apart:
+            world = cls.replay(kinds if answer.in_process else apart.kinds, chosen.title, chosen.seed)
         run.situations[chosen.title] = PASSED
-        return sample if fingerprint(sample.world.trace) == chosen.fingerprint else None
+        if chosen.matches(world):
+            return True
+        del answer.children[earlier_children:]  # The check starts over, with the same processes as a grader's.
+        return False
 
     @classmethod
     def runs_of(cls, title: str, times: int) -> int:
@@ -284,24 +294,19 @@ class Trial:
 
     @staticmethod
     def sample(trials: Iterable[Trial], seed: int) -> Trial:
-        """Choose one of the finished `trials` to repeat, as a test that the learner's nodes are deterministic.
+        """Choose one of the finished `trials` to repeat, as a test that the learner's nodes are deterministic."""
+        return min(trials, key=lambda trial: trial._sample_rank(seed))
+
+    def _sample_rank(self, seed: int) -> float:
+        """Rank this finished trial for `sample`, which chooses the first trial with the lowest rank.
 
         The choice is a random trial in which no node restarted, or the first trial if there is none. That excludes a
         trial that tried every crash point, although its last simulation has no crash: the check would repeat all its
         simulations with a new process for every node.
         """
-        chosen: Trial | None = None
-        candidates = 0
-        generator = random.Random(seed)
-        for trial in trials:
-            has_restart = any(kind == "restart" for _, kind, *_ in trial.world.records)
-            is_candidate = not has_restart and not trial._has_tried_crash_points
-            candidates += is_candidate
-            if chosen is None or (is_candidate and generator.randrange(candidates) == 0):
-                chosen = trial
-        # There is at least one trial, because `Run` raises an error if a check has no test cases.
-        assert chosen is not None
-        return chosen
+        if self._has_tried_crash_points or any(record[1] == "restart" for record in self.world.records):
+            return 1.0
+        return random.Random(f"sample/{seed}/{self.seed}").random()
 
     def play_case(self) -> None:
         """Run the test case named `self.title`, and raise an exception if the learner's nodes fail it."""
