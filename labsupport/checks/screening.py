@@ -12,9 +12,7 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import hashlib
 import itertools
-import json
 import pkgutil
 from collections.abc import Sequence
 from typing import Any, NamedTuple
@@ -40,23 +38,12 @@ RECORD_BYTES = 50  # Each record of a trace counts this much, in addition to the
 
 
 class Sample(NamedTuple):
-    """The run that `Trial.sample` chose in a child process, with its rank and the `_digest` of its trace there."""
+    """The run that `Trial.sample` chose in a child process, with its rank and the fingerprint of its trace there."""
 
     title: str
     seed: int
     rank: float
-    digest: str
-
-    def matches(self, world: World) -> bool:
-        """Return whether a replay of this run has passed with the same trace."""
-        return world.violation is None and _digest(world) == self.digest
-
-
-def _digest(world: World) -> str:
-    """Return a hash of a run's steps, messages, saves and notes. Unlike `Trace.digest`, proxies do not change it."""
-    values = [record for record in world.records if record[1] in ("save", "note")]
-    content = json.dumps([fingerprint(world.trace), values], default=repr, sort_keys=True)
-    return hashlib.sha256(content.encode()).hexdigest()
+    fingerprint: str
 
 
 class Screening(contextlib.AbstractContextManager["Screening"]):
@@ -178,4 +165,7 @@ def screen(given: Any, tell: Tell, trial: str, names: list[str], runs: list[tupl
     with side_effects_forbidden(), watchdog.watching(kinds.values()):
         sample = base.sample(passed_trials(), seed)
         if sample.is_reproduced_by(kinds):
-            tell("reproduced", sample=[sample.title, sample.seed, sample._sample_rank(seed), _digest(sample.world)])
+            tell(
+                "reproduced",
+                sample=[sample.title, sample.seed, sample._sample_rank(seed), fingerprint(sample.world.trace)],
+            )

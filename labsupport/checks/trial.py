@@ -151,9 +151,8 @@ class Trial:
             return "this run passes. Now run the whole check, which tries other runs too"
         runs = cls._plan(run)
         with open_session(answer) as nodes, Apart(answer, nodes.kinds) as apart:
-            if run.interactive and cls._screen(answer, nodes.kinds, run, runs):
-                return cls.passed
-            sample = cls._play_all(nodes.kinds, run, runs, None if answer.in_process else answer)
+            sample = cls._screen(answer, nodes.kinds, run, runs) if run.interactive else None
+            sample = sample or cls._play_all(nodes.kinds, run, runs, None if answer.in_process else answer)
             # If the same seed gives a different trace, the nodes may share hidden state. In that case, test them again
             # with each node in its own process.
             if not sample.is_reproduced_by(nodes.kinds if answer.in_process else apart.kinds):
@@ -190,24 +189,24 @@ class Trial:
         return search.summary
 
     @classmethod
-    def _screen(cls, answer: Answer, kinds: Mapping[str, type[Node]], run: Run, runs: Runs) -> bool:
+    def _screen(cls, answer: Answer, kinds: Mapping[str, type[Node]], run: Run, runs: Runs) -> Trial | None:
         """Try a fast path: simulate all runs inside child processes, which report only whether each passed.
 
         The first run that does not pass there is repeated (*judged*) in this process's simulator, to get a verdict.
 
         Returns:
-            Whether all runs passed, and the sample has the same trace with a process for each node. If not, the
-            screening was inconclusive, and all runs must be judged.
+            The same trial as `_play_all`, or None if the screening was inconclusive, so that all runs must be judged.
 
         Raises:
             Decided: A judged run failed.
         """
 
         @functools.cache
-        def judge(title: str, seed: int) -> None:
-            cls(kinds, title, seed, run).play_case()
+        def judge(title: str, seed: int) -> Trial:
+            trial = cls(kinds, title, seed, run)
+            trial.play_case()
+            return trial
 
-        earlier_children = len(answer.children)
         suspect = None
         chosen = None
         with Screening(answer, cls, runs, run.seed) as screening:
@@ -224,15 +223,11 @@ class Trial:
         if suspect:
             judge(*suspect)  # The screening has ended, so it does not compete with this run for the cores.
         if chosen is None:
-            return False
+            return None
         run.situations[chosen.title] = PLAYING
-        with Apart(answer, kinds) as apart:
-            world = cls.replay(kinds if answer.in_process else apart.kinds, chosen.title, chosen.seed)
+        sample = judge(chosen.title, chosen.seed)
         run.situations[chosen.title] = PASSED
-        if chosen.matches(world):
-            return True
-        del answer.children[earlier_children:]  # The check starts over, with the same processes as a grader's.
-        return False
+        return sample if fingerprint(sample.world.trace) == chosen.fingerprint else None
 
     @classmethod
     def runs_of(cls, title: str, times: int) -> int:
