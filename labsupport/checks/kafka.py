@@ -28,6 +28,11 @@ from labsupport.observe.wiretap import Wiretap
 from labsupport.services.kafka import Kafka
 from labsupport.services.probes import kafka as wire_kafka
 
+# A new idempotent producer asks for its producer ID before it is connected. It tries again after half a second, or as
+# soon as it receives metadata, so frequent refreshes shorten its start. The second setting keeps its usual value, which
+# would otherwise follow the first.
+QUICK_PRODUCER_START = {"topic.metadata.refresh.interval.ms": 100, "metadata.max.age.ms": 900_000}
+
 
 class LogRecord(NamedTuple):
     """One message in a topic."""
@@ -77,7 +82,7 @@ class Topic:
         self.name = name
         self.partitions = partitions
         self._admin = AdminClient(server.options)
-        self._producer = Producer({**server.options, "enable.idempotence": True})
+        self._producer = Producer({**server.options, **QUICK_PRODUCER_START, "enable.idempotence": True})
 
     @classmethod
     @contextlib.contextmanager

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
-from labsupport.checks.kafka import LogRecord, Topic
+from labsupport.checks.kafka import QUICK_PRODUCER_START, LogRecord, Topic
 from labsupport.checks.rpc import LEARNER, RpcStage, obey
 from labsupport.checks.run import production_case, situation
 from labsupport.observe.child.peer import Peer
@@ -60,7 +60,8 @@ class Sending(RpcStage):
         self.accounts = [f"account-{number}" for number in self.run.random.sample(range(1000, 10_000), ACCOUNTS)]
         self.topic.publish((account, "opened") for account in (*dict(EXAMPLE), *self.accounts))
         self.partition_of = {str(record.key): record.partition for record in self.topic.records()}
-        self.start(run_sender, options=self.topic.options(self.wire, LEARNER), topic=self.topic.name)
+        options = self.topic.options(self.wire, LEARNER) | QUICK_PRODUCER_START
+        self.start(run_sender, options=options, topic=self.topic.name)
 
     def describe_call(self, function: str, arguments: Sequence[Any]) -> str:
         if function == "configure":
