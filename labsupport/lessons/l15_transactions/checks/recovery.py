@@ -7,20 +7,24 @@ check can kill the process there or act as a coordinator that is still running.
 
 from __future__ import annotations
 
+import contextvars
 import dataclasses
 import functools
 import itertools
 import re
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import psycopg
 from psycopg import sql
 
+from labsupport.checks.lanes import can_use_lanes
 from labsupport.checks.run import Cited, situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.observe.child import Child, ChildEnded, Tell
 from labsupport.observe.wiretap import Stop, WireEvent
+from labsupport.services.lifecycle.node import ServiceNode
 from labsupport.services.postgres import PostgreSQL
 
 SERVERS = ("bank", "depot")
@@ -74,7 +78,7 @@ class RecoveryCheck(Stage):
     silence_s = 10.0  # An answer may pause between attempts to reach a server that is down.
 
     def begin(self) -> None:
-        self.servers = {name: self._open.enter_context(self.run.lend(PostgreSQL)).nodes[0] for name in SERVERS}
+        self.servers = dict(zip(SERVERS, self._borrow_servers(), strict=True))
         self.connections = {name: self.connect(name) for name in SERVERS}
         self.log = self.connections["bank"]
         self.log.execute(
@@ -87,6 +91,18 @@ class RecoveryCheck(Stage):
         self.transaction_numbers = itertools.count(self.run.random.randrange(100, 900))
         self.run_numbers = itertools.count(1)
         self.is_depot_down = False
+
+    def _borrow_servers(self) -> tuple[ServiceNode, ServiceNode]:
+        """Return two servers. They start concurrently if a learner is waiting."""
+
+        def borrow() -> ServiceNode:
+            return self.keep_open(self.run.lend(PostgreSQL)).nodes[0]
+
+        if not can_use_lanes(self.run):
+            return borrow(), borrow()
+        with ThreadPoolExecutor(1) as pool:
+            second = pool.submit(contextvars.copy_context().run, borrow)  # The context lets an interrupt cancel it.
+            return borrow(), second.result()
 
     def before_each(self) -> None:
         """Remove the transactions of the previous scenario."""
