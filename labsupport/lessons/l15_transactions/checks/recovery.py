@@ -7,11 +7,15 @@ check can kill the process there or act as a coordinator that is still running.
 
 from __future__ import annotations
 
+import base64
 import contextvars
 import dataclasses
 import functools
+import hashlib
+import hmac
 import itertools
 import re
+import secrets
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -39,6 +43,21 @@ def run_recovery(given: Any, tell: Tell, log_url: str, participants: dict[str, s
     result = given.recover(log_url, participants)
     is_collection = isinstance(result, (list, tuple, set))
     tell("returned", unreachable=sorted(map(str, result)) if is_collection else repr(result))
+
+
+def _speed_up_logins(connection: psycopg.Connection[Any]) -> None:
+    """Store the user's password again with one SCRAM iteration, in the format of RFC 5803.
+
+    The default of 4,096 iterations takes much of the time of a call to `recover`. They protect a password that can be
+    guessed, whereas this one is random. The setting `scram_iterations` would need PostgreSQL 16.
+    """
+    salt = secrets.token_bytes(16)
+    salted = hashlib.pbkdf2_hmac("sha256", connection.info.password.encode(), salt, 1)
+    stored_key = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
+    server_key = hmac.digest(salted, b"Server Key", "sha256")
+    fields = [base64.b64encode(field).decode() for field in (salt, stored_key, server_key)]
+    verifier = "SCRAM-SHA-256$1:{}${}:{}".format(*fields)
+    connection.execute(sql.SQL("ALTER ROLE CURRENT_USER PASSWORD {}").format(verifier))
 
 
 def _is_statement(event: WireEvent) -> bool:
@@ -87,6 +106,7 @@ class RecoveryCheck(Stage):
         )
         for connection in self.connections.values():
             connection.execute("CREATE TABLE work (gid text)")
+            _speed_up_logins(connection)
         self.transactions: list[Transaction] = []
         self.transaction_numbers = itertools.count(self.run.random.randrange(100, 900))
         self.run_numbers = itertools.count(1)
