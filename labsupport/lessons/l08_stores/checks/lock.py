@@ -21,7 +21,7 @@ from typing import Any
 
 import redis
 
-from labsupport.checks.ledger import HANDSHAKE
+from labsupport.checks.ledger import HANDSHAKE, preload_client
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage, starts_lane
 from labsupport.observe.child import Child, ChildEnded, Tell
@@ -41,6 +41,11 @@ EXPIRIES = 20  # One process loses its lock this often in a row.
 EXPIRIES_LIMIT_S = 3.0  # The expiries end after this time, in case the answer pauses in a way that cannot be skipped.
 EVIDENCE = ("lock", "document", "EVAL")  # A script can access keys that its command does not name.
 LOOK_AGAIN_S = 0.05  # Inspecting a waiting process after each of its attempts would slow it down.
+
+
+def preload() -> None:
+    """Prepare the Redis client in the fork server, because the cases start many processes."""
+    preload_client()
 
 
 def run_update(
