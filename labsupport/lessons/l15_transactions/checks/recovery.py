@@ -7,20 +7,28 @@ check can kill the process there or act as a coordinator that is still running.
 
 from __future__ import annotations
 
+import base64
+import contextvars
 import dataclasses
 import functools
+import hashlib
+import hmac
 import itertools
 import re
+import secrets
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import psycopg
 from psycopg import sql
 
+from labsupport.checks.lanes import can_use_lanes
 from labsupport.checks.run import Cited, situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.observe.child import Child, ChildEnded, Tell
 from labsupport.observe.wiretap import Stop, WireEvent
+from labsupport.services.lifecycle.node import ServiceNode
 from labsupport.services.postgres import PostgreSQL
 
 SERVERS = ("bank", "depot")
@@ -35,6 +43,21 @@ def run_recovery(given: Any, tell: Tell, log_url: str, participants: dict[str, s
     result = given.recover(log_url, participants)
     is_collection = isinstance(result, (list, tuple, set))
     tell("returned", unreachable=sorted(map(str, result)) if is_collection else repr(result))
+
+
+def _speed_up_logins(connection: psycopg.Connection[Any]) -> None:
+    """Store the user's password again with one SCRAM iteration, in the format of RFC 5803.
+
+    The default of 4,096 iterations takes much of the time of a call to `recover`. They protect a password that can be
+    guessed, whereas this one is random. The setting `scram_iterations` would need PostgreSQL 16.
+    """
+    salt = secrets.token_bytes(16)
+    salted = hashlib.pbkdf2_hmac("sha256", connection.info.password.encode(), salt, 1)
+    stored_key = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
+    server_key = hmac.digest(salted, b"Server Key", "sha256")
+    fields = [base64.b64encode(field).decode() for field in (salt, stored_key, server_key)]
+    verifier = "SCRAM-SHA-256$1:{}${}:{}".format(*fields)
+    connection.execute(sql.SQL("ALTER ROLE CURRENT_USER PASSWORD {}").format(verifier))
 
 
 def _is_statement(event: WireEvent) -> bool:
@@ -74,7 +97,7 @@ class RecoveryCheck(Stage):
     silence_s = 10.0  # An answer may pause between attempts to reach a server that is down.
 
     def begin(self) -> None:
-        self.servers = {name: self._open.enter_context(self.run.lend(PostgreSQL)).nodes[0] for name in SERVERS}
+        self.servers = dict(zip(SERVERS, self._borrow_servers(), strict=True))
         self.connections = {name: self.connect(name) for name in SERVERS}
         self.log = self.connections["bank"]
         self.log.execute(
@@ -83,10 +106,23 @@ class RecoveryCheck(Stage):
         )
         for connection in self.connections.values():
             connection.execute("CREATE TABLE work (gid text)")
+            _speed_up_logins(connection)
         self.transactions: list[Transaction] = []
         self.transaction_numbers = itertools.count(self.run.random.randrange(100, 900))
         self.run_numbers = itertools.count(1)
         self.is_depot_down = False
+
+    def _borrow_servers(self) -> tuple[ServiceNode, ServiceNode]:
+        """Return two servers. They start concurrently if a learner is waiting."""
+
+        def borrow() -> ServiceNode:
+            return self.keep_open(self.run.lend(PostgreSQL)).nodes[0]
+
+        if not can_use_lanes(self.run):
+            return borrow(), borrow()
+        with ThreadPoolExecutor(1) as pool:
+            second = pool.submit(contextvars.copy_context().run, borrow)  # The context lets an interrupt cancel it.
+            return borrow(), second.result()
 
     def before_each(self) -> None:
         """Remove the transactions of the previous scenario."""
