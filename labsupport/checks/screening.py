@@ -167,5 +167,5 @@ def screen(given: Any, tell: Tell, trial: str, names: list[str], runs: list[tupl
         if sample.is_reproduced_by(kinds):
             tell(
                 "reproduced",
-                sample=[sample.title, sample.seed, sample._sample_rank(seed), fingerprint(sample.world.trace)],
+                sample=[sample.title, sample.seed, sample.sample_rank(seed), fingerprint(sample.world.trace)],
             )

@@ -290,9 +290,9 @@ class Trial:
     @staticmethod
     def sample(trials: Iterable[Trial], seed: int) -> Trial:
         """Choose one of the finished `trials` to repeat, as a test that the learner's nodes are deterministic."""
-        return min(trials, key=lambda trial: trial._sample_rank(seed))
+        return min(trials, key=lambda trial: trial.sample_rank(seed))
 
-    def _sample_rank(self, seed: int) -> float:
+    def sample_rank(self, seed: int) -> float:
         """Rank this finished trial for `sample`, which chooses the first trial with the lowest rank.
 
         The choice is a random trial in which no node restarted, or the first trial if there is none. That excludes a

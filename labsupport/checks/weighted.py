@@ -59,9 +59,9 @@ class WeightedTrial(Trial):
         seeds = super()._seeds(run, times, generator)
         return {title: [0] if _is_opening(cls, title) else seeds[title] for title in seeds}
 
-    def _sample_rank(self, seed: int) -> float:
+    def sample_rank(self, seed: int) -> float:
         """Avoid the opening case, which runs too little of an answer to reveal state that its nodes share."""
-        return math.inf if _is_opening(type(self), self.title) else super()._sample_rank(seed)
+        return math.inf if _is_opening(type(self), self.title) else super().sample_rank(seed)
 
     @classmethod
     def _weight_of(cls, title: str) -> int:

@@ -119,7 +119,7 @@ INTERNAL_MEMBERS = {
     "Exercise": "requirement_broken_by cite call replay_call module needs_servers lists_processes",
     "Run": "record_goals results cases each wait_until polls",
     "Trial": (
-        "check sample play_case is_directed has_reached_goals is_reproduced_by replay require_no_violation "
+        "check sample sample_rank play_case is_directed has_reached_goals is_reproduced_by replay require_no_violation "
         "complete_failure explain_exception proved_before"
     ),
     "ScriptedWorld": "poll stop",

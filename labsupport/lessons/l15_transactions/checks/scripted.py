@@ -112,9 +112,9 @@ class TransactionTrial(ScriptedTrial):
 
         self._delay = Interference(description="", selects=selects, delays_s=lambda: [until_s - self.world.now_s])
 
-    def _sample_rank(self, seed: int) -> float:
+    def sample_rank(self, seed: int) -> float:
         """Prefer a case with a single simulation, because the check repeats it with a new process for each node."""
-        return super()._sample_rank(seed) if self.simulations == 1 else math.inf
+        return super().sample_rank(seed) if self.simulations == 1 else math.inf
 
     def crash_at_each_save(self, run_and_judge: Callable[[], None]) -> None:
         """Call `run_and_judge` repeatedly, with a crash immediately before or after a different save each time."""

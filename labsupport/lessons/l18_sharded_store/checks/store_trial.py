@@ -58,12 +58,12 @@ class StoreTrial(ScriptedTrial):
     owners: list[str]
     _deadline_s = DEADLINE_S
 
-    def _sample_rank(self, seed: int) -> float:
+    def sample_rank(self, seed: int) -> float:
         """Rank all trials after the opening case equally, so that the first is repeated with a process for each node.
 
         The first case of each milestone uses all roles. A later one may have many deployments with many nodes.
         """
-        return max(super()._sample_rank(seed), 1.0)
+        return max(super().sample_rank(seed), 1.0)
 
     def play_once(self) -> None:
         with watchdog.watching(self.kinds.values()):
