@@ -1,6 +1,6 @@
 """Let `test --all` run a sample of the long tests, and report the others. The two tiers are never sampled.
 
-The inputs of a long test function form a *pool*, of which one runs. sample_sizes.txt defines other pools and sizes.
+The long tests of a file form a *pool*, of which one runs. sample_sizes.txt defines other pools and sizes.
 Of the tests that are marked `covers(SUBJECT)`, at least one runs for each subject.
 """
 
@@ -47,7 +47,7 @@ def sample(tests: Sequence[Candidate], seed: int) -> set[Candidate]:
         if test.is_long:
             pools[_pool_of(test)].append(test)
     for name, pool in pools.items():
-        chosen |= _draw(pool, sizes().get(name, 1) or len(pool), seed)
+        chosen |= _draw(pool, _size_of(name, len(pool), seed), seed)
     for subject, covering in subjects.items():
         if subject and chosen.isdisjoint(covering):
             chosen |= _draw(covering, 1, seed)
@@ -55,16 +55,24 @@ def sample(tests: Sequence[Candidate], seed: int) -> set[Candidate]:
 
 
 @functools.cache
-def sizes() -> dict[str, int | None]:
-    """Return the size of each prefix in sample_sizes.txt, or None for "all"."""
+def sizes() -> dict[str, str]:
+    """Return the size of each prefix in sample_sizes.txt: a number, "all" or "turn"."""
     lines = Path(__file__).with_name("sample_sizes.txt").read_text("utf-8").splitlines()
     rows = [line.split() for line in lines if line and not line.startswith("#")]
-    return {prefix: None if size == "all" else int(size) for size, prefix in rows}
+    return {prefix: size for size, prefix in rows}
+
+
+def _size_of(pool: str, total: int, seed: int) -> int:
+    size = sizes().get(pool, "1")
+    if size == "turn":
+        turns = [prefix for prefix in sizes() if sizes()[prefix] == "turn"]
+        return total if pool == turns[seed % len(turns)] else 0
+    return total if size == "all" else int(size)
 
 
 def _pool_of(test: Candidate) -> str:
     name = test.nodeid.removeprefix("tests/")
-    return max(filter(name.startswith, sizes()), key=len, default=name.partition("[")[0])
+    return max(filter(name.startswith, sizes()), key=len, default=name.partition("::")[0])
 
 
 def _draw(pool: Sequence[Candidate], size: int, seed: int) -> set[Candidate]:

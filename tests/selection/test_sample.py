@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from labsupport.lessons import catalogue
-from tests.selection.sample import Candidate, sample
+from tests.selection.sample import Candidate, sample, sizes
 from tests.selection.sources import ROOT
 
 pytestmark = pytest.mark.second
@@ -79,3 +79,12 @@ def test_most_long_tests_are_left_out_and_no_other(tests, chosen):
 
 def test_consecutive_seeds_reach_every_test(tests):
     assert set().union(*(sample(tests, seed) for seed in range(100, 152))) == set(tests)
+
+
+@pytest.mark.parametrize("first_seed", [0, 977])
+def test_the_costliest_pools_take_turns_and_run_whole(first_seed):
+    prefixes = [prefix for prefix, size in sizes().items() if size == "turn"]
+    pools = {frozenset(Candidate(f"tests/{prefix}[{n}]", is_long=True) for n in range(3)) for prefix in prefixes}
+    tests = [test for pool in pools for test in pool]
+    assert len(pools) > 1
+    assert {frozenset(sample(tests, first_seed + turn)) for turn in range(len(pools))} == pools
