@@ -113,6 +113,7 @@ SILENCE_S = 4.0
 PATIENCE_S = 20.0
 SERVERS_S = 60.0  # This is the timeout for requests from the check to a server, which normally take milliseconds.
 LOOK_S = 0.005  # This is the shortest interval between two polls of a condition.
+REACTION_CPU_S = 0.05  # A process that never blocks has read its connection after this much CPU time.
 PINGS_PER_STALL = 6  # `Stage.excusing_stalls` sends this many requests to the server in the time of one stall.
 # When a wait times out, it is extended once by this many seconds, in case a server has only just responded.
 GRACE_PERIOD_S = 0.5
@@ -532,6 +533,14 @@ class Stage:
             self.run.wait_until(condition, what=what, timeout_s=SERVERS_S, every_s=LOOK_S)
         except TimeoutError as late:
             self.run.unknown(f"{late}; the machine may be too busy, so run the check again")
+
+    def wait_for_reaction(self, actor: Child) -> None:
+        """Wait until `actor` has processed what its connections have received, however long it waits for a CPU."""
+        enough_s = actor.worked_s + REACTION_CPU_S
+        self.settles(
+            lambda: not actor.running or actor.is_asleep or actor.worked_s >= enough_s,
+            what="your code to get processor time",
+        )
 
     @contextlib.contextmanager
     def excusing_stalls(self, limit_s: float, ping: Callable[[], object] = lambda: None) -> Iterator[None]:

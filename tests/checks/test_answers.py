@@ -21,6 +21,7 @@ from labsupport.checks.nats import Streams
 from labsupport.checks.run import production_cases
 from labsupport.lessons import catalogue
 from labsupport.lessons.l12_work_queues.checks import labels
+from labsupport.lessons.l12_work_queues.checks.crash_safe_worker import BACKLOG
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child import Child
 from labsupport.view.cards import VerdictCard
@@ -189,6 +190,19 @@ def test_dies_at_sigterm_is_diagnosed_even_if_the_worker_exits_before_the_next_p
     verdict = verdict_on(TESTS / "wrong_answers" / "12.1" / "dies_at_sigterm.py", judge)
     assert waits
     assert verdict.misconception == "dies_at_sigterm", VerdictCard(verdict).text()
+
+
+@pytest.mark.xdist_group("12.1")
+def test_a_worker_that_is_still_in_its_callback_does_not_count_as_idle(monkeypatch, judge):
+    """The computation stands for a wait for the processor, between the acknowledgement and the look at the flag."""
+    monkeypatch.setattr("labsupport.checks.stage.REACTION_CPU_S", 5.0)
+    exercise = catalogue.find("12.1")
+    source = (TESTS / "wrong_answers" / "12.1" / "ignores_sigterm.py").read_text("utf-8")
+    delay = f"if method.delivery_tag == {BACKLOG}: sum(range(3 * 10**7))"
+    slow = source.replace("if stopping:", f"{delay}\n        if stopping:")
+    assert slow != source
+    verdict = once_known(lambda: judge.verdict(exercise, Answer(exercise.takes, "source", slow.encode()), seed=2))
+    assert is_right(verdict, "ignores_sigterm"), VerdictCard(verdict).text()
 
 
 @pytest.mark.xdist_group("09.3")

@@ -31,6 +31,7 @@ class ShutdownCases(DuplicateCases):
 
     def _terminate_idle(self, worker: Child, kept_running: Misconception) -> bool:
         """Require an idle worker to exit after SIGTERM. Return whether it canceled its consumer or disconnected."""
+        self.wait_for_reaction(worker)  # It may still be in the callback that acknowledged its last job.
         self.story()
         worker.terminate("it is idle")
         self.must(

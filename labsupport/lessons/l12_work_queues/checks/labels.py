@@ -23,7 +23,6 @@ ENDLESS_ATTEMPTS = 10  # More attempts than this indicate an endless loop rather
 EARLY_RETURN_S = 2.5  # A client that does not wait for the result returns within this time.
 IMMEDIATE_RETURN_S = 0.3  # One that does not wait at all returns within this time.
 FAILURE_DELIVERY_S = 1.0  # A client that polls has this long to read a job's failure before the server is killed.
-REACTION_CPU_S = 0.05  # A client that never blocks has read its connection after this much CPU time.
 DOWNTIME_S = 1.5  # The exercise states that the server restarts "a second or two later".
 NAMES = ("Zoë", "Jürgen", "Łukasz", "Tomáš", "Siân", "Renée", "Jiří", "Åsa", "Inês", "Björn")
 ERRORS = (RuntimeError, OSError, ValueError)  # Successive attempts raise these.
@@ -282,14 +281,6 @@ class Labels(Stage):
             return any(counts.jobs and not counts.running for counts in self.server.queues().values())
 
         self.until(lambda: has_queued_job() or client.returned, what="the client to submit a job", by=client)
-
-    def wait_for_reaction(self, client: Child) -> None:
-        """Wait until the client has processed what its connection has received, however long it waits for a CPU."""
-        enough_s = client.worked_s + REACTION_CPU_S
-        self.settles(
-            lambda: not client.running or client.is_asleep or client.worked_s >= enough_s,
-            what="the client to get processor time",
-        )
 
     def attempts(self, text: str = "") -> int:
         """Return how often label() was called with this text, or with any text if none is given."""
