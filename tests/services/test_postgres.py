@@ -168,9 +168,9 @@ def test_the_wiretap_holds_a_statement_back_before_it_runs(servers, psycopg):
             assert str(held.event) == "client -> bank: INSERT INTO notes VALUES ($1) with $1='hello'"
             assert observer.execute("SELECT * FROM notes").fetchall() == []
             held.release()
-            until(lambda: observer.execute("SELECT * FROM notes").fetchall(), "the row to be inserted")
-            while connection.pgconn.get_result():
-                pass
+            # A bare `pgconn.get_result()` would block with the GIL, which the tap's thread needs to forward the reply.
+            connection.wait(psycopg.generators.execute(connection.pgconn))
+            assert observer.execute("SELECT * FROM notes").fetchall() == [("hello",)]
 
 
 def test_a_paused_server_is_cleaned_up_when_its_owner_is_killed(tmp_path, psycopg):
