@@ -56,7 +56,6 @@ class PaxosInvariants(Observer):
         self._prepared: set[tuple[str, Ballot]] = set()
         self._reached: dict[Proposal, set[str]] = {}
         self._accepted: dict[Proposal, set[str]] = collections.defaultdict(set)
-        self._candidates: set[Proposal] = set()
 
     def delivered(self, packet: Packet) -> None:
         if packet.type == "propose":
@@ -99,7 +98,7 @@ class PaxosInvariants(Observer):
                 self._give_up(packet)
             elif (ballot, value) not in self._reached:
                 self._reached[ballot, value] = {node}
-                self._require_one_candidate((ballot, value), f"{node} proposed {value!r} under ballot {list(ballot)}")
+                self._require_one_candidate(f"{node} proposed {value!r} under ballot {list(ballot)}")
         elif (
             packet.type == "accepted"
             and self._asked.get(node) == ("accept", ballot)
@@ -133,7 +132,7 @@ class PaxosInvariants(Observer):
         is_expected = response.type == "promise" or self._promised.get(response.sender) == ballot
         # A proposer may have promised its own ballot, and then crashed before it sent that ballot.
         is_expected = is_expected and response.sender not in self._proposers
-        if seen == ballot and is_expected and not any(map(self._is_majority, self._reached.values())):
+        if seen == ballot and is_expected and not any(self._may_be_chosen(value) for _, value in self._reached):
             self._consents.setdefault(response.type, further)
         return self._consents.get(response.type) == further
 
@@ -175,20 +174,15 @@ class PaxosInvariants(Observer):
         may_have_accepted = self._reports.get(node) == [list(ballot), value]
         if ballot[0] < promised[0] and not may_have_accepted and not self._may_be_chosen(value):
             raise BrokenInvariant(f"{step}, although it had promised ballot {list(promised)}")
-        self._require_one_candidate((ballot, value), step)
+        self._require_one_candidate(step)
 
-    def _is_candidate(self, proposal: Proposal) -> bool:
-        ballot, _ = proposal
-        free = {node for node in self._nodes if self._seen.get(node, ballot) <= ballot}
-        return self._is_majority(free | self._accepted[proposal])
-
-    def _require_one_candidate(self, changed: Proposal, step: str) -> None:
+    def _require_one_candidate(self, step: str) -> None:
         """Require the same value in all proposals that a majority has accepted or is still free to accept."""
-        # Dueling proposers make thousands of proposals. Only the one that has changed can have gained a node.
-        self._candidates = set(filter(self._is_candidate, self._candidates | {changed}))
-        if len({value for _, value in self._candidates}) < 2:
-            return
-        candidates = [(list(ballot), value) for ballot, value in self._reached if (ballot, value) in self._candidates]
+        candidates = []
+        for ballot, value in self._reached:
+            free = {node for node in self._nodes if self._seen.get(node, ballot) <= ballot}
+            if self._is_majority(free | self._accepted[ballot, value]):
+                candidates.append((list(ballot), value))
         for (first_ballot, first), (second_ballot, second) in itertools.pairwise(candidates):
             if first != second:
                 raise BrokenInvariant(
