@@ -38,7 +38,7 @@ appender.c.layout.type = PatternLayout
 appender.c.layout.pattern = %d %p %c: %m%n
 """
 # These JVM options speed up the start of Spark's drivers and executors. They also turn off bytecode verification, which
-# is slow in these processes for classes outside a class data sharing archive (see the `jvm` module).
+# is slow in these processes because they have no class data sharing archive (see the `jvm` module).
 FAST_START = """
     -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData -XX:MetaspaceSize=256m
     -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
@@ -277,23 +277,6 @@ def java_settings(directory: Path) -> dict[str, str]:
     """
     options = " ".join([*FAST_START.split(), f'-Djava.io.tmpdir="{directory}"'])
     return dict.fromkeys(["spark.driver.extraJavaOptions", "spark.executor.extraJavaOptions"], options)
-
-
-def class_sharing_settings() -> dict[str, str]:
-    """Return the settings with which a driver uses a cluster's class data sharing archive, if there is one already.
-
-    The archive holds about half of a driver's classes. Creating it would take longer than it saves.
-    """
-    cluster = Spark()
-    cluster.program = cluster.find_program()
-    cluster._find_files()
-    archive = cluster._prepared(may_create=False)
-    if archive is None:
-        return {}
-    return {
-        "spark.driver.extraClassPath": cluster._class_path,  # The class path must begin with that of the archive.
-        "spark.driver.defaultJavaOptions": f'-Xshare:auto -Xlog:disable -XX:SharedArchiveFile="{archive}"',
-    }
 
 
 def launch_driver(settings: Mapping[str, str], log: Path) -> None:

@@ -7,23 +7,7 @@ import sys
 import pytest
 
 from labsupport.environment import ROOT
-from labsupport.services.lifecycle import jvm
-from labsupport.services.spark import Spark, class_sharing_settings
 from tests.other_user import OTHER_UID
-
-
-@pytest.mark.long
-def test_the_driver_shares_a_class_archive_but_never_creates_one(monkeypatch, tmp_path):
-    Spark.fetch()
-    monkeypatch.setattr(jvm, "_archive_directory", lambda: tmp_path)
-    monkeypatch.setattr(Spark, "_make", lambda self, archive: archive.touch())
-    assert class_sharing_settings() == {}
-    cluster = Spark()
-    cluster.program = cluster.find_program()
-    cluster._get_ready()
-    if cluster._archive is None:
-        pytest.skip("this Java runtime cannot use a class archive")
-    assert str(cluster._archive) in class_sharing_settings()["spark.driver.defaultJavaOptions"]
 
 
 @pytest.mark.long

@@ -58,16 +58,13 @@ class JavaService(Service):
 
     def _get_ready(self) -> None:
         """Find the Java runtime and the JAR files, and create the class data sharing archive if it does not exist."""
-        self._find_files()
-        if not self._making:
-            self._archive = self._prepared()
-
-    def _find_files(self) -> None:
         self._runtime = self.find_java()
         files = self._jars()
         self._class_path = os.pathsep.join(map(str, files))
         # The JVM ignores an archive once a JAR file has been replaced, so a repaired cache needs a new one.
         self._jar_times = [int(file.stat().st_mtime) for file in files]
+        if not self._making:
+            self._archive = self._prepared()
 
     @classmethod
     def find_java(cls) -> java.Java:
@@ -96,8 +93,8 @@ class JavaService(Service):
 
     # ---- The class data sharing archive
 
-    def _prepared(self, may_create: bool = True) -> Path | None:
-        """Return the path of this system's class data sharing archive, and create the archive if needed and allowed.
+    def _prepared(self) -> Path | None:
+        """Return the path of this system's class data sharing archive, and create the archive if needed.
 
         Return None if no usable archive can be created.
         """
@@ -111,7 +108,7 @@ class JavaService(Service):
         archive = _archive_directory() / f"{name}-{hashlib.sha256(key.encode()).hexdigest()[:12]}.jsa"
         # Ignore errors here, because the system also works without a class archive. It just starts more slowly.
         with _one_at_a_time, contextlib.suppress(LabError, OSError):
-            if may_create and not archive.exists() and archive not in _without:
+            if not archive.exists() and archive not in _without:
                 _without.add(archive)
                 archive.parent.mkdir(parents=True, exist_ok=True)
                 self._make(archive)

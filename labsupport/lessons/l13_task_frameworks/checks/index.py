@@ -25,15 +25,7 @@ from labsupport.observe.child.recording import relay
 from labsupport.observe.child.reporting import learner_frames, user_frames
 from labsupport.observe.wiretap.events import Caption, WireEvent
 from labsupport.processes import orphans
-from labsupport.services.spark import (
-    LOGGING,
-    SESSION,
-    Spark,
-    class_sharing_settings,
-    java_settings,
-    launch_driver,
-    variables,
-)
+from labsupport.services.spark import LOGGING, SESSION, Spark, java_settings, launch_driver, variables
 
 if TYPE_CHECKING:
     from pyspark import SparkContext
@@ -96,7 +88,7 @@ class IndexResult:
     actions: dict[str, int] = dataclasses.field(default_factory=dict)
 
 
-def start_context(java: str, directory: pathlib.Path, sharing: dict[str, str]) -> SparkContext:
+def start_context(java: str, directory: pathlib.Path) -> SparkContext:
     """Start a local Spark, also as the user without a name and a home that the grader uses if it cannot isolate.
 
     Raises:
@@ -107,7 +99,7 @@ def start_context(java: str, directory: pathlib.Path, sharing: dict[str, str]) -
 
     (directory / "log4j2.properties").write_text(LOGGING.replace("LEVEL", "off"))
     os.environ.update(variables(java, directory), SPARK_CONF_DIR=str(directory), PYTHONPATH=orphans.python_path())
-    settings = {**SETTINGS, **sharing, **java_settings(directory), "spark.eventLog.dir": directory.as_uri()}
+    settings = {**SETTINGS, **java_settings(directory), "spark.eventLog.dir": directory.as_uri()}
     settings["spark.driver.extraJavaOptions"] += f' -Duser.home="{directory}"'
     launch_driver(settings, directory / "log")
     jvm: Any = SparkContext._jvm
@@ -119,9 +111,7 @@ def start_context(java: str, directory: pathlib.Path, sharing: dict[str, str]) -
         raise ServiceError("Spark did not start.", cause=str(error).partition(JAVA_FRAME)[0]) from error
 
 
-def run_index(
-    given: Any, tell: Tell, java: str, sharing: dict[str, str], cases: list[list[list[str]]]
-) -> list[dict[str, Any]]:
+def run_index(given: Any, tell: Tell, java: str, cases: list[list[list[str]]]) -> list[dict[str, Any]]:
     """Run the learner's function on each dataset in the child process, and return the fields of each `IndexResult`."""
     from py4j.protocol import Py4JJavaError
     from pyspark.errors import PythonException
@@ -129,7 +119,7 @@ def run_index(
     here = pathlib.Path.cwd()
     try:
         with relay.from_descendants(tell._recorder, here):
-            results = build_indexes(given, tell, start_context(java, here, sharing), cases)
+            results = build_indexes(given, tell, start_context(java, here), cases)
     except (Py4JJavaError, PythonException) as error:
         tell.send(task_failure(error))  # The check uses the first failure that a child reports.
         raise
@@ -220,8 +210,7 @@ class Indexes(Stage):
         for lines, parts, top_k in zip(self.cases, PARTS, TOP_K, strict=True):
             partitions = "one partition" if parts == 1 else f"{parts} partitions"
             self.wire.show(f"check: calls index with {len(lines):,} lines in {partitions}, and k={top_k}")
-        sharing = class_sharing_settings() if self.run.interactive else {}  # A sandbox may not see the cache.
-        self.child = self.launch("Spark", run_index, java=Spark.find_java().path, sharing=sharing, cases=self.cases)
+        self.child = self.launch("Spark", run_index, java=Spark.find_java().path, cases=self.cases)
 
     @functools.cached_property
     def example(self) -> IndexResult:
