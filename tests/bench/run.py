@@ -91,11 +91,6 @@ def machine() -> dict:
     }
 
 
-def rows_of(name: str, folder: Path = FOLDER):
-    """Import the benchmark `name`, and return its `rows` function."""
-    return _load(name, folder).rows
-
-
 def _load(name: str, folder: Path) -> ModuleType:
     path = folder / f"bench_{name}.py"
     spec = importlib.util.spec_from_file_location(f"labsupport_{path.stem}", path)
