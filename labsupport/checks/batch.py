@@ -6,7 +6,9 @@ with one line, in which tabs separate the responses. Each run sees the same even
 stays in the judge, and the child learns of an event only when it happens.
 
 A batch establishes only that runs pass. From the first run that does not, the check continues with one run at a time,
-so that neither a verdict nor a limit on time or memory depends on the other runs.
+so that neither a verdict nor a limit on time or memory depends on the other runs. The work on the later runs is then
+wasted, so a run gets only a limited way ahead of its turn. Otherwise, an endless flood of messages would be simulated
+in all runs at once.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ import contextlib
 import functools
 import itertools
 import operator
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, TypeVar
 
 from greenlet import getcurrent, greenlet
@@ -32,6 +34,9 @@ from labsupport.sim.core import Core
 
 WIDTH = 48  # At most this many runs are in memory at once.
 TIMEOUT_S = 5.0  # If a round trip takes longer, the batch ends.
+# Before its turn, a run may make this many requests, or `LEAD_FACTOR` times as many as the longest run that has passed.
+MIN_LEAD = 200
+LEAD_FACTOR = 1.5
 
 T = TypeVar("T")
 
@@ -43,6 +48,7 @@ class _Slot(BaseSession):
         super().__init__({})
         self.number = number
         self.request: tuple = ()
+        self.request_count = 0
         self.result: Any = None
         self._scheduler = getcurrent()
         self.task = greenlet(functools.partial(self._play, play))
@@ -53,6 +59,7 @@ class _Slot(BaseSession):
 
     def ask(self, waiting_for: str, request: protocol.Request) -> list[protocol.Action]:
         self.request = protocol.encode(request)
+        self.request_count += 1
         return self._scheduler.switch()
 
     def _play(self, play: Callable[[], Any]) -> None:
@@ -83,6 +90,7 @@ class Batch(Session):
         """
         waiting = (_Slot(number % WIDTH, play) for number, play in enumerate(plays))
         slots: collections.deque[_Slot] = collections.deque()
+        lead: float = MIN_LEAD
         try:
             with watchdog.watching([]), contextlib.suppress(Gone):
                 while True:
@@ -92,9 +100,10 @@ class Batch(Session):
                     if not slots:
                         return
                     while slots[0].task:
-                        self._advance(slots)
+                        self._advance(slots, lead)
                     if slots[0].result is None:
                         break
+                    lead = max(lead, LEAD_FACTOR * slots[0].request_count)
                     yield slots.popleft().result
             # The output and the errors of this child must not appear in the verdict on a single run.
             self._child.close()
@@ -103,16 +112,16 @@ class Batch(Session):
             for slot in slots:
                 slot.__exit__()
 
-    def _advance(self, slots: Iterable[_Slot]) -> None:
-        """Make one round trip for each unfinished run that comes before the first failed one."""
+    def _advance(self, slots: Sequence[_Slot], lead: float) -> None:
+        """Make one round trip for the unfinished runs before the first failed one, except those too far ahead."""
         # The limit on one run's data applies to all runs together here, which also bounds the judge's memory.
         self._received_bytes = sum(map(operator.attrgetter("_received_bytes"), slots))
         active = []
         for slot in slots:
-            if slot.task:
-                active.append(slot)
-            elif slot.result is None:
+            if not slot.task and slot.result is None:
                 break
+            if slot.task and (slot.request_count <= lead or slot is slots[0]):
+                active.append(slot)
         requests = [(slot.number, slot.request) for slot in active]
         responses = self._exchange(requests, _decode_responses, "your nodes", TIMEOUT_S)
         for self._current, (size, actions) in zip(active, responses, strict=False):

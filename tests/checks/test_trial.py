@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import functools
 import textwrap
@@ -197,6 +198,19 @@ def test_a_batch_does_not_change_the_verdict_on_a_rare_mistake(tmp_path, monkeyp
     batched = graded()
     monkeypatch.setattr(batch, "WIDTH", 0)
     assert batched.outcome is Outcome.FAIL and batched == graded()
+
+
+def test_a_batch_follows_a_flood_to_its_end_in_only_one_run(tmp_path, monkeypatch):
+    class Repeated(Asking):
+        runs = batch.WIDTH
+
+    ask, requests = batch._Slot.ask, collections.Counter()
+    monkeypatch.setattr(batch._Slot, "ask", lambda slot, *args: requests.update([slot]) or ask(slot, *args))
+    monkeypatch.setattr(batch, "TIMEOUT_S", 120.0)
+    flood = "def on_ask(self, message, sender, ctx):\n    ctx.send(ctx.me, message)\n    ctx.send(ctx.me, message)\n"
+    assert verdict_on(tmp_path, flood, Repeated).misconception == "storm"
+    first, *later = requests.values()
+    assert first > 10 * batch.MIN_LEAD and set(later) == {batch.MIN_LEAD + 1}
 
 
 NAMED_TIMERS = """
