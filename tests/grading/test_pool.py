@@ -51,6 +51,15 @@ def test_a_process_whose_sandbox_was_killed_is_replaced(tmp_path):
     assert [outcomes(learner) for learner in found.learners] == [{"99.4": "pass"}] * 3
 
 
+@pytest.mark.long
+def test_a_process_saves_bytecode_for_the_others_even_if_the_shell_turns_that_off(tmp_path, monkeypatch):
+    monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
+    monkeypatch.setenv("PYTHONPYCACHEPREFIX", str(tmp_path / "bytecode"))
+    hand_in(tmp_path / "in", {"ann": WAITING})
+    graded([tmp_path / "in"], tmp_path / "out", jobs=1, only=("99.4",))
+    assert list((tmp_path / "bytecode").rglob("server_pool.*.pyc"))
+
+
 def test_free_memory_limits_the_number_of_processes(monkeypatch):
     monkeypatch.setattr(psutil, "virtual_memory", lambda: type("Memory", (), {"available": 2800 * 2**20}))
     monkeypatch.setattr(pool.capacity, "cores", lambda: 16)

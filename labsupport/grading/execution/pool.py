@@ -126,7 +126,8 @@ class GradingProcess(OwnedProcess):
     def __init__(self) -> None:
         super().__init__(
             garbage.paused_command("labsupport.grading.execution.worker"),
-            env={**os.environ, "PYTHONPATH": orphans.python_path()},
+            # The process must save the bytecode of the checks, or every other process and zygote compiles them again.
+            env={**os.environ, "PYTHONPATH": orphans.python_path(), "PYTHONDONTWRITEBYTECODE": ""},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
         )
