@@ -32,6 +32,7 @@ from labsupport.services.probes import nats as wire_nats
 PASSWORD = "floor"
 ERLANG_FLAGS = [
     "+W", "w", "+P", "65536", "+t", "1048576", "+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", "+B", "i",
+    "+S", "1", "+SDcpu", "1",
 ]  # fmt: skip
 
 
