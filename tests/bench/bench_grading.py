@@ -41,6 +41,7 @@ from labsupport.errors import LabBug, SetupError
 from labsupport.grading import grade
 from labsupport.lessons import catalogue
 from labsupport.processes import capacity
+from labsupport.services.commands import prefetch
 from tests import given
 from tests.bench.copies import export
 from tests.lessons.edited_solution import full_source
@@ -253,6 +254,7 @@ def _lesson_rate(folder: Path, number: str, size: int, answers_from: Path) -> fl
         (submissions / f"learner{index}").mkdir(parents=True)
         file = submissions / f"learner{index}" / f"{lesson.notebook}.ipynb"
         file.write_text(json.dumps(_named(notebook, str(index))), "utf-8")
+    prefetch.bring(number)  # Otherwise, only the first grader's time would include the downloads.
     started = time.monotonic()
     found = grade.grade([str(submissions)], folder / "out", grade.Options(seed=7), lambda done, of: None)
     elapsed_s = time.monotonic() - started
