@@ -7,8 +7,8 @@ stays in the judge, and the child learns of an event only when it happens.
 
 A batch establishes only that runs pass. From the first run that does not, the check continues with one run at a time,
 so that neither a verdict nor a limit on time or memory depends on the other runs. The work on the later runs is then
-wasted, so a run gets only a limited way ahead of its turn. Otherwise, an endless flood of messages would be simulated
-in all runs at once.
+wasted, so an unusually long run pauses until all earlier runs have passed. Otherwise, an endless flood of messages
+would be simulated in all runs at once.
 """
 
 from __future__ import annotations
@@ -34,7 +34,8 @@ from labsupport.sim.core import Core
 
 WIDTH = 48  # At most this many runs are in memory at once.
 TIMEOUT_S = 5.0  # If a round trip takes longer, the batch ends.
-# Before its turn, a run may make this many requests, or `LEAD_FACTOR` times as many as the longest run that has passed.
+# After this many requests, a run pauses until all earlier runs have passed. The limit grows to `LEAD_FACTOR` times the
+# requests of the longest run that has passed.
 MIN_LEAD = 200
 LEAD_FACTOR = 1.5
 
@@ -113,7 +114,7 @@ class Batch(Session):
                 slot.__exit__()
 
     def _advance(self, slots: Sequence[_Slot], lead: float) -> None:
-        """Make one round trip for the unfinished runs before the first failed one, except those too far ahead."""
+        """Make one round trip for the unfinished runs before the first failed one, except those past `lead`."""
         # The limit on one run's data applies to all runs together here, which also bounds the judge's memory.
         self._received_bytes = sum(map(operator.attrgetter("_received_bytes"), slots))
         active = []

@@ -32,9 +32,9 @@ ERLANG_HOMES = (
 # For these RabbitMQ versions, `prepare` speeds up the boot by shortening the module lists in Erlang's .app files. That
 # is safe, because these versions are known to scan the listed modules only for rabbit_* attributes.
 SHORTENED = ("3.10.",)
-# For other versions, this expression loads the applications of which the boot needs most modules. Erlang then copies
-# its table of exported functions once per batch instead of once per module.
-# Larger batches would need more memory. A module that is not loaded here is still loaded when it is first called.
+# For other versions, this expression loads, in batches, the applications of which the boot needs most modules. Erlang
+# then copies its table of exported functions once per batch instead of once per module. Larger batches would need more
+# memory. A module that is not loaded here is still loaded when it is first called.
 LOAD_IN_BATCHES = """
 Modules = [list_to_atom(filename:basename(File, ".beam")) ||
     Application <- [rabbit, rabbit_common, rabbitmq_prelaunch, ra, khepri, mnesia],

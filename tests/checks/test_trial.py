@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import functools
+import itertools
 import textwrap
 import threading
 import types
@@ -211,6 +212,22 @@ def test_a_batch_follows_a_flood_to_its_end_in_only_one_run(tmp_path, monkeypatc
     assert verdict_on(tmp_path, flood, Repeated).misconception == "storm"
     first, *later = requests.values()
     assert first > 10 * batch.MIN_LEAD and set(later) == {batch.MIN_LEAD + 1}
+
+
+def test_long_runs_share_their_round_trips_once_one_of_them_has_passed(tmp_path, monkeypatch):
+    exchange, widths = batch.Batch._exchange, []
+
+    def counted(nodes, requests, *args):
+        widths.append(len(requests))
+        return exchange(nodes, requests, *args)
+
+    monkeypatch.setattr(batch, "MIN_LEAD", 1)
+    monkeypatch.setattr(batch, "TIMEOUT_S", 120.0)
+    with contextlib.closing(answered(tmp_path, RIGHT)) as answer, batch.Batch(answer) as nodes:
+        monkeypatch.setattr(batch.Batch, "_exchange", counted)
+        play = functools.partial(Asking.replay, nodes.kinds, "a client asks two nodes", 0)
+        assert len(list(nodes.results([play] * 4))) == 4
+    assert [width for width, _ in itertools.groupby(widths)] == [4, 1, 3]
 
 
 NAMED_TIMERS = """
