@@ -121,7 +121,8 @@ class OpenLesson:
         """Run cells, assert that each shows what the text describes, and return the output of the last one."""
         for cell_id in cell_ids:
             run = self.run(cell_id)
-            assert self.faults_of(run) == []
+            faults = self.faults_of(run)
+            assert faults == [], f"{cell_id}: {faults}"
         return run.text
 
     def state(self) -> State:

@@ -75,8 +75,14 @@ def contradictions(cells: Sequence[dict], lesson: str, *, solved: bool) -> list[
         shown = text_of(cell)
         if not solved and UNSOLVED in shown:
             continue
-        found += [f"{cell['id']} shows no {claim!r}: {shown}" for claim in claims if claim not in shown]
+        missing = [claim for claim in claims if unpadded(claim) not in unpadded(shown)]
+        found += [f"{cell['id']} shows no {claim!r}: {shown}" for claim in missing]
     return found
+
+
+def unpadded(text: str) -> str:
+    """Return the text without a table's padding, which depends on the other rows."""
+    return re.sub(" {2,}", "  ", text)
 
 
 def text_of(cell: dict) -> str:
