@@ -11,6 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import psutil
 import pytest
 from pexpect.popen_spawn import PopenSpawn
 
@@ -82,6 +83,8 @@ def terminal(tmp_path):
 
 
 def press_ctrl_c(child):
+    # If a signal arrives just before `time.sleep` blocks, Python handles it only after the sleep.
+    until(lambda: psutil.Process(child.pid).status() == psutil.STATUS_SLEEPING, "the program to wait")
     child.kill(signal.SIGINT)
     output = child.read()
     assert child.wait() == 0 and "Traceback" not in output, output

@@ -215,12 +215,13 @@ tell(p.stdout.readline().decode()); time.sleep(600)
 
 
 def test_interrupting_the_notebook_does_not_stop_its_services(tmp_path):
-    code = f"""import signal
+    code = f"""import signal, time
 {REDIS}
-interrupted = threading.Event()
-signal.signal(signal.SIGINT, lambda *_: interrupted.set())
+interrupted = []
+signal.signal(signal.SIGINT, lambda *_: interrupted.append(True))
 tell("up")
-interrupted.wait()
+while not interrupted:  # One endless wait would miss a signal that arrives just before it blocks.
+    time.sleep(0.01)
 tell("interrupted")
 services[0]._probe(services[0].nodes[0], 5.0)
 tell(services[0].nodes[0].state)
