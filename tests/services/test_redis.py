@@ -20,7 +20,7 @@ def single():
         yield service
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture  # A shared cluster would still be recovering from the previous test's failover.
 def cluster():
     with Redis(nodes=3) as service:
         yield service
@@ -28,6 +28,13 @@ def cluster():
 
 def client_of(node, **options):
     return redis.Redis.from_url(node.url, socket_timeout=5, decode_responses=True, **options)
+
+
+def write_and_replicate(primary, key, value):
+    # WAIT covers only the writes of its own connection, and must end before the socket's timeout.
+    with redis.Redis.from_url(primary.url, socket_timeout=90, single_connection_client=True) as client:
+        client.set(key, value)
+        assert client.wait(2, 60_000) == 2
 
 
 def test_a_started_server_is_ready_and_has_no_data_from_the_readiness_probe(single):
@@ -88,9 +95,7 @@ def test_a_paused_server_keeps_its_connections_and_responds_after_it_is_resumed(
 
 def test_every_write_to_the_primary_reaches_both_replicas(cluster):
     primary = cluster.leader()
-    client = client_of(primary)
-    client.set("copied", "yes")
-    assert client.wait(2, 5000) == 2
+    write_and_replicate(primary, "copied", "yes")
     replicas = [node for node in cluster.nodes if node is not primary]
     assert [client_of(node).get("copied") for node in replicas] == ["yes", "yes"]
     with pytest.raises(redis.ReadOnlyError):
@@ -102,8 +107,7 @@ def test_the_sentinels_replace_a_killed_primary_and_clients_find_the_new_one(clu
     sentinel = redis.Sentinel(watchers, sentinel_kwargs={"password": cluster.password}, password=cluster.password)
     first = cluster.leader()
     assert sentinel.discover_master(PRIMARY) == ("127.0.0.1", first.port)
-    client_of(first).set("before", "the failover")
-    client_of(first).wait(2, 5000)
+    write_and_replicate(first, "before", "the failover")
     first.kill()
     second = cluster.leader(timeout_s=30)
     assert second is not first
@@ -115,8 +119,7 @@ def test_the_sentinels_replace_a_killed_primary_and_clients_find_the_new_one(clu
 
 def test_a_paused_primary_is_replaced_and_becomes_a_replica_after_it_is_resumed(cluster):
     first = cluster.leader()
-    client_of(first).set("copied", "before")
-    assert client_of(first).wait(2, 5000) == 2
+    write_and_replicate(first, "copied", "before")
     first.pause()
     second = cluster.leader(timeout_s=60)
     assert second is not first
