@@ -22,11 +22,13 @@ from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
 from labsupport.lessons import omissions
 from labsupport.lessons.primer.tasks import PRIMER
+from labsupport.lessons.tour.tasks import TOUR
 
 SOLUTIONS = locations.COURSE / "solutions"  # The learners' edition and the wheel have no solutions.
 BEGIN = "### BEGIN SOLUTION"
 END = "### END SOLUTION"
 STUB = "#:"
+UNGRADED = (PRIMER, *TOUR)  # The tasks of these notebooks carry no points.
 CHECKS_FOLDER = "lab_checks"
 INSTRUCTORS_NUMBERS = frozenset(map(str, range(50, 100)))
 BUILT_IN = Path(__file__).parent
@@ -139,14 +141,14 @@ def lesson(number: str) -> Lesson:
 
 
 def find(exercise_id: str) -> Exercise:
-    """Return the exercise with this ID, such as "07.4", or a task of the primer, such as "P.1".
+    """Return the exercise with this ID, such as "07.4", or a task without points, such as "P.1" or "T.1".
 
     An exercise that an instructor has left out is found too, so that an existing answer can still be checked.
 
     Raises:
         LearnerError: There is no such exercise. The message suggests the most similar ID.
     """
-    exercises = {exercise.id: exercise for lesson in (*complete_lessons(), PRIMER) for exercise in lesson.exercises}
+    exercises = {one.id: one for lesson in (*complete_lessons(), *UNGRADED) for one in lesson.exercises}
     if exercise_id in exercises:
         return exercises[exercise_id]
     _explain_missing_instructors_lesson(str(exercise_id).partition(".")[0])
@@ -179,7 +181,7 @@ def solved_notebook(lesson: Lesson) -> Path:
 
 def solution_of(exercise: Exercise) -> str:
     """Return the code of an exercise's reference solution, or "" if the solved notebook is not available."""
-    lesson = next((one for one in (*lessons(), PRIMER) if exercise in one.exercises), None)
+    lesson = next((one for one in (*lessons(), *UNGRADED) if exercise in one.exercises), None)
     if lesson is None or not solved_notebook(lesson).is_file():
         return ""
     cells = json.loads(solved_notebook(lesson).read_text("utf-8"))["cells"]

@@ -1,0 +1,1 @@
+"""The tour: seven short notebooks that follow the source document."""

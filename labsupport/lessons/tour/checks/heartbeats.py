@@ -1,0 +1,50 @@
+"""Check task T.1 with recent, old and borderline heartbeats."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labsupport.checks.run import situation
+from labsupport.checks.stage import Stage
+
+
+def call(given: Any, tell: Any, heartbeats: dict[str, int], now: int, timeout: int) -> list[str] | str:
+    result = given.live_workers(heartbeats, now, timeout)
+    return sorted(map(str, result)) if isinstance(result, list | set | tuple) else repr(result)
+
+
+class Detecting(Stage):
+    """The test cases of task T.1."""
+
+    passed = "your failure detector tells the live workers from the silent ones"
+    needs_servers = False
+
+    @situation("the example", requirement=1)
+    def example(self) -> None:
+        self.require(["ann"], {"ann": 99, "bob": 90, "cy": 97}, now=100, timeout=2)
+
+    @situation("a longer timeout", requirement=1)
+    def longer_timeout(self) -> None:
+        now = self.run.random.randrange(200, 900)
+        timeout = self.run.random.randrange(5, 30)
+        self.require(["bob", "cy"], {"ann": now - timeout - 1, "bob": now, "cy": now - timeout + 1}, now, timeout)
+
+    @situation("a heartbeat is exactly as old as the timeout", requirement=1)
+    def borderline(self) -> None:
+        self.require(["ann", "bob"], {"ann": 50, "bob": 47}, now=50, timeout=3)
+
+    @situation("every worker is silent", requirement=1)
+    def silence(self) -> None:
+        self.require([], {"ann": 10, "bob": 11}, now=50, timeout=3)
+
+    def require(self, alive: list[str], heartbeats: dict[str, int], now: int, timeout: int) -> None:
+        result = self.launch("monitor", call, heartbeats=heartbeats, now=now, timeout=timeout).result()
+        silent = sorted(heartbeats.keys() - set(alive))
+        self.must(
+            result == alive,
+            misconception={"returns_the_silent": alive and silent and result == silent},
+            sentence=f"live_workers({heartbeats}, now={now}, timeout={timeout}) returned {result}",
+            expected=str(alive),
+            got=str(result),
+            evidence=[f"{name}'s heartbeat is {now - sent_at} s old" for name, sent_at in heartbeats.items()],
+        )

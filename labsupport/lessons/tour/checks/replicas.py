@@ -1,0 +1,92 @@
+"""Check task T.4 on three Redis servers, and kill each of them in turn."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import redis
+
+from labsupport.checks.run import situation
+from labsupport.checks.stage import Stage
+from labsupport.lessons.tour.checks import CUSTOMERS
+from labsupport.lessons.tour.checks.store import connect
+from labsupport.services import Redis
+
+UNREACHABLE = "redis.ConnectionError"
+
+
+def put_all(given: Any, tell: Any, urls: list[str], cards: dict[str, str]) -> None:
+    stores = [connect(url) for url in urls]
+    for key, value in cards.items():
+        given.put(stores, key, value)
+
+
+def first_wrong_read(given: Any, tell: Any, urls: list[str], cards: dict[str, str | None]) -> tuple[str, str] | None:
+    """Return the first key for which `get` has the wrong outcome, and that outcome."""
+    stores = [connect(url) for url in urls]
+    for key, value in cards.items():
+        try:
+            if (result := given.get(stores, key)) != value:
+                return key, repr(result)
+        except redis.ConnectionError:
+            return key, UNREACHABLE
+    return None
+
+
+class Replicating(Stage):
+    """The test cases of task T.4."""
+
+    passed = "every card could still be read, whichever server crashed"
+
+    def begin(self) -> None:
+        self.servers = [self.keep_open(Redis().start(external=False)) for _ in range(3)]
+        self.stores = [self.keep_open(connect(server.url)) for server in self.servers]
+        self.cards: dict[str, str | None] = {}
+
+    @situation("all servers are up", requirement=1)
+    def healthy(self) -> None:
+        self.put({name: f"Hello, {name}" for name in CUSTOMERS})
+        self.require_cards()
+
+    @situation("a card is replaced, and an unknown one is read", requirement=1)
+    def replaced(self) -> None:
+        self.put({self.run.random.choice(CUSTOMERS): "Happy birthday"})
+        self.cards["Zoe"] = None
+        self.require_cards()
+
+    @situation("the replicas are counted", requirement=2)
+    def placement(self) -> None:
+        contents = [sorted(store.keys()) for store in self.stores]
+        listing = [f"server {index} has {', '.join(keys) or 'nothing'}" for index, keys in enumerate(contents)]
+        for key in CUSTOMERS:
+            count = sum(key in keys for keys in contents)
+            self.must(count == 2, misconception="", sentence=f"{key!r} is on {count} of 3 servers", evidence=listing)
+        self.must(all(contents), misconception="", sentence="one server has no keys at all", evidence=listing)
+
+    @situation("one server is down", requirement=3)
+    def crashes(self) -> None:
+        for index, server in enumerate(self.servers):
+            self.wire.show(f"check: kills server {index}")
+            server.nodes[0].kill()
+            self.require_cards(f" while server {index} was down")
+            self.wire.show(f"check: restarts server {index}")
+            server.recover()
+
+    def urls(self, who: str) -> list[str]:
+        return [self.wire.relay(server.url, who, f"server {index}") for index, server in enumerate(self.servers)]
+
+    def put(self, cards: dict[str, str]) -> None:
+        self.launch("writer", put_all, urls=self.urls("writer"), cards=cards).result()
+        self.cards.update(cards)
+
+    def require_cards(self, when: str = "") -> None:
+        if wrong := self.launch("reader", first_wrong_read, urls=self.urls("reader"), cards=self.cards).result():
+            key, outcome = wrong
+            self.story(key)
+            self.must(
+                False,
+                misconception={"no_fallback": when and outcome == UNREACHABLE and self.cards[key]},
+                sentence=f"get(stores, {key!r}) {'raised' if outcome == UNREACHABLE else 'returned'} {outcome}{when}",
+                expected=repr(self.cards[key]),
+                got=outcome,
+            )

@@ -1,0 +1,194 @@
+"""The tour's seven notebooks and their tasks. They are not in a `lesson.py`, so they count toward no grade."""
+
+from labsupport.checks.exercise import Exercise, Lesson, Requirement
+
+HEARTBEATS = Exercise(
+    id="T.1",
+    title="Which workers are alive?",
+    points=0,
+    takes=("live_workers",),
+    checked_by="labsupport.lessons.tour.checks.heartbeats:Detecting",
+    requirements=(Requirement(1, "return a list of the workers whose heartbeat is at most `timeout` seconds old"),),
+    misconceptions={
+        "returns_the_silent": (
+            "Your function returned exactly the workers that have been silent for too long. A live worker has a recent "
+            "heartbeat, so reverse your comparison."
+        ),
+    },
+    hints=(
+        "Look at how `show_heartbeats` turns the time of a heartbeat into its age.",
+        "If it is now 100 and a heartbeat was sent at 97, how old is it? What should you compare that age with?",
+        "Loop over the dictionary's items. Collect each name for which `now` minus its time does not exceed `timeout`.",
+    ),
+)
+
+RETRY = Exercise(
+    id="T.2",
+    title="Call with a deadline and a retry",
+    points=0,
+    takes=("greet",),
+    checked_by="labsupport.lessons.tour.checks.retry:Retrying",
+    requirements=(
+        Requirement(1, "return the greeting, as a string, as soon as a call succeeds"),
+        Requirement(2, "no call waits longer than one second"),
+        Requirement(3, "retry a failed call, and make at most three calls in all"),
+        Requirement(4, "if all three fail, let the last `grpc.RpcError` reach your caller"),
+    ),
+    misconceptions={
+        "no_deadline": (
+            "Your call had no deadline. If its request or its reply is lost, it can wait forever, and you never get "
+            "the chance to retry. Pass `timeout` to every call."
+        ),
+        "hides_the_failure": (
+            "Your function returned normally although every call had failed, so its caller would go on without a "
+            "greeting. After the last attempt, use `raise` inside the `except` block."
+        ),
+    },
+    hints=(
+        "Look at how `call_and_lose` limits its wait and catches the error.",
+        "What should happen after the first and the second failure? What is different about the third?",
+        "Loop three times. Inside `try`, make the call with a timeout, and return the response's `message`. In the "
+        "`except` block, raise the error again if this was the last attempt.",
+    ),
+)
+
+WILDCARD = Exercise(
+    id="T.3",
+    title="Follow every city",
+    points=0,
+    takes=("follow_printing",),
+    checked_by="labsupport.lessons.tour.checks.wildcard:Following",
+    requirements=(
+        Requirement(1, "for each card that is printed in any city, call `show(city, name)` with two strings"),
+        Requirement(2, "ignore all other messages"),
+    ),
+    misconceptions={
+        "passes_bytes": (
+            "Your subscriber passed the payload on as `bytes`. NATS carries only bytes, and does not know that they "
+            "are text. Turn them into a string with `decode()`."
+        ),
+    },
+    hints=(
+        "Start from the loop in `subscriber`, and reread what `*` and `>` match.",
+        "Which of the subject's three tokens varies? Where does a message record the subject that it was sent to?",
+        "Subscribe with a wildcard in place of the city. For each message, split its subject at the dots to get the "
+        "city, and decode its data to get the name.",
+    ),
+)
+
+REPLICAS = Exercise(
+    id="T.4",
+    title="Survive the loss of a server",
+    points=0,
+    takes=("put", "get"),
+    checked_by="labsupport.lessons.tour.checks.replicas:Replicating",
+    requirements=(
+        Requirement(1, "`get` returns the value of the latest `put`, or `None` for an unknown key"),
+        Requirement(2, "each key is stored on exactly two servers, and every server has some of the keys"),
+        Requirement(3, "`get` still works when any one server is down"),
+    ),
+    misconceptions={
+        "no_fallback": (
+            "Your `get` gave up at a server that was down, although another server had the value. Catch "
+            "`redis.ConnectionError`, and read the key's other replica."
+        ),
+    },
+    hints=(
+        "`partition_of` gives you one server for a key. You need a rule for a second one, which `put` and `get` share.",
+        "If the second server is the next one in the list, which server follows the last?",
+        "Write to the key's partition and to the next one, wrapping around with `%`. Read from the first inside "
+        "`try`, and from the second if that raises a connection error.",
+    ),
+)
+
+CAMPAIGN = Exercise(
+    id="T.5",
+    title="The campaign",
+    points=0,
+    takes=("campaign",),
+    checked_by="labsupport.lessons.tour.checks.campaign:Campaigning",
+    requirements=(
+        Requirement(1, "if there is no leader, take the lease for three seconds, and return `True`"),
+        Requirement(2, "if another candidate leads, change nothing, and return `False`"),
+        Requirement(3, "if you already lead, renew the lease to three seconds, and return `True`"),
+        Requirement(4, "of two candidates that campaign at the same moment, only one wins"),
+    ),
+    misconceptions={
+        "never_expires": (
+            "Your candidate stored its name without an expiry time. If it crashes, the key stays forever, and no other "
+            "candidate can take over. Pass `ex` whenever you set the key."
+        ),
+        "renews_a_rival": (
+            "Your candidate extended another candidate's lease. The followers would then keep a crashed leader in "
+            "office forever. Renew the lease only if the key holds your own name."
+        ),
+        "looks_before_it_writes": (
+            "Both candidates found no leader, and then both wrote their names. Another client can always act between "
+            "two of your commands. Let Redis test and write in one command, with `nx=True`."
+        ),
+    },
+    hints=(
+        "Look at the command with which Ann beat Bob under “Strategies”.",
+        "That command fails whenever the key exists. How can you tell whether the existing lease is your own?",
+        "Try to set the key with `nx` and `ex`. Then read it. If it holds your name, renew it with `expire`, and "
+        "return `True`. Otherwise, return `False`.",
+    ),
+)
+
+WORKER = Exercise(
+    id="T.6",
+    title="A worker that loses no job",
+    points=0,
+    takes=("card_worker",),
+    checked_by="labsupport.lessons.tour.checks.worker:Working",
+    requirements=(
+        Requirement(1, "for each job in the queue `orders`, append its greeting to the Redis list `cards`"),
+        Requirement(2, "a finished job leaves the queue"),
+        Requirement(3, "no job is lost if the worker is killed"),
+    ),
+    misconceptions={
+        "acknowledges_too_early": (
+            "The broker deleted the job before the card was stored, so the crash left no trace of the order. "
+            "Acknowledge a job yourself, and only after Redis has replied."
+        ),
+    },
+    hints=(
+        "Open a row of the crash table in which the card is missing. Where was the job at the moment of the crash?",
+        "Why did the article's worker not lose its job when we killed it?",
+        "Consume without `auto_ack`. For each job, store the card first, and then acknowledge its delivery tag.",
+    ),
+)
+
+ONCE = Exercise(
+    id="T.7",
+    title="Count a repeated order once",
+    points=0,
+    takes=("save_card", "count_cards"),
+    checked_by="labsupport.lessons.tour.checks.once:Counting",
+    requirements=(
+        Requirement(1, "`count_cards` returns the number of orders that were saved, as an integer"),
+        Requirement(2, "an order counts once, however many workers save it"),
+        Requirement(3, "it also counts once if a worker crashes inside `save_card`, and another repeats the call"),
+    ),
+    misconceptions={
+        "counts_in_two_steps": (
+            "Your function needs several commands, and the crash left only some of them applied. Store the order with "
+            "one command that is safe to repeat, and derive the count from what is stored."
+        ),
+    },
+    hints=(
+        "Two customers can have the same name. What distinguishes a repeated order from a new one?",
+        "Appending to a list twice gives two items. What does assigning to the same key of a dictionary twice give?",
+        "Store each card in one Redis hash, with the order's ID as its field. The count is the size of that hash.",
+    ),
+)
+
+TOUR = (
+    Lesson("Why distributed systems?", "tour/1_why_distributed_systems", (HEARTBEATS,)),
+    Lesson("Remote procedure calls", "tour/2_remote_procedure_calls", (RETRY,)),
+    Lesson("Publish–subscribe", "tour/3_publish_subscribe", (WILDCARD,)),
+    Lesson("Key-value stores", "tour/4_key_value_stores", (REPLICAS,)),
+    Lesson("Leader election", "tour/5_leader_election", (CAMPAIGN,)),
+    Lesson("Tasks and work queues", "tour/6_work_queues", (WORKER,)),
+    Lesson("One system", "tour/7_one_system", (ONCE,)),
+)
