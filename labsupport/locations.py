@@ -19,6 +19,7 @@ PROGRAM = "labsupport" if INSTALLED else "python3 -m labsupport"  # Each command
 
 DEFAULT_FOLDER = "distributed-systems"
 RECORD_FILE = ".lab-course.json"  # Marks a working folder, and lists the versions of the files that it was given.
+TOUR_FOLDER = "tour"  # The tour's notebooks are in this subfolder of lessons/ and of solutions/.
 PROGRESS_FILE = ".lab-progress.jsonl"
 # In the course's container, this variable names the place where docker-compose.yml mounts the host's folder.
 HOST_FOLDER_VARIABLE = "LAB_HOST_FOLDER"
@@ -32,6 +33,12 @@ def is_checkout(folder: Path) -> bool:
 def is_course(folder: Path) -> bool:
     """Return whether `folder` is a checkout or a working folder."""
     return (folder / RECORD_FILE).is_file() or is_checkout(folder)
+
+
+def notebooks_in(folder: Path) -> dict[str, Path]:
+    """Return the notebooks of lessons/ or solutions/ by name, such as "04_nats.ipynb" or "tour/7_one_system.ipynb"."""
+    paths = [*sorted(folder.glob("*.ipynb")), *sorted(folder.glob(f"{TOUR_FOLDER}/*.ipynb"))]
+    return {path.relative_to(folder).as_posix(): path for path in paths}
 
 
 def enclosing_course() -> Path | None:

@@ -25,7 +25,7 @@ BUILTIN = frozenset(dir(builtins)) | {"get_ipython", "display", "__name__", "__f
 UNREADABLE = (SyntaxError, ValueError, RecursionError, MemoryError)  # The parser raises these for invalid source.
 # The first argument of these functions is an exercise ID.
 COURSE_CALLS = frozenset({"check", "check_file", "hint", "replay", "search_seeds", "debug"})
-EXERCISE_ID = re.compile(r"(?:\d\d|P)\.\d+")  # The primer's tasks start with P.
+EXERCISE_ID = re.compile(r"(?:\d\d|P|T)\.\d+")  # The primer's tasks start with P, and the tour's with T.
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 
 

@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from labsupport import locations
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion, edition, glossary
 
@@ -24,14 +25,15 @@ SOURCE_FOLDERS = ("examples", "idl", "images")
 def path(name: str) -> Path:
     """Return an unedited notebook, such as "lessons/04_nats.ipynb". The file lasts as long as this process."""
     target = Path(_scratch().name, name)
-    target.parent.mkdir(exist_ok=True)
-    target.write_text(conversion.learners_text((ROOT / "solutions" / target.name).read_text("utf-8")), "utf-8")
+    target.parent.mkdir(parents=True, exist_ok=True)
+    solved = ROOT / "solutions" / name.removeprefix("lessons/")
+    target.write_text(conversion.learners_text(solved.read_text("utf-8")), "utf-8")
     return target
 
 
 @functools.cache
 def notebook_names() -> list[str]:
-    return [f"lessons/{solved.name}" for solved in sorted(ROOT.glob("solutions/*.ipynb"))]
+    return [f"lessons/{name}" for name in locations.notebooks_in(ROOT / "solutions")]
 
 
 @functools.cache

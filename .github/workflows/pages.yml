@@ -36,7 +36,7 @@ jobs:
       - uses: actions/cache@v5
         with:
           path: ${{ runner.temp }}/site-cache
-          key: site-${{ hashFiles('labsupport/**', 'lessons/idl/**') }}-${{ hashFiles('solutions/*.ipynb') }}
+          key: site-${{ hashFiles('labsupport/**', 'lessons/idl/**') }}-${{ hashFiles('solutions/**/*.ipynb') }}
           restore-keys: site-${{ hashFiles('labsupport/**', 'lessons/idl/**') }}-
 
       - name: Build the site

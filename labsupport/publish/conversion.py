@@ -40,6 +40,8 @@ REGION = re.compile(
 )
 CELL_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
 MARKER = re.compile(r"(?:BEGIN|END) SOLUTION|(?i:^\W*(?:begin|end)[ _]+solution\W*$)", re.MULTILINE)
+# A solved notebook links to the images and other files in lessons/. The tour's notebooks lie one folder deeper.
+LINK_INTO_LESSONS = re.compile(r"(\]\((?:\.\./)?)\.\./lessons/")
 CODE_STUB = 'raise NotImplementedError("your code here")'
 TEXT_STUB = "*Write your answer here.*"
 DAMAGED = (ValueError, LookupError, TypeError, AttributeError)  # Reading a damaged notebook raises one of these.
@@ -183,7 +185,7 @@ def is_for_learners(cell: Mapping[str, Any]) -> bool:
 
 def learners_source(cell: Mapping[str, Any]) -> str:
     """Return the source that learners get for a cell of a solved notebook."""
-    source = versions.source_of(cell).replace("](../lessons/", "](")  # The images are in lessons/.
+    source = LINK_INTO_LESSONS.sub(r"\1", versions.source_of(cell))
     return without_solution(source, cell["id"], CODE_STUB if cell["cell_type"] == "code" else TEXT_STUB)
 
 

@@ -74,7 +74,7 @@ def given_out(withheld: Collection[str] = (), unassigned: Collection[str] = ()) 
     The `unassigned` exercises stay in their notebooks, but do not count.
     """
     omitted = structure.omissions_of(ROOT / "solutions")
-    files = _files_of(ROOT, FOR_LEARNERS, sorted(ROOT.glob("solutions/*.ipynb")))
+    files = _files_of(ROOT, FOR_LEARNERS, locations.notebooks_in(ROOT / "solutions").values())
     if checks := catalogue.extra_checks():
         own = [one for one in catalogue.lessons() if catalogue.notebook_folder(one) == checks.parent]
         for name, data in _files_of(checks.parents[1], ["lessons"], map(catalogue.solved_notebook, own)).items():
@@ -120,7 +120,8 @@ def _files_of(root: pathlib.Path, entries: Sequence[str], solved: Iterable[pathl
     names = [str(path.relative_to(root)) for path in paths if path.is_file() and not may_hold_answers(path, root)]
     files = {name: (root / name).read_bytes() for name in names if not NOT_GIVEN_OUT.search(name)}
     for path in solved:  # The notebooks in lessons/ may have somebody's answers.
-        files[f"lessons/{path.name}"] = conversion.generate(path).encode()
+        name = path.relative_to(root / "solutions").as_posix()
+        files[f"lessons/{name}"] = conversion.generate(path).encode()
     return files
 
 

@@ -32,9 +32,10 @@ def last_generated(root: Path) -> dict[str, str]:
     return {}
 
 
-def remember(root: Path, paths: Sequence[Path]) -> None:
+def remember(root: Path, names: Sequence[str]) -> None:
     """Record that these files in `root`/lessons are now as generated."""
-    texts = {path.name: path.read_text("utf-8") for path in paths if path.is_file()}
+    paths = {name: root / "lessons" / name for name in names}
+    texts = {name: path.read_text("utf-8") for name, path in paths.items() if path.is_file()}
     if texts != last_generated(root):
         with contextlib.suppress(OSError):  # An up-to-date course may be read-only.
             write_atomically(root / RECORD_FILE, json.dumps(texts), durable=False)
@@ -49,13 +50,14 @@ def files_with_work(changes: Mapping[Path, str | None], root: Path) -> list[Path
     generated = last_generated(root)
     found = []
     for path, text in changes.items():
-        if path.parent != root / "lessons":
+        if not path.is_relative_to(root / "lessons"):
             continue
-        last = generated.get(path.name, "")
+        name = path.relative_to(root / "lessons").as_posix()
+        last = generated.get(name, "")
         if text is None:
             has_work = True
         elif path.suffix == ".ipynb":
-            has_work = _has_work(path, _cells(text), last, root / "solutions" / path.name)
+            has_work = _has_work(path, _cells(text), last, root / "solutions" / name)
         else:
             has_work = _text(path) not in (last, _git(path.parent, "show", f":./{path.name}"))
         if has_work and path.exists():

@@ -60,7 +60,7 @@ def _course_notebooks() -> dict[pathlib.Path, str | None]:
     record = structure.omissions_of(SOLUTIONS).text()
     names = [*edits.last_generated(ROOT), *(f"{lesson.notebook}.ipynb" for lesson in catalogue.lessons())]
     gone = dict.fromkeys(LESSONS / name for name in names if name.endswith(".ipynb"))
-    notebooks = {LESSONS / path.name: conversion.generate(path) for path in sorted(SOLUTIONS.glob("*.ipynb"))}
+    notebooks = {LESSONS / name: conversion.generate(path) for name, path in locations.notebooks_in(SOLUTIONS).items()}
     return {**gone, **notebooks, ROOT / omissions.FILE: record}
 
 
@@ -116,7 +116,8 @@ def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
     for path, copy in backups.back_up(edits.files_with_work(changes, root), root).items():
         print(f"copied {path.relative_to(root)} to {copy.relative_to(root)}, because it may contain your work")
         if changes[path] is not None:
-            source = f"solutions/{path.name}" if path.suffix == ".ipynb" else "the lessons' key terms in solutions/"
+            name = path.relative_to(root / "lessons")
+            source = f"solutions/{name}" if path.suffix == ".ipynb" else "the lessons' key terms in solutions/"
             print(f"  to change what learners get, edit {source}")
     for path in additions.record(changes):
         print(f"wrote {path}; keep it, so that earlier notebooks lose no points for the new exercise")
@@ -125,8 +126,7 @@ def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
     if root / omissions.FILE in changes:
         catalogue.refresh()
         _write(outdated(), root)  # The planning page counts the remaining exercises.
-    names = [glossary.FILE_NAME, *(path.name for path in root.glob("solutions/*.ipynb"))]
-    edits.remember(root, [root / "lessons" / name for name in names])
+    edits.remember(root, [glossary.FILE_NAME, *locations.notebooks_in(root / "solutions")])
     for exercise_id in sorted(omissions.read(root).deleted - deleted_before):
         print(f"exercise {exercise_id} was deleted, so it no longer counts, even in work that is already graded")
         solved = SOLUTIONS / f"{catalogue.lesson(exercise_id.partition('.')[0]).notebook}.ipynb"
@@ -160,7 +160,7 @@ def _write_edition(
         print(f"the edition has lessons {', '.join(included)}")
     if practice := omissions.read(folder).unassigned:
         print(f"these exercises are labeled as not assigned: {', '.join(sorted(practice))}")
-    for name in sorted({f"lessons/{path.name}" for path in (*_own_files(ROOT), *_own_files(root))}):
+    for name in sorted({path.relative_to(course).as_posix() for course in (ROOT, root) for path in _own_files(course)}):
         print(f"included your {name}" if name in files else f"left out {name}, because it may contain answers")
 
 
@@ -173,11 +173,13 @@ def _compare_course() -> None:
             do="run `python3 -m labsupport release` without --extra first",
         )
     for path in changes:
-        print(f"warning: lessons/{path.name} differs from its source in solutions/; run `release` without --extra too")
+        name = path.relative_to(ROOT)
+        print(f"warning: {name} differs from its source in solutions/; run `release` without --extra too")
 
 
 def _own_files(root: pathlib.Path) -> list[pathlib.Path]:
     """Return the notebooks and pages that an instructor has put into lessons/."""
-    paths = [path for pattern in ("[!.]*.ipynb", "[!.]*.md") for path in sorted(root.glob(f"lessons/{pattern}"))]
-    generated = {*edition.LESSON_PAGES, *(path.name for path in root.glob("solutions/*.ipynb"))}
-    return [path for path in paths if path.name not in generated]
+    pages = {path.name: path for path in sorted(root.glob("lessons/*.md"))}
+    files = locations.notebooks_in(root / "lessons") | pages
+    generated = {*edition.LESSON_PAGES, *locations.notebooks_in(root / "solutions")}
+    return [path for name, path in files.items() if name not in generated and not path.name.startswith(".")]
