@@ -45,6 +45,7 @@ class Following(Stage):
     @situation("a card is printed in Paris", requirement=1)
     def example(self) -> None:
         self.worker = self.launch("subscriber", subscribe, url=self.wire.relay(self.url, "subscriber"))
+        self.keep_open(self.worker)  # It must end before the server does, or it logs the broken connection.
         self.until(lambda: self.worker.heard("subscribed"), what="your function to subscribe")
         self.require_card("paris", "Ada")
 
