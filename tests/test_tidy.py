@@ -326,8 +326,7 @@ def terms_in_bold(path: pathlib.Path) -> set[str]:
     """Return the terms that a lesson's text introduces. Bold text that ends in punctuation is a label, not a term."""
     texts = [text for cell_id, text in written(path, "markdown").items() if cell_id != glossary.CELL_ID]
     bold = re.findall(r"\*\*([^*]+)\*\*", re.sub(r"\s+", " ", re.sub(r"(?s)```.*?```", "", " ".join(texts))))
-    markers = ("Sitting ", "End of the first pass")
-    return {singular(words) for words in bold if words[-1] not in ":?." and not words.startswith(markers)}
+    return {singular(words) for words in bold if words[-1] not in ":?." and not words.startswith("Sitting ")}
 
 
 def key_terms(path: pathlib.Path) -> set[str]:

@@ -32,7 +32,6 @@ class Outline:
     Attributes:
         prerequisites: The numbers of the lessons that the field *Builds on* links to.
         objectives, readings: Markdown lists, whose links are relative to the notebook.
-        first_pass: The time that the cell ``first-pass-end`` states, if the lesson has one.
     """
 
     lesson: Lesson
@@ -41,7 +40,6 @@ class Outline:
     systems: str
     objectives: str
     readings: str
-    first_pass: Hours | None = None
 
 
 def read(lesson: Lesson) -> Outline:
@@ -56,7 +54,6 @@ def read(lesson: Lesson) -> Outline:
         systems=_field(title, "Systems started"),
         objectives=_list_after("you will be able to:", title),
         readings=_list_after("## Further reading", "\n\n".join(texts.values())),
-        first_pass=_hours(texts.get("first-pass-end", "")),
     )
 
 

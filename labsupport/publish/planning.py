@@ -4,7 +4,6 @@ A part lies between ``<!-- generated: KIND -->`` and ``<!-- end -->``. The rest 
 
     overview        a table of all lessons
     outlines        a section for each lesson
-    first-pass      a table of the sittings that form the first pass
     route NN NN …   a table of these lessons, in this order
     term FILE       a table of the assignments in a term.toml, one per week, and of its exams
 
@@ -59,13 +58,11 @@ def _generate(request: str, course: Course, folder: Path) -> str:
             return _overview(course)
         case ["outlines"]:
             return "\n\n".join(_section(outline, course) for outline in course.values())
-        case ["first-pass"]:
-            return _first_pass(course)
         case ["route", *numbers]:
             return _route(numbers, course)
         case ["term", name]:
             return _term(folder / name, course)
-    raise ValueError("the kinds of part are overview, outlines, first-pass, route and term")
+    raise ValueError("the kinds of part are overview, outlines, route and term")
 
 
 def _overview(course: Course) -> str:
@@ -104,19 +101,6 @@ def _section(outline: Outline, course: Course) -> str:
     ]
     text = "\n\n".join(paragraphs).replace("](#", f"]({lesson.notebook}.ipynb#")
     return RELATIVE_LINK.sub("](../lessons/", text)
-
-
-def _first_pass(course: Course) -> str:
-    rows = []
-    low = high = 0.0
-    for item in catalogue.FIRST_PASS:
-        outline, _ = _find(item, course)
-        if outline and (hours := outline.first_pass):
-            rows.append((_link(outline.lesson), item, f"{60 * hours.low:.0f} to {60 * hours.high:.0f}"))
-            low += hours.low
-            high += hours.high
-    table = _table(("Sitting 1 of", "Exercise", "Minutes"), rows)
-    return f"{table}\n\nThe first pass takes an estimated {_nearest_half(low):g} to {_nearest_half(high):g} hours."
 
 
 def _route(numbers: Sequence[str], course: Course) -> str:

@@ -79,7 +79,7 @@ def solved(cells: list, lesson: str) -> Iterator[int]:
     again = False
     for number, cell in enumerate(cells):
         if cell.cell_type == "markdown":
-            again &= not cell.source.startswith(("#", "**Sitting", "**End of the first pass"))
+            again &= not cell.source.startswith(("#", "**Sitting"))
             continue
         # In a project, the check cells are in later sections than the exercise cell.
         runs_answer = "check" in cell.metadata.get("tags", ()) or cell.id in RUN_ANSWERS.get(lesson, ())

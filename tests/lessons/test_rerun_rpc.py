@@ -58,7 +58,7 @@ def test_an_edited_servicer_runs_and_an_edited_proto_file_asks_for_a_restart(tmp
             assert "restart the kernel" in lesson.run("protoc").text
         path.write_text(original)
         assert "restart" not in lesson.run_cleanly("protoc")
-        assert_stops_server(lesson, "first-pass-cleanup")
+        assert_stops_server(lesson, "cleanup")
 
 
 def test_an_edited_handler_and_an_edited_thrift_file_take_effect(tmp_path, idl_dir):

@@ -105,7 +105,7 @@ def test_the_learner_writes_code_in_every_sitting(lesson):
 @pytest.mark.usefixtures("scratch")
 @pytest.mark.parametrize(("lesson", "number"), SITTINGS)
 def test_a_sitting_runs_alone_in_a_fresh_kernel(lesson, number):
-    wanted = {*code_of(lesson, number), "cleanup"} - {"first-pass-cleanup"}
+    wanted = {*code_of(lesson, number), "cleanup"}
     with opened(ROOT / "solutions" / f"{lesson}.ipynb", given.lessons()) as book:
         indexes = [index for index, cell in enumerate(book.nb.cells) if cell.id in wanted]
         if (lesson, number) == ("12_work_queues", 2):  # Its text sends the learner back to finish exercise 12.1.
