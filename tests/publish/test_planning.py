@@ -87,7 +87,7 @@ def test_the_grader_assigns_the_stated_work_hours_and_weight_each_week(weeks, tm
 def test_the_readme_states_the_size_of_the_course():
     readme = " ".join((ROOT / "README.md").read_text("utf-8").split())
     exercises = [exercise for lesson in LESSONS.values() for exercise in lesson.exercises]
-    assert f"{len(LESSONS)} Jupyter notebooks and {len(exercises)} exercises" in readme
+    assert f"{len(LESSONS)} lessons with {len(exercises)} exercises" in readme
     assert f"{sum(not exercise.needs_servers for exercise in exercises)} of the exercises" in readme
 
 
