@@ -2,8 +2,8 @@
 
 The folders tests/releases/results_format_N were written by the `grade` commands of 6e69fdb (format 1, with
 ``--changes table.csv``), 998f4f2 (format 2) and aa70063 (format 3). The submissions are those releases' notebooks
-without their text cells. Releases 090d672 and 308d9e2d wrote formats 4 and 5 in two runs, and those folders contain
-their submissions.
+without their text cells. Releases 090d672, 308d9e2d and 26eb0237 wrote formats 4, 5 and 6 in several runs, and those
+folders contain their submissions. Format 6 has a second week, with partial credit for the stages of 12.1.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from labsupport.lessons import catalogue
 from labsupport.publish import additions, release
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, RIGHT, run
+from tests.releases.json_keys import keys_of
 from tests.releases.stored import files_of
 
 RELEASES = pathlib.Path(__file__).parents[1] / "releases"
@@ -31,6 +32,7 @@ MODULES = tuple(module for module in catalogue.lesson_modules() if any(f".l{n}_"
 QUEUES = "12_work_queues.ipynb"
 HEADER = "learner,lesson,points,late,comment\n"
 SEEDS = {1: 41774, 2: 52885, 3: 63996}
+ARCHIVED_TERMS = {5: "308d9e2d", 6: "26eb0237"}
 
 all_formats = pytest.mark.parametrize("version", SEEDS)
 
@@ -40,6 +42,13 @@ def old_folder(version, folder):
     shutil.copytree(RELEASES / f"results_format_{version}" / "submissions", folder / "in")
     shutil.copytree(RELEASES / f"results_format_{version}" / "results", folder / "out")
     return grades(folder)
+
+
+def old_term(version, folder):
+    """Copy a released term's results folder and class list to where `downloads.run` expects them. Return its files."""
+    stored = RELEASES if version == 4 else files_of(ARCHIVED_TERMS[version])
+    shutil.copytree(stored / f"results_format_{version}", folder, dirs_exist_ok=True)
+    return contents((folder / "results").rename(folder / "out"))
 
 
 def grades(folder):
@@ -92,11 +101,9 @@ def test_an_old_verdict_is_replaced_on_request_and_the_changed_mark_is_reported(
     assert ("add --regrade" in done.printed) == (flags != ["--regrade"])
 
 
-@pytest.mark.parametrize("version", [4, 5])
+@pytest.mark.parametrize("version", [4, *ARCHIVED_TERMS])
 def test_a_released_term_keeps_its_marks_decisions_and_history_and_takes_new_work(version, tmp_path):
-    stored = RELEASES if version == 4 else files_of("308d9e2d")
-    shutil.copytree(stored / f"results_format_{version}", tmp_path, dirs_exist_ok=True)
-    files = contents((tmp_path / "results").rename(tmp_path / "out"))
+    files = old_term(version, tmp_path)
     before = grades(tmp_path)
     for _ in range(2):
         done = run(tmp_path, {}, place=None, modules=MODULES)
@@ -107,6 +114,25 @@ def test_a_released_term_keeps_its_marks_decisions_and_history_and_takes_new_wor
         assert (done.out / name).read_bytes() == files[name]
     done = run(tmp_path, {f"colecy_103_9004_{FIRST}": RIGHT}, modules=MODULES)
     assert done.canvas("canvas_week-01.csv") == {"101": "5.00", "102": "3.90", "103": "5.00"}
+
+
+def test_the_reports_of_a_released_term_are_rebuilt_with_its_stages_and_their_credit(tmp_path):
+    files = old_term(6, tmp_path)
+    before = grades(tmp_path)
+    exports = [name for name in files if name.startswith(("canvas", "moodle", "grades.csv"))]
+    for name in (*exports, "grades.json", "record/reports.json"):
+        (tmp_path / "out" / name).unlink()
+    shutil.rmtree(tmp_path / "out" / "learners")
+    done = run(tmp_path, {}, place=None, modules=MODULES)
+    after = contents(done.out)
+    assert files.keys() <= after.keys()
+    assert keys_of(before) <= keys_of(grades(tmp_path))
+    for name in (*exports, "term.toml", *(name for name in files if name.endswith(".ipynb"))):
+        assert after[name] == files[name], name
+    [mark] = done.results.learners[1].papers[1].marks
+    assert [stage.title for stage in mark.verdict.stages if stage.is_done] == ["Process a job", "Lose no job"]
+    assert done.canvas("canvas_week-02.csv")["102"] == "1.90"
+    assert b"Count it once" in after["learners/Bell_Ben_102.html"]
 
 
 def test_verdicts_survive_an_update_of_the_course_until_they_are_regraded(tmp_path, monkeypatch):

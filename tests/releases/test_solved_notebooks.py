@@ -21,9 +21,9 @@ from tests.releases.fingerprints import released_runs
 from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
 from tests.releases.stored import FOLDER, files_of
 
-TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264, "090d672": 306, "308d9e2d": 306, "57ba8c3f": 306}
+TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264, "090d672": 306, "308d9e2d": 306, "57ba8c3f": 306, "26eb0237": 306}
 NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
-PRIMERS = [files_of(release) / "primer.ipynb" for release in ("090d672", "308d9e2d", "57ba8c3f")]
+PRIMERS = [files_of(release) / "primer.ipynb" for release in ("090d672", "308d9e2d", "57ba8c3f", "26eb0237")]
 
 every_release = pytest.mark.parametrize("release", TOTAL_POINTS)
 every_notebook = pytest.mark.parametrize(
@@ -50,7 +50,7 @@ def test_every_exercise_of_the_release_is_worth_the_same_points(release):
     assert {exercise[:2] for exercise in points} == {path.name[:2] for path in files_of(release).glob("[0-9]*.ipynb")}
 
 
-@pytest.mark.parametrize("release", ["aa70063", "090d672", "57ba8c3f"])
+@pytest.mark.parametrize("release", ["aa70063", "090d672", "57ba8c3f", "26eb0237"])
 def test_every_released_misconception_id_still_exists(release):
     for exercise, names in recorded(release, "misconceptions").items():
         assert set(names) <= set(catalogue.find(exercise).misconceptions), exercise
@@ -68,7 +68,11 @@ def test_a_released_cell_keeps_its_id_unless_its_passage_was_cut(path):
     assert [cell.id for cell in gone if cell.cell_type == "code" and "@message" in cell.source] == []
 
 
-@pytest.mark.parametrize("path", sorted(files_of("57ba8c3f").glob("[0-9]*.ipynb")), ids=lambda path: path.stem)
+@pytest.mark.parametrize(
+    "path",
+    [path for path in NOTEBOOKS if path.parent.name in ("57ba8c3f", "26eb0237")],
+    ids=lambda path: f"{path.parent.name}/{path.stem}",
+)
 def test_an_update_keeps_what_a_learner_typed_into_a_cut_cell(path):
     old = json.loads(path.read_bytes())
     new = json.loads((catalogue.SOLUTIONS / path.name).read_bytes())
@@ -79,7 +83,7 @@ def test_an_update_keeps_what_a_learner_typed_into_a_cut_cell(path):
     assert merge.merge(old, new, base).data.count(b"# My note") == len(cut)
 
 
-@pytest.mark.parametrize("release", ["998f4f2", "aa70063", "090d672", "308d9e2d"])
+@pytest.mark.parametrize("release", ["998f4f2", "aa70063", "090d672", "308d9e2d", "26eb0237"])
 def test_replay_still_knows_every_case_title_of_the_release(release):
     for exercise, titles in recorded(release, "case_titles").items():
         known = first_titles(catalogue.find(exercise)._checker)
@@ -98,7 +102,7 @@ def test_a_released_notebook_runs_without_errors(path, tmp_path):
 
 # In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones. So the
 # grader gets only one notebook of each release, and each lesson's oldest notebook, which differs most from today's.
-ONE_OF_EACH_RELEASE = ("57ba8c3f/00", "308d9e2d/00", "090d672/04", "aa70063/00", "998f4f2/00")
+ONE_OF_EACH_RELEASE = ("26eb0237/00", "57ba8c3f/00", "308d9e2d/00", "090d672/04", "aa70063/00", "998f4f2/00")
 OLDEST = {path.name: path for path in reversed(NOTEBOOKS)}.values()
 GRADED = [path for path in NOTEBOOKS if path in OLDEST or f"{path.parent.name}/{path.name[:2]}" in ONE_OF_EACH_RELEASE]
 

@@ -17,7 +17,7 @@ from tests.lessons.rerun import opened_lesson
 from tests.lessons.shown import complaints, verdicts
 from tests.releases.stored import files_of
 
-RELEASES = ("090d672", "308d9e2d", "57ba8c3f")
+RELEASES = ("090d672", "308d9e2d", "57ba8c3f", "26eb0237")
 SOLVED = [path for release in RELEASES for path in sorted(files_of(release).glob("*.ipynb"))]
 every_notebook = pytest.mark.parametrize("solved", SOLVED, ids=lambda path: f"{path.parent.name}/{path.stem}")
 
