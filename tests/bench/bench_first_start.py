@@ -1,11 +1,14 @@
-"""Measure the time from a fresh copy of the course to lesson 00, beside release 1.2.0.
+"""Measure the time from a fresh copy of the course to the tour's first result, beside 1.4.0's to its etcd cluster.
 
-Both copies start without `.venv` and with empty caches, so both download every package. Neither finds apt-get or brew
-on its PATH. That favors the release, which would otherwise install the machine's missing servers before it opens.
+Both copies start without `.venv` and with empty caches, so both download every package, and each runs one cell in a
+kernel of its JupyterLab. Two things favor the release: it skips the earlier cells of lesson 00, and it uses the
+machine's etcd if there is one. The current copy is the commit HEAD, without uncommitted changes.
 """
 
 from __future__ import annotations
 
+import contextlib
+import json
 import os
 import re
 import signal
@@ -17,28 +20,40 @@ import urllib.request
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
-from labsupport.environment.lab import FIRST_LESSON
+import websocket
+from jupyter_client.session import Session
+
 from labsupport.errors import LabBug
+from labsupport.lessons import catalogue
 from tests.bench.copies import export
 
-RELEASE = "308d9e2d"
+RELEASE = "26eb0237"
+RELEASE_NOTEBOOK = "00_start_here.ipynb"
+RELEASE_CELL = "from labsupport import Etcd; Etcd(nodes=3, partitions=True).start(external=False)"
 GOAL = 1.05  # The start must be no slower. The margin is for the difference between two starts of the same commit.
-CASES = ("from nothing to lesson 00", "from nothing to its running etcd cluster")
-FIRST_CELL = "from labsupport import Etcd; Etcd(nodes=3, partitions=True).start(external=False)"
-READY = re.compile(r"JupyterLab is ready: (?P<base>\S+)/lab/\S*token=(?P<token>\w+)")
+# This maps each case to its baseline.
+CASES = {
+    "from nothing to the tour's first notebook": f"{RELEASE}, to lesson 00",
+    "from nothing to the tour's first result": f"{RELEASE}, to its running etcd cluster",
+}
+READY = re.compile(r"JupyterLab is ready: http://(?P<address>\S+)/lab/\S*token=(?P<token>\w+)")
+TIMEOUT_S = 600
+STOP_TIMEOUT_S = 30
 
 
 def rows(quick: bool = False) -> Iterator[dict]:
     """Yield the times of the current commit's first start. The two starts run concurrently, under the same load."""
     with ThreadPoolExecutor() as pool:
-        current_times, release_times = pool.map(first_start_s, ["HEAD", RELEASE])
-    for case, current, release in zip(CASES, current_times, release_times, strict=True):
+        tour = pool.submit(first_start_s, "HEAD", f"{catalogue.TOUR[0].notebook}.ipynb")
+        lesson = pool.submit(first_start_s, RELEASE, RELEASE_NOTEBOOK, RELEASE_CELL)
+    for case, current, release in zip(CASES, tour.result(), lesson.result(), strict=True):
         yield {
             "case": case,
             "value": round(current, 1),
             "unit": "s",
-            "baseline": RELEASE,
+            "baseline": CASES[case],
             "baseline_value": round(release, 1),
             "ratio": round(current / release, 2),
             "goal": f"at most {GOAL} times the baseline",
@@ -46,8 +61,11 @@ def rows(quick: bool = False) -> Iterator[dict]:
         }
 
 
-def first_start_s(commit: str) -> tuple[float, float]:
-    """Run ``python3 -m labsupport lab`` in a fresh copy of `commit`, and return the seconds until each of `CASES`."""
+def first_start_s(commit: str, notebook: str, code: str = "") -> tuple[float, float]:
+    """Run `lab` in a fresh copy of `commit`, and return the seconds until `notebook` is served and `code` has run.
+
+    By default, the code is the notebook's first code cell.
+    """
     with tempfile.TemporaryDirectory() as scratch:
         course = Path(scratch, "course")
         course.mkdir()
@@ -63,12 +81,36 @@ def first_start_s(commit: str) -> tuple[float, float]:
                 ready = next(filter(None, map(READY.match, process.stdout)), None)
                 if ready is None:
                     raise LabBug(f"JupyterLab did not start in a fresh copy of {commit}.")
-                lesson = f"{ready['base']}/api/contents/{FIRST_LESSON}?token={ready['token']}"
-                with urllib.request.urlopen(lesson) as response:
-                    response.read()
+                cells = request(ready, f"contents/{notebook}")["content"]["cells"]
                 opened_s = time.monotonic() - began
-                subprocess.run([course / ".venv/bin/python", "-c", FIRST_CELL], cwd=course, env=variables, check=True)
+                first_cell = next(cell["source"] for cell in cells if cell["cell_type"] == "code")
+                run_cell(ready, notebook, code or first_cell)
                 return opened_s, time.monotonic() - began
             finally:
                 process.send_signal(signal.SIGINT)
-                process.communicate()
+                try:
+                    process.communicate(timeout=STOP_TIMEOUT_S)
+                except subprocess.TimeoutExpired:  # Jupyter fails to stop while it is restarting a crashed kernel.
+                    process.kill()
+
+
+def request(ready: re.Match[str], path: str, body: dict[str, str] | None = None) -> Any:
+    """Call the REST API of the JupyterLab that printed the line `ready`, and return its response."""
+    url = f"http://{ready['address']}/api/{path}?token={ready['token']}"
+    with urllib.request.urlopen(url, json.dumps(body).encode() if body else None, TIMEOUT_S) as response:
+        return json.load(response)
+
+
+def run_cell(ready: re.Match[str], notebook: str, code: str) -> None:
+    """Start the notebook's kernel as a browser does, and wait until it has run `code` without an error."""
+    kernel = request(ready, "sessions", {"path": notebook, "name": Path(notebook).name, "type": "notebook"})["kernel"]
+    url = f"ws://{ready['address']}/api/kernels/{kernel['id']}/channels?session_id=bench&token={ready['token']}"
+    message = Session().msg("execute_request", {"code": code, "silent": False}) | {"channel": "shell"}
+    with contextlib.closing(websocket.create_connection(url, TIMEOUT_S)) as connection:
+        connection.send(json.dumps(message, default=str))
+        for reply in map(json.loads, connection):
+            content = reply["content"]
+            if reply["msg_type"] == "error" or content.get("execution_state") in ("restarting", "dead"):
+                raise LabBug(f"The cell failed in {notebook}: {content.get('evalue', 'its kernel crashed')}")
+            if reply["parent_header"].get("msg_id") == message["msg_id"] and content.get("execution_state") == "idle":
+                return

@@ -14,7 +14,7 @@ checks, and labsupport runs only the answers.
 
 The last rows measure lessons whose exercises are checked against real servers. ``bench grading/peers`` leaves them out,
 ``grading/nbgrader`` leaves Otter out too, and ``grading/02,04`` measures only those lessons. ``grading/release,04``
-grades the same class with release 1.3.0 too.
+grades the same class with release 1.4.0 too.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ BROKER_LEARNERS, QUICK_BROKER_LEARNERS = 40, 8
 LESSON_LEARNERS, QUICK_LESSON_LEARNERS = 20, 4
 BROKER_LESSONS = ("02", "04", "12")
 NAME = "small"
-RELEASE = "57ba8c3f"
+RELEASE = "26eb0237"
 
 WRONG = {
     "99.1": RIGHT["99.1"].replace("max(self.time, time)", "self.time"),

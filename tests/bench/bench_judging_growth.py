@@ -20,7 +20,7 @@ from pathlib import Path
 from labsupport.environment import ROOT
 from tests.bench.copies import export
 
-RELEASE = "090d672"
+RELEASE = "26eb0237"
 GOAL = 1.1
 PROGRAM = """
 import json, sys
