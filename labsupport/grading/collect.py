@@ -17,7 +17,7 @@ from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Defect
 from labsupport.grading.execution.orders import Order, Runner
 from labsupport.grading.intake import advice, linking, submissions
-from labsupport.grading.intake.contents import FileContents, FileRequest
+from labsupport.grading.intake.contents import FileContents, FileRequest, Refusal
 from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal
@@ -97,18 +97,19 @@ def parse(found: Sequence[HandIn], files: Files) -> tuple[list[Notebook], list[R
         if not (one.lms and one.lms.is_receipt) or one in contents:
             by_owner.setdefault(one.owner, {})[one] = contents.get(one) or FileContents(unread=(_own_path(one),))
     notebooks = [_notebook(work) for submitted in by_owner.values() for work in linking.link(submitted)]
-    refused = [refusal for one, inside in contents.items() for refusal in _refusals(one, inside)]
-    # The primer is part of every course folder, so it is reported only if it was submitted instead of a lesson.
-    with_lessons = {(one.owner, one.hand_in.export) for one in notebooks}
-    return notebooks, [
-        one
-        for one in refused
-        if not (one.defect is Defect.PRIMER and (one.hand_in.owner, one.hand_in.export) in with_lessons)
-    ]
+    # The primer and the tour are part of every course folder. They are reported once, and only in place of a lesson.
+    settled = {(one.owner, one.hand_in.export) for one in notebooks}
+    refused = []
+    for one, inside in contents.items():
+        reasons = [reason for reason in inside.refused if reason.defect is not Defect.UNGRADED]
+        if inside.refused and not reasons and (one.owner, one.export) not in settled:
+            settled.add((one.owner, one.export))
+            reasons = [inside.refused[0]]
+        refused += _refusals(one, inside, reasons)
+    return notebooks, refused
 
 
-def _refusals(file: HandIn, contents: FileContents) -> list[Refused]:
-    reasons = contents.refused
+def _refusals(file: HandIn, contents: FileContents, reasons: Sequence[Refusal]) -> list[Refused]:
     refused = [
         Refused(file, printable(name), joined([why, advice.for_refusal(name, defect)]), lesson, contents.digest, defect)
         for name, why, lesson, defect in reasons[:MAX_REFUSALS]

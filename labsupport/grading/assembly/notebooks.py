@@ -40,7 +40,7 @@ class Defect(enum.Enum):
     NEWER_RELEASE = "newer release"
     ALTERED = "altered"
     OTHER_COURSE = "other course"
-    PRIMER = "primer"
+    UNGRADED = "primer"  # This includes the tour. Journals store the value.
     PROJECT_FILE = "unreadable project file"
     NO_NOTEBOOK = "no notebook"
     NO_PROJECT = "no project"

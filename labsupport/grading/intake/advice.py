@@ -29,7 +29,7 @@ BY_DEFECT = {
     Defect.OTHER_COURSE: _ask(
         "submit the course's notebook with the answers in it, or pass --extra if it is one of your own lessons"
     ),
-    Defect.PRIMER: _ask("submit the notebook of the assigned lesson"),
+    Defect.UNGRADED: _ask("submit the notebook of the assigned lesson"),
     Defect.PROJECT_FILE: _ask("save the file as UTF-8, or split it into modules if it is too large"),
     Defect.NO_NOTEBOOK: SUBMIT_NOTEBOOK,
     Defect.NO_PROJECT: _ask(

@@ -19,6 +19,7 @@ import re
 import statistics
 from collections.abc import Collection, Sequence
 
+from labsupport.grading.intake import ungraded
 from labsupport.grading.intake.names import Match, letters, printable
 from labsupport.grading.intake.roster import PARTICIPANT, Roster
 
@@ -83,6 +84,7 @@ def parse(names: Collection[str], lessons: Collection[str], roster: Roster) -> d
     Args:
         lessons: The names of the lessons' notebooks, without the extension.
     """
+    lessons = (*lessons, *ungraded.STEMS)  # The tour's names start with a number too.
     matches: dict[re.Pattern[str], list[re.Match[str]]] = {MOODLE: [], BRIGHTSPACE: [], BLACKBOARD: [], CANVAS: []}
     for name in names:
         # The learner chooses the end of a file name and could make it look like a name from another LMS. If several

@@ -39,13 +39,13 @@ from labsupport.grading.assembly import (
 )
 from labsupport.grading.assembly.assemble import CHECK_CALL_SCORE, EXERCISE_CELL_SCORE, Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Defect, Unreadable, refuse_if_too_large
-from labsupport.grading.intake import archives
+from labsupport.grading.intake import archives, ungraded
 from labsupport.grading.intake.archives import SKIPPED, Archive
 from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook, Refusal
 from labsupport.lessons import catalogue, omissions
 
 MAX_ARCHIVE_DEPTH = 3  # Archives may be nested this deeply.
-MAX_NOTEBOOKS = 60  # At most this many notebooks are read from one submission.
+MAX_NOTEBOOKS = 75  # At most this many notebooks are read from one submission.
 MAX_UNREAD_NAMES = 5
 MAX_PATH_LENGTH = 500  # A Python file with a longer path in an archive is not read.
 CELL_ID = re.compile(rb'"(?:grade_)?id": ?"([\w-]{1,64})"')
@@ -224,7 +224,7 @@ class Reader:
                 why = f"the {archive.kind} contains no notebook, and its Python files answer no project"
                 raise Unreadable(why, Defect.NO_PROJECT)
         except Unreadable as error:
-            found.refused.append(Refusal(name, str(error), _lesson_in_fragment(data, self._lessons), error.defect))
+            found.refused.append(_refusal(name, data, error, self._lessons))
         except MemoryError:
             found.refused.append(
                 Refusal(name, "reading the notebook exceeded the memory limit", "", Defect.OUT_OF_MEMORY)
@@ -332,10 +332,10 @@ def _lesson_of(name: str, cells: Sequence[Cell], lessons: Sequence[Pristine]) ->
         return best
     scores = [(pristine.answered(cells), pristine.likeness(named, name)) for pristine, named in recognized]
     fitting = [one for one, score in zip(recognized, scores, strict=True) if score == max(scores)]
-    is_primer = {cell.source.strip() for cell in cells} & {task.call for task in catalogue.PRIMER.exercises}
-    # An experiment in the primer may define a name such as `worker`, which alone does not make it an answer.
-    if is_primer and max(scores)[0] < CHECK_CALL_SCORE:
-        raise Unreadable("the notebook is the optional primer, which has no graded exercises", Defect.PRIMER)
+    refusal = ungraded.refusal({cell.name for cell in cells}, {cell.source.strip() for cell in cells})
+    # The primer or the tour may define a name such as `worker`, which alone does not make it an answer.
+    if refusal and max(scores)[0] < CHECK_CALL_SCORE:
+        raise refusal
     if max(scores) == (0, 0):
         raise Unreadable("none of the notebook's cells belongs to a lesson of this course", Defect.OTHER_COURSE)
     if len(fitting) > 1:
@@ -344,12 +344,15 @@ def _lesson_of(name: str, cells: Sequence[Cell], lessons: Sequence[Pristine]) ->
     return fitting[0]
 
 
-def _lesson_in_fragment(data: bytes, lessons: Sequence[Pristine]) -> str:
-    """Return the number of the lesson that a damaged notebook's title or exercise cells show, or an empty string."""
+def _refusal(name: str, data: bytes, error: Unreadable, lessons: Sequence[Pristine]) -> Refusal:
+    """Return the record of a refused file, with the lesson that a damaged notebook's title or exercise cells show."""
     ids = {match[1].decode() for match in CELL_ID.finditer(data)}
     fitting = [one for one in lessons if any(cell.id in ids for cell in one.answers.values())]
-    fitting = fitting or [one for one in lessons if ids and one.lesson.title.encode() in data[:TITLE_BYTES]]
-    return fitting[0].lesson.number if len(fitting) == 1 else ""
+    if not fitting and not archives.is_archive(data):
+        error = ungraded.refusal(ids) or error
+    if not fitting and error.defect is not Defect.UNGRADED:  # The tour's titles resemble those of the lessons.
+        fitting = [one for one in lessons if ids and one.lesson.title.encode() in data[:TITLE_BYTES]]
+    return Refusal(name, str(error), fitting[0].lesson.number if len(fitting) == 1 else "", error.defect)
 
 
 def _likely_notebooks(names: Sequence[str], kind: str, has_project: bool) -> list[str]:

@@ -27,7 +27,7 @@ from typing import NamedTuple
 from labsupport.errors import LearnerError
 from labsupport.grading import records
 from labsupport.grading.assembly import projects
-from labsupport.grading.intake import archives, lms_names
+from labsupport.grading.intake import archives, lms_names, ungraded
 from labsupport.grading.intake.archives import SKIPPED
 from labsupport.grading.intake.lms_names import LmsName, System
 from labsupport.grading.intake.names import Match, NameIndex, printable
@@ -259,7 +259,7 @@ def person_in(name: str, lessons: Collection[str]) -> str:
             name = "_".join(
                 part for part in rest if not CONTENT.fullmatch(part) and part.lower() not in ("", "copy of")
             )
-    return "" if CONTENT.fullmatch(name) or not any(map(str.isalnum, name)) else name
+    return "" if CONTENT.fullmatch(name) or ungraded.NAME.fullmatch(name) or not any(map(str.isalnum, name)) else name
 
 
 def people_in(paths: Iterable[Sequence[str]], lessons: Collection[str], nested: bool = False) -> set[str]:

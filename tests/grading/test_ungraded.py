@@ -1,0 +1,72 @@
+"""The tour is never taken for a lesson or a learner, and is reported only if it is all that a learner submitted."""
+
+import json
+import zipfile
+
+import pytest
+
+from labsupport import cli, locations
+from labsupport.grading.intake import submissions
+from labsupport.lessons import catalogue
+from tests import given
+from tests.grading.test_layouts import in_folder, in_zip, notebook, on_canvas, parsed, write
+
+NUMBERS = [lesson.number for lesson in catalogue.lessons()]
+NAMES = [lesson.notebook for lesson in catalogue.lessons()]
+FILES = [f"{lesson.notebook}.ipynb" for lesson in catalogue.TOUR]
+
+
+def without_ids(text):
+    whole = json.loads(text)
+    cells = [{"cell_type": cell["cell_type"], "source": cell["source"]} for cell in whole["cells"]]
+    return json.dumps(whole | {"cells": cells})
+
+
+def with_edited_check(text):
+    return text.replace('check(\\"T.', '# check(\\"T.')
+
+
+def truncated(text):
+    return text[:-100]
+
+
+def tour(change=str):
+    return {name.removeprefix("tour/"): change((catalogue.SOLUTIONS / name).read_text("utf-8")) for name in FILES}
+
+
+@pytest.mark.parametrize("layout", [in_folder, on_canvas, in_zip])
+@pytest.mark.parametrize("change", [str, without_ids, with_edited_check, truncated])
+def test_the_tour_is_ignored_beside_a_lesson_and_reported_once_in_place_of_one(layout, change):
+    notebooks, refused = parsed(layout(tour(change) | {"work.ipynb": notebook("00")}), NUMBERS)
+    assert ([one.lesson for one in notebooks], refused) == (["00"], [])
+    notebooks, [refusal] = parsed(layout(tour(change)), NUMBERS)
+    assert (notebooks, refusal.lesson, refusal.hand_in.owner.name) == ([], "", "ada")
+    assert "part of the tour" in refusal.why
+
+
+def test_the_tour_does_not_hide_a_damaged_lesson():
+    _, [refusal] = parsed(in_zip(tour() | {"work.ipynb": truncated(notebook("00"))}))
+    assert (refusal.name, refusal.lesson) == ("work.ipynb", "00")
+
+
+@pytest.mark.parametrize(("prefix", "owner"), [("", "download"), ("ada/", "ada"), ("ada/course/", "ada")])
+def test_a_whole_course_folder_belongs_to_one_learner(prefix, owner):
+    found = submissions.owners([prefix + name for name in given.notebook_names()], "download", NAMES)
+    assert {one.owner.name for one in found} == {owner}
+
+
+def test_the_number_of_a_tour_notebook_is_not_an_id_from_canvas():
+    found = submissions.owners([f"ada_17_9001_{name}" for name in tour()], "download", NAMES)
+    assert {(one.owner.name, one.owner.id, one.doubt) for one in found} == {("ada", "17", "")}
+
+
+def test_pack_leaves_the_tour_out_and_refuses_it_as_a_lesson(tmp_path, monkeypatch, capsys):
+    write(tmp_path / "lessons/tour", tour())
+    write(tmp_path, {"lessons/12_work_queues.ipynb": (catalogue.SOLUTIONS / "12_work_queues.ipynb").read_bytes()})
+    monkeypatch.setattr(locations, "working_folder", lambda: tmp_path)
+    monkeypatch.chdir(tmp_path)
+    assert cli.main(["pack", "12", "--out", "work.zip"]) == 0
+    with zipfile.ZipFile("work.zip") as archive:
+        assert archive.namelist() == ["12_work_queues.ipynb"]
+    assert cli.main(["pack", "12", "lessons/tour/6_work_queues.ipynb"]) == 2
+    assert "part of the tour" in capsys.readouterr().err
