@@ -52,6 +52,14 @@ def enclosing_course() -> Path | None:
         return None
 
 
+def lessons_folder() -> Path:
+    """Return the lessons/ folder of the course that contains the current directory, or else that directory."""
+    if sys.platform == "emscripten" and Path.cwd().name == TOUR_FOLDER:  # The browser has only the files of lessons/.
+        return Path("..")
+    course = enclosing_course()
+    return course / "lessons" if course else Path()
+
+
 def course_file(name: str | os.PathLike[str]) -> Path:
     """Return the path of a file or folder of the lessons, whichever folder of the course the kernel started in.
 
@@ -65,9 +73,8 @@ def course_file(name: str | os.PathLike[str]) -> Path:
     >>> "service Greeter" in course_file("idl/greeter.proto").read_text()
     True
     """
-    course = enclosing_course()
-    own_folders = [course / "lessons", course] if course else []
-    paths = [folder / name for folder in (Path(), *own_folders, COURSE / "lessons")]
+    folders = (Path(), lessons_folder(), enclosing_course(), COURSE / "lessons")
+    paths = [folder / name for folder in folders if folder]
     return next(filter(os.path.exists, paths), Path(name))
 
 

@@ -118,7 +118,8 @@ def shadowing_files(modules: Collection[str] | None = None) -> list[Problem]:
     """
     folders = {Path.cwd()}
     if working := locations.find_working_folder():
-        folders |= {working.resolve(), working.resolve() / "lessons"}
+        lessons = working.resolve() / "lessons"
+        folders |= {lessons.parent, lessons, lessons / locations.TOUR_FOLDER}
     elsewhere = [entry for entry in sys.path if Path(entry).resolve() not in folders]
     found = []
     for folder in sorted(folders):
@@ -213,7 +214,8 @@ def kernel_problems() -> list[Problem]:
 def _selected_kernels() -> dict[str, str]:
     """Map the name of each kernel that the learner's notebooks select to the first such notebook."""
     selected: dict[str, str] = {}
-    for path in sorted((locations.find_working_folder() or locations.COURSE).glob("lessons/[0-9]*.ipynb")):
+    notebooks = locations.notebooks_in((locations.find_working_folder() or locations.COURSE) / "lessons")
+    for path in (path for path in notebooks.values() if path.name[0].isdigit()):
         with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
             name = json.loads(path.read_bytes())["metadata"]["kernelspec"]["name"]
             selected.setdefault(str(name).lower(), path.name)

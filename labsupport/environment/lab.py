@@ -122,7 +122,7 @@ def _prepend(environment: MutableMapping[str, str], variable: str, folder: Path)
 def _problems(lessons: Path) -> list[str]:
     """Return the warnings that a learner must see before starting to work."""
     problems = list(map(str, diagnosis.shadowing_files()))
-    paths = [lessons, *sorted(lessons.glob("*.ipynb"))]
+    paths = [lessons, *locations.notebooks_in(lessons).values()]
     if unwritable := [path for path in paths if not os.access(path, os.W_OK)]:
         cause = "it is read-only, or belongs to another user"
         remedy = "make it writable, or work in your own copy of the course"

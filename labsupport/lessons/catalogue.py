@@ -81,12 +81,12 @@ def add_instructors_folder(folder: Path) -> None:
 
 
 def add_lessons_beside_notebook() -> None:
-    """Add the lessons whose checks lie in the current directory, in lessons/, or in ../lessons for a solved notebook.
+    """Add the lessons whose checks lie in the current directory, or in the lessons/ folder that belongs to it.
 
     This runs their code. Only ``check`` and ``pack`` call it, which learners run in their own folder. An
     instructor may run the other commands in a folder that a learner submitted.
     """
-    candidates = [Path(CHECKS_FOLDER), Path("lessons", CHECKS_FOLDER), Path("..", "lessons", CHECKS_FOLDER)]
+    candidates = [Path(folder, CHECKS_FOLDER) for folder in ("", "lessons", "../lessons", locations.lessons_folder())]
     found = next(filter(Path.is_dir, candidates), None)
     if found and extra_checks() is None:
         add_lessons(found)
@@ -164,6 +164,11 @@ def find(exercise_id: str) -> Exercise:
 def is_built_in(number: str) -> bool:
     """Return whether the lesson with this number is the course's, and not an instructor's own."""
     return any(BUILT_IN.glob(f"l{number}_*/lesson.py"))
+
+
+def label(lesson: Lesson) -> str:
+    """Return the words with which a message about a notebook begins, such as "Lesson 07"."""
+    return f"The notebook {lesson.notebook}" if lesson in UNGRADED else f"Lesson {lesson.number}"
 
 
 def notebook_folder(lesson: Lesson) -> Path:

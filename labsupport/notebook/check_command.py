@@ -60,8 +60,11 @@ def hint(arguments: argparse.Namespace) -> int:
 def _select(name: str) -> tuple[Lesson, Sequence[Exercise]]:
     """Return the lesson and the exercises that an argument such as "17" or "17.2" stands for."""
     number, _, position = name.partition(".")
-    if name in (exercise.id for exercise in catalogue.PRIMER.exercises):
-        return catalogue.PRIMER, [catalogue.find(name)]
+    ungraded = {task.id: lesson for lesson in catalogue.UNGRADED for task in lesson.exercises}
+    if name in ungraded:
+        return ungraded[name], [catalogue.find(name)]
+    if tasks := [task for task in ungraded if task.startswith(f"{number.upper()}.")]:
+        raise LearnerError(f"There is no task {name}.", do=f"choose from {', '.join(tasks)}")
     number = number.zfill(2)
     if number not in {lesson.number for lesson in catalogue.lessons()}:
         catalogue.add_lessons_beside_notebook()
@@ -83,7 +86,7 @@ def write_starter(lesson: Lesson, path: Path) -> None:
     """
     if not lesson.project_file:
         raise LearnerError(
-            f"Lesson {lesson.number} is not a project, so it has no starter file.", do="use its notebook"
+            f"{catalogue.label(lesson)} is not a project, so it has no starter file.", do="use its notebook"
         )
     notebook = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
     if not notebook.exists():
@@ -102,7 +105,7 @@ def write_starter(lesson: Lesson, path: Path) -> None:
 def _project_file(lesson: Lesson) -> Path:
     if not lesson.project_file:
         raise LearnerError(
-            f"Lesson {lesson.number} is not a project, so it has no default file.",
+            f"{catalogue.label(lesson)} is not a project, so it has no default file.",
             do="pass the Python file that defines your answer, or run the check cell in the notebook",
         )
     return locations.course_file(lesson.project_file)

@@ -51,8 +51,7 @@ def path() -> pathlib.Path:
     """
     if chosen := os.environ.get(ENVIRONMENT):
         return pathlib.Path(chosen)
-    course = locations.enclosing_course()
-    return course / "lessons" / FILE_NAME if course else pathlib.Path(FILE_NAME)
+    return locations.lessons_folder() / FILE_NAME
 
 
 def add(kind: str, **fields: Any) -> None:

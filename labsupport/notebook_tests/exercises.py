@@ -28,7 +28,7 @@ REQUIRED_VARIABLE = "LAB_REQUIRED"
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Create a test for each exercise of the required lessons, or else of all lessons that have been released."""
+    """Create a test for each exercise of the required lessons, or else of the tour and all released lessons."""
     if "result" not in metafunc.fixturenames:
         return
     folder = _folder_of(metafunc.module)
@@ -39,7 +39,13 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     except LabError as error:
         raise pytest.Collector.CollectError(str(error)) from None
     cases = [pytest.param(lesson, exercise, id=exercise.id) for lesson in lessons for exercise in lesson.exercises]
-    metafunc.parametrize(("lesson", "exercise"), cases)
+    metafunc.parametrize(("lesson", "exercise"), cases if _required() else [*_tour_cases(folder), *cases])
+
+
+def _tour_cases(folder: Path) -> list[object]:
+    """Return the tour's tasks, with IDs that ``-k tour`` selects. The tour is optional, so a learner may remove it."""
+    present = [lesson for lesson in catalogue.TOUR if (folder / f"{lesson.notebook}.ipynb").exists()]
+    return [pytest.param(lesson, task, id=f"tour-{task.id}") for lesson in present for task in lesson.exercises]
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -78,7 +84,7 @@ def _best_result(folder: Path, lesson: Lesson, exercise: Exercise) -> Result:
     results = []
     unfinished = []
     for candidate in found.candidates:
-        judged = kernel.judge(candidate, folder, lesson.modules())
+        judged = kernel.judge(candidate, (folder / lesson.notebook).parent, lesson.modules())
         if judged.outcome is Outcome.PASS:
             return judged
         if judged.outcome is not Outcome.NOT_STARTED:

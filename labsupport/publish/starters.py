@@ -59,7 +59,7 @@ def is_untouched(source: str, starter: str, names: Sequence[str]) -> bool:
 
 def is_begun(exercise: Exercise, sources: Iterable[str]) -> bool:
     """Return whether the cells or files that define an answer differ from the exercise's starter code."""
-    lesson = next((one for one in catalogue.complete_lessons() if exercise in one.exercises), None)
+    lesson = next((one for one in (*catalogue.complete_lessons(), *catalogue.TOUR) if exercise in one.exercises), None)
     if lesson is None:
         return False
     starter = of_lesson(lesson).get(exercise.id, "")

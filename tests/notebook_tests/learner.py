@@ -13,6 +13,7 @@ from tests.manual import PROGRAM, commands
 from tests.workspace.editions import edit, sources
 
 [README_COMMAND] = [words for words in commands(ROOT / "README.md") if words[:4] == [*PROGRAM, "pytest"]]
+TOUR_TASKS = [f"T.{number}" for number in range(1, 8)]
 NATS = "lessons/04_nats.ipynb"
 RIGHT_WRONG_AND_NONE = {"04.1": "FAILED", "04.2": "PASSED", "04.3": "SKIPPED"}
 
@@ -30,6 +31,6 @@ def run(course: Path, *arguments: str, **variables: str) -> subprocess.Completed
 
 def outcomes(printed: str) -> dict[str, str]:
     """Return the outcome of each exercise in the output of `pytest -v`, which must have only one for each."""
-    found = re.findall(r"::test_exercise\[([\d.]+)\] (?:<- \S+ )?([A-Z]+)", printed)
+    found = re.findall(r"::test_exercise\[(?:tour-)?([T\d.]+)\] (?:<- \S+ )?([A-Z]+)", printed)
     assert len(found) == len(dict(found)), printed
     return dict(found)

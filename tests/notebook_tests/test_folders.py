@@ -10,12 +10,14 @@ import shutil
 import pytest
 import yaml
 
+from labsupport.lessons import catalogue
 from labsupport.publish import edition
 from tests import given
 from tests.manual import DOCS, code_lines
 from tests.notebook_tests.learner import (
     README_COMMAND,
     RIGHT_WRONG_AND_NONE,
+    TOUR_TASKS,
     outcomes,
     run,
     save_right_wrong_and_no_answer,
@@ -65,9 +67,28 @@ def test_plain_pytest_runs_the_same_tests_against_the_solutions(clone):
     assert (done.returncode, outcomes(done.stdout)) == (0, {"02.1": "PASSED"}), done.stdout + done.stderr
 
 
+@pytest.mark.second
+def test_the_tours_solutions_pass(clone):
+    done = run(clone, *PYTEST, "solutions", "-k", "tour")
+    assert outcomes(done.stdout) == dict.fromkeys(TOUR_TASKS, "PASSED"), done.stdout + done.stderr
+
+
+def test_the_tours_saved_answers_run_in_its_folder_and_a_removed_notebook_is_not_missed(learners_edition):
+    first, second, *_, last = sorted(learners_edition.glob("lessons/tour/*.ipynb"))
+    right = sources(given.ROOT / "solutions/tour" / first.name)["x-T-1"]
+    first.with_name("mine.py").write_text(f"import time\n{right}")
+    [name] = catalogue.find("T.1").takes
+    edit(first, **{"x-T-1": f"from mine import {name}"})
+    edit(second, **{"x-T-2": f"def {catalogue.find('T.2').takes[0]}(*arguments):\n    return None"})
+    last.unlink()
+    done = run(learners_edition, *PYTEST, "lessons", "-k", "tour")
+    expected = dict.fromkeys(TOUR_TASKS[:-1], "SKIPPED") | {"T.1": "PASSED", "T.2": "FAILED"}
+    assert outcomes(done.stdout) == expected, done.stdout + done.stderr
+
+
 def test_pytest_without_a_path_finds_only_the_exercises_in_the_edition(learners_edition):
     done = run(learners_edition, "-m", "pytest")
-    assert done.returncode == 0 and "= 5 skipped in" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "= 12 skipped in" in done.stdout, done.stdout + done.stderr
 
 
 def test_the_editions_workflow_tests_the_released_lessons_or_requires_the_assigned_ones(learners_edition):
@@ -81,7 +102,7 @@ def test_the_editions_workflow_tests_the_released_lessons_or_requires_the_assign
 
     done = push()
     assert done.returncode == 0, done.stdout + done.stderr
-    assert outcomes(done.stdout) == dict.fromkeys(["00.1", "00.2", "04.1", "04.2", "04.3"], "SKIPPED")
+    assert outcomes(done.stdout) == dict.fromkeys([*TOUR_TASKS, "00.1", "00.2", "04.1", "04.2", "04.3"], "SKIPPED")
     assert "examples" not in done.stdout
 
     path.write_text(path.read_text("utf-8").replace('LAB_REQUIRED: ""', 'LAB_REQUIRED: "0"'), "utf-8")

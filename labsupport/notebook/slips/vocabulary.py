@@ -81,7 +81,7 @@ def _read(exercise_id: str) -> Vocabulary:
 
 def _cells(exercise_id: str) -> list[tuple[str, str]]:
     """Return the type and the text of the lesson's cells. They are the unedited ones, if the course has them."""
-    course = (*catalogue.complete_lessons(), catalogue.PRIMER)
+    course = (*catalogue.complete_lessons(), *catalogue.UNGRADED)
     lessons = [one for one in course if exercise_id in (e.id for e in one.exercises)]
     try:
         path = catalogue.notebook_folder(lessons[0]) / f"{lessons[0].notebook}.ipynb"
