@@ -8,7 +8,7 @@ from pathlib import Path
 
 import nbformat
 
-from labsupport import environment
+from labsupport import environment, services
 from labsupport.checks.exercise import Lesson
 from labsupport.environment import program_cache
 from labsupport.errors import LearnerError, SetupError
@@ -34,7 +34,8 @@ def main(args: argparse.Namespace) -> int:
     # This import comes late, because it needs the packages of the extra.
     from labsupport.publish.site import book, lite
 
-    recorded = [(lesson, _record(lesson, cache)) for lesson in (*lessons, catalogue.PRIMER)]
+    tour = [lesson for lesson in catalogue.TOUR if catalogue.solved_notebook(lesson).exists()]
+    recorded = [(lesson, _record(lesson, cache)) for lesson in (*tour, *lessons, catalogue.PRIMER)]
     scratch = orphans.private_directory("site")
     try:
         built = scratch / "site"
@@ -71,9 +72,13 @@ def _prepare_cache(cache: Path, out: Path) -> None:
 
 def _record(lesson: Lesson, cache: Path) -> nbformat.NotebookNode:
     if recordings.is_recorded(lesson, cache):
-        print(f"Lesson {lesson.number}: using the cached recording", flush=True)
+        print(f"{catalogue.label(lesson)}: using the cached recording", flush=True)
     else:
-        print(f"Lesson {lesson.number}: recording a run", flush=True)
+        print(f"{catalogue.label(lesson)}: recording a run", flush=True)
         # Install the servers first, so that the progress of a download does not become part of the recording.
-        prefetch.bring(lesson.number, tools=True)
+        if lesson in catalogue.TOUR:
+            for kind in (services.Redis, services.Nats, services.RabbitMQ):
+                kind.fetch()
+        else:
+            prefetch.bring(lesson.number, tools=True)
     return recordings.record(lesson, cache)

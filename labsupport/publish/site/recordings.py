@@ -85,7 +85,7 @@ def _solved_text(lesson: Lesson) -> str:
     path = catalogue.solved_notebook(lesson)
     if not path.is_file():
         raise SetupError(
-            f"Lesson {lesson.number} cannot be recorded, because {path} does not exist.",
+            f"{catalogue.label(lesson)} cannot be recorded, because {path} does not exist.",
             do="build the site in a clone of the course that has the solved notebooks",
         )
     return path.read_text("utf-8")
@@ -130,7 +130,9 @@ def _run(lesson: Lesson, solved: nbformat.NotebookNode) -> Outputs:
         folder = scratch / "lessons"
         ignored = shutil.ignore_patterns("*.ipynb", ".*", INCIDENT_FOLDER)
         shutil.copytree(catalogue.notebook_folder(lesson), folder, ignore=ignored)
-        _execute(lesson, notebook, folder)
+        directory = (folder / lesson.notebook).parent
+        directory.mkdir(exist_ok=True)
+        _execute(lesson, notebook, directory)
     finally:
         orphans.discard(scratch)
     return {cell.id: _tidy(cell.outputs, folder) for cell in cells if "exercise" not in cell.metadata.get("tags", [])}
@@ -183,7 +185,7 @@ def _failure(lesson: Lesson, cell: nbformat.NotebookNode, error: Exception) -> L
     else:
         cause = tracebacks[-1][-1] if tracebacks else str(error)
     return LabError(
-        f"Lesson {lesson.number} cannot be recorded, because its cell {cell.id!r} failed.",
+        f"{catalogue.label(lesson)} cannot be recorded, because its cell {cell.id!r} failed.",
         cause=cause,
         do=(
             "run `python3 -m labsupport doctor` to test the servers, then build again; the lessons that were already "

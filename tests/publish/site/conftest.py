@@ -78,7 +78,7 @@ def _handler_for(site):
 
 @pytest.fixture(scope="session")
 def site(tmp_path_factory):
-    """Return the `Site` of lessons 00 and 10."""
+    """Return the `Site` of the tour and lessons 00 and 10."""
     if sys.version_info < (3, 11):
         pytest.skip("building the website needs Python 3.11")
     folder = tmp_path_factory.mktemp("site")

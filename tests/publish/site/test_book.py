@@ -4,6 +4,8 @@ import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
+from labsupport.lessons import catalogue
+
 START = "lessons/00_start_here.html"
 RAFT = "lessons/10_raft.html"
 PHONE = {"viewport": {"width": 360, "height": 740}, "is_mobile": True, "has_touch": True}
@@ -30,16 +32,19 @@ def test_requests_to_another_host_are_blocked_and_recorded(site, open_page, fore
     foreign_requests.clear()
 
 
-def test_the_landing_page_shows_the_course_and_leads_to_the_first_lesson(open_page):
+def test_the_landing_page_shows_the_course_and_leads_through_the_tour_to_the_first_lesson(open_page):
     page = open_page("")
     expect(page.get_by_role("link", name="Try it in your browser")).to_be_in_viewport()
-    expect(page.locator(".lab-run").first).to_be_in_viewport()
+    expect(page.locator(".landing-lessons li").first).to_be_in_viewport()
     expect(page.locator(".lab-recording")).to_be_visible()
     page.get_by_label("Commit without a majority").check()
     page.locator('[data-key="value n1.commit_index"]:visible').click()
     expect(page.locator(".wrote:visible")).to_contain_text("self.commit_index = index")
     expect(page.locator(".landing-lessons li").last).to_contain_text("A write has timed out.")
-    page.get_by_role("link", name="Read the first lesson").click()
+    page.get_by_role("link", name="Read the tour").click()
+    for lesson in catalogue.TOUR:
+        page.wait_for_url(f"**/{lesson.notebook}.html")
+        page.locator("a.next-page").click()
     expect(page.locator("h1")).to_contain_text("Start here")
 
 

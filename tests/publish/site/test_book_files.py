@@ -4,7 +4,7 @@ import json
 import re
 import sys
 import zipfile
-from urllib.parse import unquote, urlsplit
+from urllib.parse import unquote, urljoin, urlsplit
 
 import nbformat
 import pytest
@@ -22,6 +22,7 @@ from tests import given
 
 MAX_PAGE_BYTES = 1_000_000
 LESSON_PAGES = ["lessons/00_start_here.html", "lessons/10_raft.html"]
+LESSON_PAGES += [f"lessons/{lesson.notebook}.html" for lesson in catalogue.TOUR]
 
 
 @pytest.fixture(scope="module")
@@ -99,10 +100,11 @@ def test_links_to_headings_survive_in_every_convention(pages):
 @pytest.mark.parametrize("name", LESSON_PAGES)
 def test_a_lesson_links_to_its_notebook_in_the_browser_edition(pages, name):
     notebook = name.removeprefix("lessons/").replace(".html", ".ipynb")
-    assert pages[name].select_one(".book-banner a")["href"] == f"../lab/lab/index.html?path={notebook}"
+    links = [urljoin(name, link["href"]) for link in pages[name].select(".book-banner a")]
+    assert links == [f"lab/lab/index.html?path={notebook}", "docs/install.html"]
 
 
-@pytest.mark.parametrize(("number", "target"), [("00", "../lab/lab/index.html?path=00_"), ("06", "../docs/install.md")])
+@pytest.mark.parametrize(("number", "target"), [("00", "../lab/lab/index.html?path=00_"), ("06", "/docs/install.md")])
 def test_a_check_links_to_the_browser_edition_only_if_it_runs_there(tmp_path, number, target):
     lesson = catalogue.lesson(number)
     notebook = nbformat.read(given.path(f"lessons/{lesson.notebook}.ipynb"), 4)
@@ -137,6 +139,17 @@ def test_no_file_contains_a_line_of_a_solution(files, pages, number):
     texts = [*files.values(), *(page.get_text() for page in pages.values())]
     assert [line for line in secret if any(line in text for text in texts)] == []
     assert [name for name in files if name.endswith((".ipynb", ".md")) or "_sources" in name] == []
+
+
+def test_no_page_of_the_tour_contains_a_line_of_its_solution(site, pages):
+    leaks = {}
+    for lesson in catalogue.TOUR:
+        solved = nbformat.read(catalogue.solved_notebook(lesson), 4)
+        secret = redaction.solution_lines(solved, nbformat.read(given.path(f"lessons/{lesson.notebook}.ipynb"), 4))
+        in_browser = nbformat.read(site.folder / f"lab/files/{lesson.notebook}.ipynb", 4)
+        text = pages[f"lessons/{lesson.notebook}.html"].get_text() + "".join(cell.source for cell in in_browser.cells)
+        leaks |= {line: line in text for line in secret}
+    assert leaks and not any(leaks.values())
 
 
 def test_the_search_index_has_the_lessons_but_not_their_solutions(files):

@@ -23,8 +23,8 @@ def sources(cells):
     return {cell["id"]: "".join(cell["source"]) for cell in cells}
 
 
-def answer(notebook):
-    next(cell for cell in notebook.cells if cell.id == "x-00-1").source = ANSWER
+def answer(notebook, cell_id="x-00-1"):
+    next(cell for cell in notebook.cells if cell.id == cell_id).source = ANSWER
 
 
 def test_a_notebook_from_the_site_of_release_1_0_is_merged(capsys):
@@ -39,18 +39,20 @@ def test_a_notebook_from_the_site_of_release_1_0_is_merged(capsys):
 
 
 @pytest.mark.long
-def test_a_stored_lesson_is_backed_up_and_updated_when_it_is_opened(site, open_page):
-    published = nbformat.read(site.folder / "lab" / "files" / NAME, 4)
+@pytest.mark.parametrize(("name", "cell_id"), [(NAME, "x-00-1"), ("tour/3_publish_subscribe.ipynb", "x-T-3")])
+def test_a_stored_lesson_is_backed_up_and_updated_when_it_is_opened(site, open_page, name, cell_id):
+    published = nbformat.read(site.folder / "lab" / "files" / name, 4)
     saved = nbformat.reads(json.dumps(published), 4)
     saved.cells[0].source += " A mistake."
     saved.metadata.labsupport.update(lite.revision_stamp(saved))
-    answer(saved)
+    answer(saved, cell_id)
     page = open_page("lab/lab/index.html")
     page.wait_for_selector(".jp-Launcher")
     model = {"type": "notebook", "format": "json", "content": saved}
-    page.evaluate(f"model => {CONTENTS}.save('{NAME}', model)", model)
+    page.evaluate(f"model => {CONTENTS}.save('{name}', model)", model)
 
-    page.locator(".jp-DirListing-item", has_text=NAME).dblclick()
+    for part in name.split("/"):
+        page.locator(".jp-DirListing-item", has_text=part).dblclick()
     # A failing `expect` inspects the whole lesson at each attempt, which would slow the kernel's start.
     has_result = "document.querySelector('.jp-Notification-Toast-success, .jp-Notification-Toast-error')"
     page.wait_for_function(has_result, polling=POLL_INTERVAL_MS, timeout=START_TIMEOUT_MS)
@@ -59,9 +61,9 @@ def test_a_stored_lesson_is_backed_up_and_updated_when_it_is_opened(site, open_p
     def stored(path):
         return page.evaluate(f"path => {CONTENTS}.get(path, {{content: true}})", path)["content"]
 
-    expected = sources(published.cells) | {"x-00-1": ANSWER}
+    expected = sources(published.cells) | {cell_id: ANSWER}
     assert sources(LiteNotebook(page).cells()) == expected
-    assert sources(stored(NAME)["cells"]) == expected
-    assert stored(NAME)["metadata"]["labsupport"] == published.metadata.labsupport
+    assert sources(stored(name)["cells"]) == expected
+    assert stored(name)["metadata"]["labsupport"] == published.metadata.labsupport
     [backup] = stored("backups")
     assert sources(stored(backup["path"])["cells"]) == sources(saved.cells)

@@ -94,7 +94,9 @@ def _write_sources(
         shutil.copy(LESSONS / name, source / "lessons")
     for lesson, recording in recordings:
         page = lesson_page.adapt(lesson, recording, scripts, browser_edition)
-        nbformat.write(page, source / "lessons" / f"{lesson.notebook}.ipynb")
+        target = source / edition.file_of(lesson)
+        target.parent.mkdir(exist_ok=True)
+        nbformat.write(page, target)
 
     manual = _manual_pages()
     for path in manual:

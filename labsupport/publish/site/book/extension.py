@@ -89,7 +89,7 @@ def _resolve_links(app: Sphinx, doctree: nodes.document, page: str) -> None:
 def _resolve(app: Sphinx, page: str, url: str) -> str | None:
     """Return the URL in the site for a link on `page`, or None if the site does not contain the link's target."""
     parts = urlsplit(url)
-    path = posixpath.normpath(posixpath.join(posixpath.dirname(page), unquote(parts.path)))
+    path = posixpath.normpath(posixpath.join(posixpath.dirname(page), unquote(parts.path))).removeprefix("/")
     if parts.scheme or parts.netloc or path.startswith(BROWSER_EDITION):
         return url
     target, suffix = posixpath.splitext(path)

@@ -50,14 +50,15 @@ def page(
         for cell in notebook.cells
         if cell.cell_type == "code"
     }
-    lessons = [(lesson, notebook) for lesson, notebook in recordings if lesson is not catalogue.PRIMER]
+    lessons = [(lesson, notebook) for lesson, notebook in recordings if lesson not in catalogue.UNGRADED]
     first_lesson, _ = lessons[0]
     loader = jinja2.FileSystemLoader(Path(__file__).with_name("templates"))
     environment = jinja2.Environment(loader=loader, autoescape=True, undefined=jinja2.StrictUndefined)
     return environment.get_template("landing.md.jinja").render(
         title=TITLE,
         entries=[Entry(lesson, _question(notebook)) for lesson, notebook in lessons],
-        pages=[lesson.notebook for lesson, _ in recordings],
+        tour=[lesson for lesson, _ in recordings if lesson in catalogue.TOUR],
+        pages=[lesson.notebook for lesson, _ in recordings if lesson not in catalogue.TOUR],
         exercises=sum(len(lesson.exercises) for lesson, _ in lessons),
         exhibits={name: scripts.extract(outputs.get(cell, ""), root="") for name, cell in EXHIBITS.items()},
         browser_url=lesson_page.browser_url(first_lesson) if browser_edition else None,

@@ -15,7 +15,6 @@ from labsupport.checks.exercise import Lesson
 from labsupport.publish.site.book import wording
 from labsupport.publish.site.book.scripts import SharedScripts
 
-ROOT = "../"  # This is the relative URL of the site's root, as seen from a lesson's page.
 PREDICT = re.compile(r"""^predict\(\s*["']([\w-]+)["']""", re.MULTILINE)
 SAW = re.compile(r"""^\s*saw\(\s*["']([\w-]+)["']""", re.MULTILINE)
 RECORDING_KIND = re.compile(r'<div class="lab-recording" data-kind="(\w+)"')
@@ -37,19 +36,20 @@ def adapt(
 ) -> nbformat.NotebookNode:
     """Return a copy of a recorded notebook, adapted to be a page of the book."""
     notebook = copy.deepcopy(recording)
-    url = ROOT + browser_url(lesson) if browser_edition else None
+    root = "../" * (1 + lesson.notebook.count("/"))  # This leads from the page to the site's root.
+    url = root + browser_url(lesson) if browser_edition else None
     code_cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
     for cell in code_cells:
         _adapt_code(cell)
     _tag_predictions(code_cells)
-    _adapt_html_outputs(code_cells, scripts, url)
+    _adapt_html_outputs(code_cells, scripts, root, url)
 
     cells = []
     exercise_url = url
     for cell in notebook.cells:
         if cell.cell_type == "markdown":
             cell.source = wording.for_readers(lesson.number, cell.source)
-            if url and "**Goal.**" in cell.source:
+            if url and ("**Goal.**" in cell.source or cell.source.startswith("## Task ")):
                 exercise_url = f"{url}&cell={cell.id}"
         cells.append(cell)
         if "check" in cell.metadata.get("tags", []):
@@ -95,7 +95,9 @@ def _tag_predictions(code_cells: list[nbformat.NotebookNode]) -> None:
                     waiting.metadata.tags += ["concealed", f"awaits-{seen[1]}"]
 
 
-def _adapt_html_outputs(code_cells: list[nbformat.NotebookNode], scripts: SharedScripts, url: str | None) -> None:
+def _adapt_html_outputs(
+    code_cells: list[nbformat.NotebookNode], scripts: SharedScripts, root: str, url: str | None
+) -> None:
     """Label each recording, and keep only one instance of each script and each style sheet that the outputs repeat."""
     seen_styles: set[str] = set()
 
@@ -107,6 +109,6 @@ def _adapt_html_outputs(code_cells: list[nbformat.NotebookNode], scripts: Shared
     for cell in code_cells:
         for output in cell.outputs:
             if markup := output.get("data", {}).get("text/html"):
-                markup = STYLE_ELEMENT.sub(first_only, scripts.extract(markup, ROOT))
+                markup = STYLE_ELEMENT.sub(first_only, scripts.extract(markup, root))
                 recording = RECORDING_KIND.search(markup)
                 output.data["text/html"] = (wording.recording_note(recording[1], url) if recording else "") + markup

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from html import escape
 
-INSTALL_URL = "../docs/install.md"
+INSTALL_URL = "/docs/install.md"  # `extension` makes this relative to the page.
 
 # Lesson 00's panel is a recording in the browser edition too.
 RECORDED_PANEL = {

@@ -16,6 +16,7 @@ from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.environment import installing
 from labsupport.errors import SetupError
+from labsupport.lessons import catalogue
 from labsupport.processes import orphans
 from labsupport.publish import edition, versions
 from labsupport.publish.site.lite import course_wheel, runtime, wording
@@ -48,7 +49,9 @@ def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path,
     Raises:
         SetupError: A download failed, or JupyterLite could not build the site.
     """
-    recordings = [(lesson, wording.adapt(lesson, notebook)) for lesson, notebook in recordings]
+    included = {lesson.notebook for lesson, _ in recordings}
+    absent = [lesson for lesson in catalogue.lessons() if lesson.notebook not in included]
+    recordings = [(lesson, wording.adapt(lesson, notebook, absent)) for lesson, notebook in recordings]
     source = orphans.private_directory("browser-edition")
     try:
         _write_lessons(recordings, source / "files")
@@ -78,7 +81,9 @@ def _write_lessons(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], f
         for cell in notebook.cells:
             if cell.cell_type == "code":
                 cell.outputs = []
-        nbformat.write(notebook, folder / f"{lesson.notebook}.ipynb")
+        target = folder / f"{lesson.notebook}.ipynb"
+        target.parent.mkdir(exist_ok=True)
+        nbformat.write(notebook, target)
 
 
 def revision_stamp(notebook: nbformat.NotebookNode) -> dict[str, Any]:

@@ -2,7 +2,7 @@
 
 const POLL_INTERVAL_MS = 200;
 const SETTLING_MS = 120_000;
-const SITE_LINK = /^#site\/((?:docs|lessons)\/[\w-]+\.html)$/;
+const SITE_LINK = /^#site\/((?:docs|lessons|lessons\/tour)\/[\w-]+\.html)$/;
 const WIDGET = "application/vnd.jupyter.widget-view+json";
 const ENDED =
   "<p><b>This view is no longer live.</b> To use it again, run the cells from the first code cell of this sitting " +

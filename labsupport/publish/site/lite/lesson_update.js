@@ -41,7 +41,7 @@ async function mergeInKernel(kernel, name, saved, published) {
 
 async function backUp(contents, name, notebook) {
   const time = new Date().toISOString().replace(/[:.]/g, "-");
-  const path = `backups/${name.replace(/\.ipynb$/, "")}.${time}.ipynb`;
+  const path = `backups/${name.replace(/\.ipynb$/, "").replaceAll("/", "-")}.${time}.ipynb`;
   const root = await contents.get("", { content: true });
   if (!root.content.some((entry) => entry.name === "backups")) {
     const folder = await contents.newUntitled({ path: "", type: "directory" });

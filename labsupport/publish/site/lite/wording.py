@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import copy
+from collections.abc import Sequence
 
 import nbformat
 
 from labsupport.checks.exercise import Lesson
+from labsupport.publish import edition
 from labsupport.publish.site.book.wording import RECORDED_PANEL
 
 # guide.js opens a link to "#site/PATH" as that page of the book, wherever the site is served.
@@ -31,13 +33,14 @@ REWORDED = {
 }
 
 
-def adapt(lesson: Lesson, recording: nbformat.NotebookNode) -> nbformat.NotebookNode:
-    """Return a copy of a notebook that opens with an introduction to the browser edition."""
+def adapt(lesson: Lesson, recording: nbformat.NotebookNode, absent: Sequence[Lesson]) -> nbformat.NotebookNode:
+    """Return a copy of a notebook with an introduction to the browser edition, and no links to `absent` lessons."""
     notebook = copy.deepcopy(recording)
     for cell in notebook.cells:
         if cell.cell_type == "markdown":
             for original, reworded in REWORDED.get(lesson.number, {}).items():
                 cell.source = cell.source.replace(original, reworded)
+            cell.source = edition.without_links(cell.source, absent)
     unchecked = ", ".join(exercise.id for exercise in lesson.exercises if exercise.needs_servers)
     exercises = f"To check {unchecked}, install the course." if unchecked else "All checks of this lesson run here."
     text = INTRODUCTION.format(exercises=exercises, notebook=lesson.notebook)
