@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 import labsupport
+from labsupport import locations
 from labsupport.node.messages import Message
 from labsupport.publish.api_reference import pages
 from labsupport.publish.api_reference.contents import (
@@ -28,7 +29,7 @@ from labsupport.publish.api_reference.entries import Entry, describe
 from tests import given
 
 ROOT = Path(__file__).resolve().parents[1]
-NOTEBOOKS = sorted(ROOT.glob("solutions/*.ipynb"))
+NOTEBOOKS = list(locations.notebooks_in(ROOT / "solutions").values())
 EXAMPLE_TIMEOUT_S = 900
 
 # The examples of these names start servers. Each runs in its own test, so that the suite can spread them out.
@@ -294,7 +295,7 @@ def test_writing_the_reference_deletes_the_page_of_a_removed_topic(tmp_path):
 
 def test_the_reference_contains_no_solution():
     page = " ".join("\n".join(stored_pages().values()).replace("\n...", "\n").split())
-    sources = "\n".join(source for path in ROOT.glob("solutions/*.ipynb") for source in cell_sources(path))
+    sources = "\n".join(source for path in NOTEBOOKS for source in cell_sources(path))
     solutions = re.findall(r"### BEGIN SOLUTION\n(.*?)### END SOLUTION", sources, re.DOTALL)
     assert solutions
     for solution in solutions:

@@ -154,11 +154,15 @@ def _stable_id(cell: Cell) -> str:
     """Return a cell's ID. A pasted cell of the course's exercises gets back the one by which answers are matched."""
     tags = tags_of(cell)
     if "exercise" in tags and cell.get("id") not in tags:
-        found = re.search(r"\bx-(\d\d)(?:-\d+)?\b", " ".join(sorted(tags)))
-        if found and catalogue.is_built_in(found[1]):
+        found = re.search(r"\bx-(\d\d|T)(?:-\d+)?\b", " ".join(sorted(tags)))
+        if found and _is_courses(found[1]):
             return found[0]
-    found = re.match(r'check\("(\d\d)\.(\d+)"', versions.source_of(cell)) if "check" in tags else None
-    return f"check-{found[1]}-{found[2]}" if found and catalogue.is_built_in(found[1]) else cell.get("id", "")
+    found = re.match(r'check\("(\d\d|T)\.(\d+)"', versions.source_of(cell)) if "check" in tags else None
+    return f"check-{found[1]}-{found[2]}" if found and _is_courses(found[1]) else cell.get("id", "")
+
+
+def _is_courses(number: str) -> bool:
+    return number == "T" or catalogue.is_built_in(number)
 
 
 def tags_of(cell: Cell) -> set[str]:

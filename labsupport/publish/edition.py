@@ -39,7 +39,7 @@ LESSON_PAGES = (glossary.FILE_NAME, "SOURCE_DOCUMENT.md")  # The notebooks link 
 LESSON_TESTS = ("conftest.py", "test_exercises.py")  # With these in lessons/, pytest checks the answers.
 OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
 NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
-SIGN_OF_ANSWERS = re.compile(rb'BEGIN SOLUTION|"instructor-only"|"x-\d\d(?:-\d+)?"|"solution": ?true')
+SIGN_OF_ANSWERS = re.compile(rb'BEGIN SOLUTION|"instructor-only"|"x-(?:\d\d|T)(?:-\d+)?"|"solution": ?true')
 WORKFLOW = ".github/workflows/classroom.yml"
 WORKFLOW_TEMPLATE = locations.PACKAGE / "workspace" / "templates" / "classroom.yml"
 REQUIRED_LINE = re.compile(rb"^ *LAB_REQUIRED:.*$", re.MULTILINE)  # The instructor edits this line of the workflow.
@@ -91,10 +91,13 @@ def given_out(withheld: Collection[str] = (), unassigned: Collection[str] = ()) 
         files[omissions.FILE] = record.encode()
     for notebook in map(file_of, absent):
         files.pop(notebook, None)
-        link = re.compile(rf"\[([^\]]+)\]\([./\w]*{re.escape(notebook.removeprefix('lessons/'))}[^)]*\)".encode())
-        files |= {name: link.sub(rb"\1", data) for name, data in files.items() if name.endswith(".md")}
+    for name, data in files.items():
+        if name.endswith(".md"):
+            files[name] = without_links(data.decode(), absent).encode()
+        elif name in map(file_of, catalogue.TOUR):
+            files[name] = _notebook_without_links(data, absent)
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
-    for lesson in catalogue.lessons():
+    for lesson in (*catalogue.lessons(), *catalogue.TOUR):
         if file_of(lesson) in files:
             if lesson.exercises and not omitted.applied_to(lesson).exercises:
                 raise LearnerError(
@@ -113,6 +116,21 @@ def given_out(withheld: Collection[str] = (), unassigned: Collection[str] = ()) 
     return {name: for_learners(name, data) for name, data in files.items()}
 
 
+def without_links(markdown: str, lessons: Iterable[Lesson]) -> str:
+    """Replace each link to one of these lessons with the link's text."""
+    for lesson in lessons:
+        markdown = re.sub(rf"\[([^\[\]]+)\]\([./\w]*{re.escape(lesson.notebook)}\.ipynb[^)]*\)", r"\1", markdown)
+    return markdown
+
+
+def _notebook_without_links(data: bytes, lessons: Sequence[Lesson]) -> bytes:
+    notebook = json.loads(data)
+    for cell in notebook["cells"]:
+        if cell["cell_type"] == "markdown":
+            cell["source"] = without_links(versions.source_of(cell), lessons)
+    return conversion.learners_text(json.dumps(notebook)).encode()
+
+
 def _files_of(root: pathlib.Path, entries: Sequence[str], solved: Iterable[pathlib.Path]) -> dict[str, bytes]:
     """Return the files that learners get from some entries of the course's folder, or of an instructor's."""
     places = [root / name for name in entries if (root / name).exists()]
@@ -129,7 +147,7 @@ def may_hold_answers(path: pathlib.Path, root: pathlib.Path) -> bool:
     """Return whether a file is in lessons/, and is a project, a copy of a lesson or has marked solutions."""
     if path.suffix == ".py" and path.is_relative_to(root / OWN_CHECKS):
         return False  # A check may be named like its project.
-    lessons = (*catalogue.lessons(), catalogue.PRIMER)
+    lessons = (*catalogue.lessons(), *catalogue.UNGRADED)
     if not path.is_relative_to(root / "lessons") or path.relative_to(root).as_posix() in map(file_of, lessons):
         return False
     if path.suffix in (".ipynb", ".md") and SIGN_OF_ANSWERS.search(path.read_bytes()):

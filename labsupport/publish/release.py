@@ -58,7 +58,8 @@ def outdated() -> dict[pathlib.Path, str | None]:
 def _course_notebooks() -> dict[pathlib.Path, str | None]:
     """Return the text of the record of omissions and of each generated notebook, or None if its source is gone."""
     record = structure.omissions_of(SOLUTIONS).text()
-    names = [*edits.last_generated(ROOT), *(f"{lesson.notebook}.ipynb" for lesson in catalogue.lessons())]
+    lessons = (*catalogue.lessons(), *catalogue.TOUR)
+    names = [*edits.last_generated(ROOT), *(f"{lesson.notebook}.ipynb" for lesson in lessons)]
     gone = dict.fromkeys(LESSONS / name for name in names if name.endswith(".ipynb"))
     notebooks = {LESSONS / name: conversion.generate(path) for name, path in locations.notebooks_in(SOLUTIONS).items()}
     return {**gone, **notebooks, ROOT / omissions.FILE: record}

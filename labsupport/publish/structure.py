@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from labsupport import statements
+from labsupport import locations, statements
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
@@ -26,11 +26,16 @@ def omissions_of(solutions: Path) -> Omissions:
         return Omissions()
     lessons = {lesson.notebook: lesson for lesson in catalogue.complete_lessons()}
     deleted: set[str] = set()
-    for path in sorted(solutions.glob("*.ipynb")):
+    tour = {lesson.notebook: lesson for lesson in catalogue.TOUR}
+    for file_name, path in locations.notebooks_in(solutions).items():
+        name = file_name.removesuffix(".ipynb")
         cells = conversion.shared_cells(path)
-        if path.stem in lessons:
-            deleted |= deleted_exercises(lessons[path.stem], cells, path)
-        elif path.stem != catalogue.PRIMER.notebook and any("check" in tags_of(cell) for cell in cells):
+        if name in lessons:
+            deleted |= deleted_exercises(lessons[name], cells, path)
+        elif name in tour:
+            if not _complete_exercises(tour[name], cells, path):
+                raise LearnerError(f"{path} has lost its task.", do="restore it; the tour's tasks are never graded")
+        elif name != catalogue.PRIMER.notebook and any("check" in tags_of(cell) for cell in cells):
             raise LearnerError(
                 f"{path} has exercises, but no lesson has that name.",
                 cause="it is a renamed lesson, or a copy of one",

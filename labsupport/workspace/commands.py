@@ -139,8 +139,8 @@ def _update_from_package(folder: Folder) -> None:
 
 def _learn_checkout(folder: Folder) -> None:
     """Record a checkout's lessons as the course made them. The learners' edition lists its own versions."""
-    solved = sorted((folder.path / "solutions").glob("*.ipynb"))
-    folder.learn({f"lessons/{path.name}": release.learners_text(path.read_text("utf-8")).encode() for path in solved})
+    solved = locations.notebooks_in(folder.path / "solutions").items()
+    folder.learn({f"lessons/{name}": release.learners_text(path.read_text("utf-8")).encode() for name, path in solved})
 
 
 def _report(folder: Folder) -> int:

@@ -17,7 +17,7 @@ from labsupport.publish import edition, release, versions
 from labsupport.publish.conversion import UNEDITED
 from labsupport.workspace.repository import Entry, Repository
 
-LESSON = re.compile(r"lessons/(?:\d\d_\w+|primer)\.ipynb")
+LESSON = re.compile(r"lessons/(?:\d\d_\w+|primer|tour/\d_\w+)\.ipynb")
 LESSON_ASSETS = (
     *(f"lessons/{name}" for name in ("examples/", "idl/", "images/", *edition.LESSON_PAGES, *edition.LESSON_TESTS)),
     edition.OWN_CHECKS,
@@ -117,7 +117,8 @@ class History:
         if name in tree:
             yield tree[name].blob
         # After an update from a zip file, the package's copy may be the only unedited one that was ever committed.
-        if copy := tree.get(f"{UNEDITED}/{PurePosixPath(name).stem}.json"):
+        inside = PurePosixPath(name).relative_to("lessons").with_suffix(".json")
+        if copy := tree.get(f"{UNEDITED}/{inside}"):
             yield copy.blob
         yield from self._repository.versions(name, commit)
 

@@ -28,6 +28,7 @@ from packaging.requirements import Requirement
 from packaging.version import Version
 from uv import find_uv_bin
 
+from labsupport import locations
 from labsupport.environment import pip_settings, requirements
 from labsupport.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
@@ -175,7 +176,7 @@ def test_no_archive_contains_a_solution(dist):
     assert [name for name, text in pages.items() if name.endswith(".ipynb") and catalogue.BEGIN in text] == []
 
     text = re.sub(r"\s+", "", "".join(page for name, page in pages.items() if name.endswith(".md")))
-    for path in (ROOT / "solutions").glob("*.ipynb"):
+    for path in locations.notebooks_in(ROOT / "solutions").values():
         for cell_id, source in sources(path).items():
             for region in release.REGION.finditer(source):
                 code = re.sub(r"#:.*|\s+", "", region["solution"])
@@ -191,6 +192,14 @@ def test_lesson_00_runs_in_the_users_own_kernel_and_counts_as_progress(installed
     for directory in (tmp_path, lesson.parent / "idl"):
         progress = json.loads(installed.run("labsupport", "progress", "--json", cwd=directory))
         assert progress["done"] == len(catalogue.lesson("00").exercises)
+
+
+def test_a_working_folder_has_the_tour_which_shares_the_lessons_files_and_progress(from_wheel, work):
+    for name in (f"lessons/{lesson.notebook}.ipynb" for lesson in catalogue.TOUR):
+        assert (work / name).read_bytes() == given.path(name).read_bytes()
+    program = "from labsupport import course_file, hint; hint('T.1'); print(course_file('idl'))"
+    assert from_wheel.run("python", "-c", program, cwd=work / "lessons/tour").endswith(f"{work}/lessons/idl\n")
+    assert [path.parent for path in work.rglob(locations.PROGRESS_FILE)] == [work / "lessons"]
 
 
 def test_a_working_folder_has_the_example_programs(work, repository):

@@ -206,3 +206,46 @@ def test_advice_on_an_unassigned_exercise_still_reads_its_lesson(monkeypatch):
     shortened = omissions.Omissions(unassigned=frozenset(["00.2"])).applied_to(catalogue.lesson("00"))
     monkeypatch.setattr(catalogue, "lessons", lambda: (shortened,))
     assert vocabulary._cells("00.2") == vocabulary._cells("00.1") != []
+
+
+TOUR = "tour/1_why_distributed_systems.ipynb"
+
+
+@pytest.fixture
+def solved_tour(course):
+    (course / "solutions/tour").mkdir()
+    return shutil.copy(catalogue.SOLUTIONS / TOUR, course / "solutions" / TOUR)
+
+
+def test_the_tour_is_generated_with_its_links_and_an_answer_in_it_is_backed_up(course, solved_tour):
+    generated = course / "lessons" / TOUR
+    append(solved_tour, text_cell("links", "![a](../../lessons/images/a.svg) [b](../02_grpc.ipynb)"))
+    assert run(check=True) == 1
+    run()
+    assert sources(generated)["links"] == "![a](../images/a.svg) [b](../02_grpc.ipynb)"
+    change(solved_tour, "links", source="Reworded")
+    run()
+    assert not (course / "backups").exists()
+
+    change(generated, "x-T-1", source="mine = 1")
+    run()
+    [backup] = course.glob(f"backups/*/lessons/{TOUR}")
+    assert sources(backup)["x-T-1"] == "mine = 1"
+    assert run(check=True) == 0
+    shutil.copy(backup, generated.with_stem("mine"))
+    assert run(check=True) == 1
+    change(generated, "links", source="Edited in the wrong folder")
+    assert str(solved_tour) in refusal(course)
+
+
+@pytest.mark.parametrize(
+    ("message", "edit"),
+    [
+        ("has lost its task", lambda path: delete(path, "x-T-1", "check-T-1")),
+        ("does not mark its solution", lambda path: change(path, "x-T-1", source="answer = 1")),
+        ("no lesson has that name", BREAKING_EDITS["no lesson has that name"]),
+    ],
+)
+def test_an_edit_that_breaks_the_tour_is_refused(course, solved_tour, message, edit):
+    edit(solved_tour)
+    assert message in refusal(course)

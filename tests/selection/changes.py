@@ -47,6 +47,7 @@ TESTED_IN = {
     "labsupport/workspace/templates/": "notebook_tests",
     "pytest_labsupport.py": "testing",
     "docs/api": "test_public_api.py",
+    "solutions/tour/": "lessons/test_tour.py",
     "solutions/paper/": "problems",
     "docs/terms/": "publish/test_planning.py",
 }
