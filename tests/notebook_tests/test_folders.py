@@ -73,16 +73,19 @@ def test_the_tours_solutions_pass(clone):
     assert outcomes(done.stdout) == dict.fromkeys(TOUR_TASKS, "PASSED"), done.stdout + done.stderr
 
 
+@pytest.mark.second
 def test_the_tours_saved_answers_run_in_its_folder_and_a_removed_notebook_is_not_missed(learners_edition):
-    first, second, *_, last = sorted(learners_edition.glob("lessons/tour/*.ipynb"))
+    first, second, third, *_, last = sorted(learners_edition.glob("lessons/tour/*.ipynb"))
     right = sources(given.ROOT / "solutions/tour" / first.name)["x-T-1"]
     first.with_name("mine.py").write_text(f"import time\n{right}")
     [name] = catalogue.find("T.1").takes
     edit(first, **{"x-T-1": f"from mine import {name}"})
-    edit(second, **{"x-T-2": f"def {catalogue.find('T.2').takes[0]}(*arguments):\n    return None"})
+    uses_generated_module = "def greet(stub, request: hello_pb2.HelloRequest):\n"
+    edit(second, **{"x-T-2": uses_generated_module + catalogue.solution_of(catalogue.find("T.2")).partition("\n")[2]})
+    edit(third, **{"x-T-3": f"async def {catalogue.find('T.3').takes[0]}(*arguments):\n    raise ValueError"})
     last.unlink()
     done = run(learners_edition, *PYTEST, "lessons", "-k", "tour")
-    expected = dict.fromkeys(TOUR_TASKS[:-1], "SKIPPED") | {"T.1": "PASSED", "T.2": "FAILED"}
+    expected = dict.fromkeys(TOUR_TASKS[:-1], "SKIPPED") | {"T.1": "PASSED", "T.2": "PASSED", "T.3": "FAILED"}
     assert outcomes(done.stdout) == expected, done.stdout + done.stderr
 
 

@@ -1,6 +1,9 @@
 """The tour's seven notebooks and their tasks. They are not in a `lesson.py`, so they count toward no grade."""
 
+from functools import partial
+
 from labsupport.checks.exercise import Exercise, Lesson, Requirement
+from labsupport.lessons.tour.stubs import generated
 
 HEARTBEATS = Exercise(
     id="T.1",
@@ -185,10 +188,10 @@ ONCE = Exercise(
 
 TOUR = (
     Lesson("Why distributed systems?", "tour/1_why_distributed_systems", (HEARTBEATS,)),
-    Lesson("Remote procedure calls", "tour/2_remote_procedure_calls", (RETRY,)),
+    Lesson("Remote procedure calls", "tour/2_remote_procedure_calls", (RETRY,), partial(generated, "hello.proto")),
     Lesson("Publish–subscribe", "tour/3_publish_subscribe", (WILDCARD,)),
     Lesson("Key-value stores", "tour/4_key_value_stores", (REPLICAS,)),
     Lesson("Leader election", "tour/5_leader_election", (CAMPAIGN,)),
     Lesson("Tasks and work queues", "tour/6_work_queues", (WORKER,)),
-    Lesson("One system", "tour/7_one_system", (ONCE,)),
+    Lesson("One system", "tour/7_one_system", (ONCE,), partial(generated, "cards.proto")),
 )
