@@ -68,7 +68,7 @@ class Exercise:
     def requirement_broken_by(self, misconception: str) -> str:
         """Return the line that cites the requirement which a misconception breaks, or "" if none is declared."""
         broken = next((one for one in self.requirements if misconception in one.broken_by), None)
-        return str(broken or "")
+        return self._citation(broken) if broken else ""
 
     def cite(self, requirement: int | str) -> str:
         """Return the line that cites a requirement, given its number or a name from `known_as`.
@@ -80,10 +80,14 @@ class Exercise:
         """
         for one in (*self.requirements, *self.related_requirements):
             if (requirement == one.number and not one.milestone) or requirement in one.known_as:
-                return str(one)
+                return self._citation(one)
         if isinstance(requirement, int):
             raise LookupError(f"exercise {self.id} lists no requirement {requirement}")
         return requirement
+
+    def _citation(self, requirement: Requirement) -> str:
+        # The tour's statements have bullets, so a number would refer to nothing.
+        return requirement.text if self.id.startswith("T.") else str(requirement)
 
     @property
     def call(self) -> str:

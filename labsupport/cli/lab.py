@@ -20,14 +20,14 @@ def main(arguments: argparse.Namespace) -> int:
         folder,
         page or jupyterlab.FIRST_LESSON,
         greeting,
-        lambda: progress.map_page(folder / "lessons"),
+        lambda notebook: progress.map_page(folder / "lessons", notebook),
         _add_pages,
     )
 
 
 def extend_server(server: Any, lessons: Path) -> None:
     """Prepare a plain ``jupyter lab`` for the lessons. Installed copies of jupyter_labsupport.py call this by name."""
-    jupyterlab.extend(server, lessons, lambda: progress.map_page(lessons))
+    jupyterlab.extend(server, lessons, lambda notebook: progress.map_page(lessons, notebook))
     _add_pages(server)
 
 

@@ -32,13 +32,14 @@ def main(
     folder: Path | None = None,
     page: str = FIRST_LESSON,
     greeting: str = "",
-    course_map: Callable[[], str] | None = None,
+    course_map: Callable[[str], str] | None = None,
     add_pages: Callable[[Any], None] | None = None,
 ) -> int:
     """Serve the lessons of a working folder, by default those of this checkout, until Ctrl-C.
 
     The browser opens `page`, a URL relative to the lessons, and `greeting` is printed below its address.
-    `course_map` returns the HTML that the button of that name shows. `add_pages` is called with the server.
+    `course_map` returns the HTML that the button of that name shows, given the path of the open notebook.
+    `add_pages` is called with the server.
     """
     lessons = (folder or ROOT) / "lessons"
     if not (lessons / FIRST_LESSON).exists():
@@ -77,7 +78,7 @@ def main(
     return 0
 
 
-def extend(server: Any, lessons: Path, course_map: Callable[[], str]) -> None:
+def extend(server: Any, lessons: Path, course_map: Callable[[str], str]) -> None:
     """Add the course's defaults and its map to a server that the user has started, and keep their configuration."""
     _add_defaults(os.environ)
     terminal.configure(server)
@@ -167,7 +168,7 @@ def _settings(
     return [f"--{name}={value}" for name, value in settings.items()] + disabled
 
 
-def _serve_map(app: Any, course_map: Callable[[], str], folder: str = "") -> None:
+def _serve_map(app: Any, course_map: Callable[[str], str], folder: str = "") -> None:
     """Serve the map. `folder` leads from the server's root to the lessons, and is empty or ends with a slash."""
     from jupyter_server.base.handlers import JupyterHandler
     from tornado.web import authenticated
@@ -176,7 +177,7 @@ def _serve_map(app: Any, course_map: Callable[[], str], folder: str = "") -> Non
         @authenticated
         def get(self) -> None:
             self.set_header("Lessons-Folder", urllib.parse.quote(folder))
-            self.finish(course_map())
+            self.finish(course_map(self.get_argument("notebook", "")))
 
     app.web_app.add_handlers(".*$", [(f"{app.base_url}course-map", MapHandler)])
 

@@ -32,7 +32,7 @@ UNGRADED = (PRIMER, *TOUR)  # The tasks of these notebooks carry no points.
 CHECKS_FOLDER = "lab_checks"
 INSTRUCTORS_NUMBERS = frozenset(map(str, range(50, 100)))
 BUILT_IN = Path(__file__).parent
-# The first pass consists of sitting 1 of these exercises' lessons, and of stage 1 of each exercise.
+# The first exercise on each subject of the tour. Only the released key "first_pass" of `progress --json` uses them.
 FIRST_PASS = ("00.1", "02.1", "04.1", "07.1", "08.1", "09.1", "12.1")
 
 

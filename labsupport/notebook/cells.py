@@ -30,11 +30,12 @@ from labsupport.notebook.answer_file import AnswerFile
 from labsupport.notebook.attempt import SEED, Attempt, is_milestone
 from labsupport.notebook.causes import with_cause_in_environment
 from labsupport.notebook.hints import NBGRADER, Hints
-from labsupport.notebook.progress import after_pass, notebooks_here, standing, unavailable
+from labsupport.notebook.progress import after_pass, end_stop, notebooks_here, standing, unavailable
 from labsupport.notebook.run_output import with_output_of_failing_run
 from labsupport.notebook.shown_once import ShownOnce
 from labsupport.notebook.slips import stale_cells
 from labsupport.notebook.slips.code import Code
+from labsupport.notebook.tour_route import running_notebook
 from labsupport.observe.child.fork_server import WarmForkServer
 from labsupport.processes import capacity
 from labsupport.processes.notebook_kernel import ipython_shell
@@ -43,6 +44,7 @@ from labsupport.publish import starters
 from labsupport.view.cards import ProductionCard, VerdictCard
 from labsupport.view.course_map import CourseMap
 from labsupport.view.run.viewer import RunViewer
+from labsupport.view.tour_map import TourMap
 
 QUICK_S = 1.0  # The line that shows a check's progress appears only after this many seconds.
 GETTING_READY = "preparing the check"
@@ -498,15 +500,18 @@ class Progress(CourseMap):
         return f"Your progress: {self.standing['done']} of {self.standing['of']} exercises"
 
 
-def progress() -> Progress:
+def progress() -> Progress | TourMap:
     """Show the course map: which exercises you have passed and which one is next, with a link to each.
+
+    In a notebook of the tour, show the tour's stops instead, and record that you have reached the end of this one.
 
     >>> from labsupport import progress
     >>> progress().standing["lessons"][0]["lesson"]
     '00'
     """
     catalogue.add_lessons_beside_notebook()
-    return Progress()
+    notebook = running_notebook()
+    return end_stop(notebook) if notebook else Progress()
 
 
 class NowPlaying:

@@ -38,7 +38,8 @@ class Hints(ShownOnce, Table):
         self.next_step = next_step
         self.solution = solution
         rows = [(f"{number}\xa0of\xa0{len(all_hints)}", text) for number, text in enumerate(self.hints, 1)]
-        super().__init__(f"Hints for exercise {exercise}", ("", "hint"), [of_stage, *rows] if of_stage else rows)
+        kind = "exercise" if exercise[0].isdigit() else "task"
+        super().__init__(f"Hints for {kind} {exercise}", ("", "hint"), [of_stage, *rows] if of_stage else rows)
 
     def html(self) -> str:
         code = f'<pre tabindex="0">{escape(self.solution)}</pre>' if self.solution else ""

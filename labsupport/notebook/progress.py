@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import glob
 import json
 import os
 from collections import Counter
@@ -13,9 +12,10 @@ from typing import Any
 from labsupport import locations
 from labsupport.checks.exercise import Activity
 from labsupport.lessons import catalogue
-from labsupport.notebook import record
+from labsupport.notebook import record, tour_route
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.view.course_map import CourseMap, NextStep, address
+from labsupport.view.tour_map import TourMap
 
 LESSONS = locations.COURSE / "lessons"
 
@@ -31,8 +31,9 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     Both are "" if all are done. Each lesson also has ``"activities": [{"name", "title", "state"}]``, which do not
     count. The state of an activity without a verdict is "".
 
-    "first_pass" maps each exercise of the first pass to whether its first stage is done. While "on_first_pass" is true,
-    "continue_at" is the next of those exercises.
+    "tour" is the result of `tour_route.standing`, and its tasks count nowhere else. Two keys serve older programs:
+    "on_first_pass" is whether the learner is on the tour, and "first_pass" maps the first exercise on each of the
+    tour's subjects to whether its first stage has ever passed.
     """
     checks = [entry for entry in record.entries("check", file=file) if entry.get("outcome") != "not started"]
     passed = {entry.get("exercise") for entry in checks if entry.get("outcome") == "pass"}
@@ -63,37 +64,18 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     ids = [one["id"] for one in everything]
     start = ids.index(exercise_id) if exercise_id else sum(one < number for one in ids)
     left = [one["id"] for one in everything[start:] + everything[:start] if one["state"] != "done"]
-    first_pass = _first_pass(ids, checks)
-    steps_left = [one for one in left if one in first_pass and not first_pass[one]]
-    on_first_pass = bool(steps_left) and not _has_gone_deeper(everything, number)
+    tour = tour_route.standing(file)
+    begun = passed | {entry.get("exercise") for entry in checks if entry.get("stages_done")}
     return {
         "done": len(everything) - len(left),
         "of": len(everything),
         "next": min(left, key=ids.index, default=""),
-        "continue_at": next(iter(steps_left if on_first_pass else left), ""),
-        "first_pass": first_pass,
-        "on_first_pass": on_first_pass,
+        "continue_at": next(iter(left), ""),
+        "first_pass": {one: one in begun for one in catalogue.FIRST_PASS if one in ids},
+        "on_first_pass": bool(tour["continue_at"]) and not tour["in_lessons"],
+        "tour": tour,
         "lessons": lessons,
     }
-
-
-def _first_pass(ids: list[str], checks: list[record.Entry]) -> dict[str, bool]:
-    """Map each exercise of the first pass to whether any check has passed its first stage."""
-    if IN_BROWSER:  # Most of these exercises need servers.
-        return {}
-    begun = {entry.get("exercise") for entry in checks if entry.get("outcome") == "pass" or entry.get("stages_done")}
-    return {one: one in begun for one in catalogue.FIRST_PASS if one in ids}
-
-
-def _has_gone_deeper(exercises: list[dict[str, Any]], current: str) -> bool:
-    """Return whether the learner has worked in a lesson outside the first pass, or beyond it in the `current` lesson.
-
-    A learner who goes deeper in one subject is therefore back on the first pass when they begin the next subject.
-    """
-    subjects = {one.partition(".")[0] for one in catalogue.FIRST_PASS}
-    attempted = {one["id"] for one in exercises if one["checks"] or one["hints"]}
-    deeper = {one.partition(".")[0] for one in attempted.difference(catalogue.FIRST_PASS)}
-    return bool(current) and (current in deeper or not subjects.issuperset({current, *deeper}))
 
 
 def record_activity(lesson: str, name: str, *, has_passed: bool) -> None:
@@ -129,27 +111,43 @@ def _last_place(file: Path | None) -> tuple[str, str]:
 def way_back(lessons: Path) -> tuple[str, str]:
     """Return the URL, relative to `lessons`, at which the learner continues, and a line about their progress.
 
-    Both are "" for a new learner. The URL is that of the latest exercise, even after a pass, because the text that
-    follows it prepares the next one. Once a lesson is done, the URL is the top of the next lesson. The first pass
-    stays in the latest lesson, because the progress file does not show whether the learner has finished its sitting.
+    Until the learner begins the lessons, the URL is the top of a stop of the tour. In a lesson, it is that of the
+    latest exercise, even after a pass, because the text that follows it prepares the next one. Once a lesson is done,
+    it is the top of the next lesson. An empty URL stands for the first lesson.
     """
     file = _record_in(lessons)
+    found = standing(file)
+    tour = found["tour"]
+    stops = {stop["id"]: address(stop) for stop in tour["stops"] if (lessons / stop["notebook"]).is_file()}
+    if stops and not tour["in_lessons"]:
+        return stops.get(tour["continue_at"], ""), f"{TourMap(found).caption}."
     number, exercise_id = _last_place(file)
     if not number:
         return "", ""
-    found = standing(file)
     greeting = f"{CourseMap(found).caption}."
     present = {one["lesson"]: one for one in found["lessons"] if (lessons / one["notebook"]).is_file()}
-    following = number if found["on_first_pass"] else found["continue_at"].partition(".")[0]
+    following = found["continue_at"].partition(".")[0]
     lesson = present.get(following) or present.get(number)
     if lesson is None:
         return "", greeting
     return address(lesson, next((one for one in lesson["exercises"] if one["id"] == exercise_id), None)), greeting
 
 
-def map_page(lessons: Path) -> str:
-    """Return the current course map of the folder `lessons`, as HTML."""
-    return CourseMap(standing(_record_in(lessons)), [path.name for path in lessons.glob("*.ipynb")]).page()
+def map_page(lessons: Path, notebook: str = "") -> str:
+    """Return the current map of the folder `lessons` as HTML. `notebook` is the path of the open notebook."""
+    found = standing(_record_in(lessons))
+    notebooks = locations.notebooks_in(lessons)
+    course = CourseMap(found, notebooks).page()
+    if here := tour_route.task_in(Path(notebook)):
+        return f"{TourMap(found, notebooks, here).page()}<details><summary>The lessons</summary>{course}</details>"
+    return course
+
+
+def end_stop(notebook: Path) -> TourMap:
+    """Record that the reader has reached the end of a notebook of the tour, and return the map to show there."""
+    here = tour_route.task_in(notebook)
+    record.add(tour_route.END, exercise=here)
+    return TourMap(standing(), locations.notebooks_in(notebook.parent.parent), here, locations.TOUR_FOLDER)
 
 
 def _record_in(lessons: Path) -> Path:
@@ -163,7 +161,7 @@ def course_map(standing: dict[str, Any]) -> CourseMap:
 
 def notebooks_here() -> list[str]:
     """Return the names of the notebooks in the current directory, where Jupyter starts a notebook's kernel."""
-    return glob.glob("*.ipynb")
+    return list(locations.notebooks_in(Path()))
 
 
 def unavailable() -> list[str]:
@@ -205,5 +203,6 @@ def main(arguments: argparse.Namespace) -> int:
     use_course_record()
     record.require_readable()
     found = standing()
-    print(json.dumps(found, indent=1, ensure_ascii=False) if arguments.json else course_map(found).text())
+    view = course_map(found) if found["tour"]["in_lessons"] else TourMap(found)
+    print(json.dumps(found, indent=1, ensure_ascii=False) if arguments.json else view.text())
     return 0

@@ -87,6 +87,12 @@ def entries(*kinds: str, file: pathlib.Path | None = None) -> list[Entry]:
     return [entry for entry in [*stored, *own.pending] if entry.get("kind") in kinds]
 
 
+def own_entries() -> list[Entry]:
+    """Return the entries that this kernel has added, oldest first."""
+    own = _kernel_entries[path()]
+    return [*own.written, *own.pending]
+
+
 def stages_done(file: pathlib.Path | None = None) -> dict[str, int]:
     """Map each exercise with stages to the number of them that its latest check has passed."""
     checks = [entry for entry in entries("check", file=file) if isinstance(entry.get("stages_done"), int)]

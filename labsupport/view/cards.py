@@ -264,7 +264,7 @@ class VerdictCard(Card):
         if self.verdict.outcome is Outcome.NOT_STARTED:
             more = f"For more hints, run `{self.hint_call}`."
             return _folded(f"Hint 1 of {len(self.hints)}", f"<p>{prose(self.hints[0])}</p><p>{prose(more)}</p>")
-        way_on = "<p>If you are still stuck, you can continue with the lesson and return to this exercise later.</p>"
+        way_on = "<p>If you are still stuck, you can read on, and try again later.</p>"
         if self.solution:
             way_on += _folded("Show the reference solution", f"{_PRE}{escape(self.solution)}</pre>")
         elif self.after_hints:

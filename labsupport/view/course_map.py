@@ -10,7 +10,6 @@ from urllib.parse import quote
 from labsupport.view.cards import Card, Table
 
 SIGNS = {"done": "✓", "tried": "◐", "to do": "○"}
-FIRST_PASS_LABEL = "First pass (sitting 1 of each lesson):"
 
 Fields = Mapping[str, Any]
 
@@ -38,7 +37,6 @@ class CourseMap(Table):
         self._notebooks = notebooks
         self._starred = starred
         following = f"next is {standing['continue_at']}" if standing["continue_at"] else "the course is complete"
-        following += " on the first pass" if standing.get("on_first_pass") else ""
         legend = ", ".join(f"{sign} {state}" for state, sign in SIGNS.items())
         legend += "; * needs the installed course" if starred else ""
         super().__init__(
@@ -58,26 +56,11 @@ class CourseMap(Table):
             rows.append(f"<tr><td>{self._link(_name(lesson), lesson)}</td><td>{'&ensp; '.join(links)}</td></tr>")
         head = "".join(f'<th scope="col">{escape(name)}</th>' for name in self.header)
         caption = f"<p><b>{escape(self.caption)}</b></p>"
-        if steps := [self._link(label.replace(" ", "\xa0"), lesson) for label, lesson in self._first_pass()]:
-            caption += f"<p>{FIRST_PASS_LABEL} {'&ensp; '.join(steps)}</p>"
+        stops = self.standing.get("tour", {}).get("stops", ())
+        if any(stop["notebook"] in self._notebooks for stop in stops):
+            links = [self._link(f"{SIGNS[stop['state']]}\xa0{stop['id']}", stop) for stop in stops]
+            caption += f"<p>The tour: {'&ensp; '.join(links)}</p>"
         return f"{caption}<table><thead><tr>{head}</tr></thead><tbody>{''.join(rows)}</tbody></table>"
-
-    def text(self) -> str:
-        """Return the caption, the first pass and the table as plain text."""
-        lines = super().text().split("\n")
-        if steps := [label for label, _ in self._first_pass()]:
-            lines.insert(1, f"{FIRST_PASS_LABEL} {'  '.join(steps)}")
-        return "\n".join(lines)
-
-    def _first_pass(self) -> list[tuple[str, Fields]]:
-        """Return the label and the lesson of each step of the first pass."""
-        steps = self.standing.get("first_pass", {})
-        return [
-            (f"{SIGNS['done' if steps[exercise['id']] else 'to do']} {lesson['lesson']}", lesson)
-            for lesson in self.standing["lessons"]
-            for exercise in lesson["exercises"]
-            if exercise["id"] in steps
-        ]
 
     def _label(self, exercise: Fields) -> str:
         if "name" in exercise:
@@ -105,11 +88,6 @@ class NextStep(Card):
             for exercise in lesson["exercises"]:
                 if exercise["id"] != standing["continue_at"]:
                     continue
-                if standing.get("on_first_pass"):
-                    choice = f"go deeper, or continue the first pass with lesson {_name(lesson)}"
-                    self._text = f"{count} Next: finish this sitting. Then {choice}"
-                    self._html = escape(self._text)
-                    return
                 is_here = lesson["lesson"] == current
                 name = f"{exercise['id']} · {exercise['title']}" if is_here else f"lesson {_name(lesson)}"
                 self._text = f"{count} Next: {name}"

@@ -66,7 +66,7 @@ def ask(address: str, path: str, body: bytes | None = None):
 
 def test_lab_serves_the_lessons_only_with_the_token_and_stops_cleanly_on_sigint(started):
     process, address = started
-    assert f"/lab/tree/{lab.FIRST_LESSON}?token=" in address
+    assert "/lab/tree/tour/1_why_distributed_systems.ipynb?token=" in address
 
     assert json.loads(ask(address, "/api/status"))["kernels"] == 0
     assert lab.FIRST_LESSON in {entry["name"] for entry in json.loads(ask(address, "/api/contents"))["content"]}

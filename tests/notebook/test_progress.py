@@ -11,7 +11,6 @@ import sys
 
 import pytest
 
-from labsupport.lessons import catalogue
 from labsupport.notebook import progress, record
 from tests import given
 
@@ -87,12 +86,12 @@ def test_a_finished_course_is_reported_as_complete(written):
 @pytest.mark.parametrize(
     ("history", "following", "page"),
     [
-        ("check 00.1 pass", "02.1", "00_start_here.ipynb#cell-id=x-00-1"),
-        ("check 00.1 pass, check 00.2 not started", "02.1", "00_start_here.ipynb#cell-id=x-00-1"),
+        ("check 00.1 pass", "00.2", "00_start_here.ipynb#cell-id=x-00-1"),
+        ("check 00.1 pass, check 00.2 not started", "00.2", "00_start_here.ipynb#cell-id=x-00-1"),
         ("check 00.1 pass, check 00.2 fail", "00.2", "00_start_here.ipynb#cell-id=x-00-2"),
         ("check 00.1 pass, prediction 01-count -", "01.1", "01_why_distributed.ipynb"),
         ("check 00.1 pass, prediction 04-race -", "04.1", "04_nats.ipynb"),
-        ("check 00.2 pass, check 02.1 pass", "04.1", "02_grpc.ipynb#cell-id=x-02-1"),
+        ("check 00.2 pass, check 02.1 pass", "02.2", "02_grpc.ipynb#cell-id=x-02-1"),
         ("check 01.1 pass, check 02.1 pass", "02.2", "02_grpc.ipynb#cell-id=x-02-1"),
         ("check 00.1 pass, check 00.2 pass", "01.1", "01_why_distributed.ipynb"),
         ("check 00.1 pass, check 19.4 fail, check 19.5 not started", "19.4", "19_time.ipynb#cell-id=x-19-4"),
@@ -112,25 +111,15 @@ def test_the_course_continues_where_the_learner_stopped(history, following, page
     assert progress.way_back(given.lessons())[0] == page
 
 
-def test_a_first_stage_advances_the_first_pass_and_stays_done(monkeypatch, tmp_path):
+def test_the_released_keys_report_the_tour_and_the_first_stages(monkeypatch, tmp_path):
     monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "progress.jsonl"))
+    assert progress.standing()["on_first_pass"]
     record.add("check", exercise="00.1", outcome="pass")
-    assert "continue the first pass with lesson 02" in progress.after_pass("00.1").html()
-    assert (
-        progress.course_map(progress.standing())
-        .text()
-        .splitlines()[1]
-        .endswith("✓ 00  ○ 02  ○ 04  ○ 07  ○ 08  ○ 09  ○ 12")
-    )
-    assert '<a href="02_grpc.ipynb">○\xa002</a>' in progress.map_page(given.lessons())
-    for exercise in catalogue.FIRST_PASS[1:]:
-        record.add("check", exercise=exercise, outcome="fail", stages_done=0)
-        assert progress.course_map(progress.standing()).caption.endswith(f"next is {exercise} on the first pass")
-        record.add("check", exercise=exercise, outcome="fail", stages_done=1)
-        record.add("check", exercise=exercise, outcome="fail", stages_done=0)
+    record.add("check", exercise="02.1", outcome="fail", stages_done=1)
+    record.add("check", exercise="04.1", outcome="fail", stages_done=0)
     found = progress.standing()
-    assert all(found["first_pass"].values())
-    assert progress.course_map(found).caption.endswith("next is 12.1")
+    assert [one for one, is_begun in found["first_pass"].items() if is_begun] == ["00.1", "02.1"]
+    assert not found["on_first_pass"]
 
 
 def test_a_withheld_lesson_is_neither_opened_nor_linked(written, monkeypatch, tmp_path):

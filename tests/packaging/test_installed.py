@@ -257,7 +257,7 @@ def jupyterlab(installation: Installation, cwd: Path):
 def test_lab_creates_the_working_folder_and_later_updates_it(from_wheel, tmp_path):
     lesson = tmp_path / "distributed-systems" / LESSON
     with jupyterlab(from_wheel, tmp_path) as printed:
-        assert f"/lab/tree/{lesson.name}?token=" in printed
+        assert "/lab/tree/tour/1_why_distributed_systems.ipynb?token=" in printed
     assert lesson.read_bytes() == given.path(LESSON).read_bytes()
 
     shutil.copy(files_of("998f4f2") / lesson.name, lesson)

@@ -19,6 +19,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 ADDRESS = re.compile(r"(http://127\.0\.0\.1:\d+/\S*token=\w+\S*)\s")
 
 
+def address_of(notebook: str, printed: str) -> str:
+    """Return the address that `lab` has printed, with another notebook in it."""
+    return re.sub(r"(?<=/lab/tree/)[^?]+", notebook, printed)
+
+
 class Computer:
     """A learner's files in `folder`. `settings` maps the names of JupyterLab's settings files to their contents."""
 

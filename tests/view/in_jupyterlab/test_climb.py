@@ -6,11 +6,10 @@ import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
-from labsupport.environment import lab
 from labsupport.lessons import catalogue
 from tests import climbing
 from tests.machine import skip_if_a_program_is_missing
-from tests.view.in_jupyterlab.computer import Computer
+from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.in_jupyterlab.conftest import PATIENT
 from tests.view.walk import Learner
 
@@ -29,7 +28,7 @@ def test_each_card_shows_the_finished_stages_and_the_next_failure(new_context, t
     ):
         context.add_init_script(PATIENT)
         page = context.new_page()
-        page.goto(address.replace(lab.FIRST_LESSON, "12_work_queues.ipynb"))
+        page.goto(address_of("12_work_queues.ipynb", address))
         learner = Learner(page, "climb")
         learner.wait_for_kernel()
         learner.scroll_to("title").click()

@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from labsupport.view.course_map import address
-from tests.view.in_jupyterlab.computer import Computer
+from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.walk import AT_REST, PANEL, WINDOW, Learner
 
 # JupyterLab adds distant cells to the page when the browser is idle. Postpone that until one has been selected.
@@ -44,7 +44,7 @@ def test_the_way_to_an_exercise_opens_no_editor_however_late_its_heading_is_rend
         context.add_init_script(LATE_CELLS)
         page = context.new_page()
         learner = Learner(page, "navigation")
-        page.goto(f"{url}#cell-id=x-00-2")
+        page.goto(address_of("00_start_here.ipynb", url) + "#cell-id=x-00-2")
         page.add_style_tag(content=LATE_RENDERING)
         learner.wait_for_kernel()
         arrives_at("00.2")

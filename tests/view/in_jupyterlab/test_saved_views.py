@@ -8,7 +8,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_outp
 
 from labsupport.environment import lab
 from labsupport.view.panels.live import Choices
-from tests.view.in_jupyterlab.computer import Computer
+from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.in_jupyterlab.conftest import PATIENT
 from tests.view.walk import PANEL, WINDOW, Learner
 
@@ -48,7 +48,7 @@ def test_a_view_recovers_from_a_failed_lookup_far_below_the_window(new_context, 
         context.add_init_script(f"{PATIENT};{NEVER_IDLE}")
         context.route("**/jupyterlab-manager/static/**", delay)
         page = context.new_page()
-        page.goto(address)
+        page.goto(address_of(lab.FIRST_LESSON, address))
         learner = Learner(page, "saved-views")
         learner.wait("window.gaveUp")
         outputs = f"{PANEL}.content.widgets[40].outputArea.node"

@@ -16,7 +16,7 @@ from playwright.sync_api import expect
 
 from labsupport import SpaceTime
 from labsupport.environment import lab
-from tests.view.in_jupyterlab.computer import Computer
+from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.in_jupyterlab.conftest import PATIENT
 from tests.view.walk import AT_REST, PANEL, WINDOW, Learner
 
@@ -38,7 +38,7 @@ def test_the_walk_through_lesson_00_in_jupyterlab(page, tmp_path, theme):
     computer = Computer(tmp_path, THEMES[theme])
     learner = Learner(page, f"jupyterlab-{theme}")
     with computer.serve("labsupport", "lab") as address:
-        page.goto(address)
+        page.goto(address_of(lab.FIRST_LESSON, address))
         learner.work_and_save()
         page.goto("about:blank")
     with computer.serve("labsupport", "lab") as address:
@@ -139,7 +139,7 @@ def test_a_result_moves_the_page_only_for_a_waiting_learner_and_stale_views_expl
         card.evaluate(AT_REST)
 
     with computer.serve("labsupport", "lab") as address:
-        page.goto(address)
+        page.goto(address_of(lab.FIRST_LESSON, address))
         learner.wait_for_kernel()
         diagram = learner.cell("untrusted")
         learner.sees("untrusted", diagram)
@@ -184,3 +184,38 @@ def test_a_result_moves_the_page_only_for_a_waiting_learner_and_stale_views_expl
 
         page.evaluate(f"{PANEL}.sessionContext.restartKernel()")
         learner.sees("dead-panel", panel.get_by_text("the first code cell under “Sitting 2 of 2”"))
+
+
+@pytest.mark.long
+def test_a_newcomer_starts_on_the_tour_follows_its_map_and_returns_to_the_next_stop(page, tmp_path):
+    def arrives_at(notebook):
+        learner.wait(f"{PANEL}?.context?.path.startsWith('{notebook}')")
+        learner.wait_for_kernel()
+
+    def ends_stop(step):
+        learner.scroll_to("cleanup").locator(".cm-content").click()
+        learner.run()
+        card = page.locator(".lab-card:visible", has_text="you are here")
+        learner.sees(step, card)
+        card.get_by_role("link").last.click()
+
+    computer = Computer(tmp_path, {})
+    learner = Learner(page, "tour")
+    with computer.serve("labsupport", "lab") as address:
+        page.goto(address)
+        arrives_at("tour/1_")
+        ends_stop("first-stop")
+        arrives_at("tour/2_")
+        page.goto("about:blank")
+    with computer.serve("labsupport", "lab") as address:
+        assert "/tour/2_" in address
+        page.goto(address)
+        arrives_at("tour/2_")
+        page.get_by_role("button", name="Course map").click()
+        learner.sees("map", page.get_by_role("dialog").get_by_text("you are here"))
+        page.get_by_role("dialog").get_by_role("link", name="7 · ").click()
+        arrives_at("tour/7_")
+        ends_stop("last-stop")
+        arrives_at(lab.FIRST_LESSON)
+        page.get_by_role("button", name="Course map").click()
+        learner.sees("course-map", page.get_by_role("dialog").get_by_role("link", name="T.7"))

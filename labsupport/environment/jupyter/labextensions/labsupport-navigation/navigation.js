@@ -13,7 +13,8 @@
     .jp-MarkdownOutput :is(p, li) { max-width: 52em; }
     .jp-MarkdownOutput p:has(img) { max-width: none; }
     .jp-Cell .jp-MarkdownOutput.jp-RenderedHTMLCommon table { margin-left: 0; }
-    .jp-MarkdownOutput:has(> [id^="Exercise-"], > [data-jupyter-id^="Exercise-"]) {
+    .jp-MarkdownOutput:has(> [id^="Exercise-"], > [data-jupyter-id^="Exercise-"]),
+    .jp-MarkdownOutput:has(> [id^="Task-T."], > [data-jupyter-id^="Task-T."]) {
       border-left: 4px solid #8e6bd0; /* Green, red and blue already mean passed, failed and selected. */
       background: #8e6bd012;
       padding-left: 12px;
@@ -65,7 +66,8 @@
   async function showMap(app) {
     const { baseUrl, token } = app.serviceManager.serverSettings;
     const headers = token ? { Authorization: `token ${token}` } : {};
-    const response = await fetch(`${baseUrl}course-map`, { headers, cache: "no-store" }).catch(() => null);
+    const query = new URLSearchParams({ notebook: app.shell.currentWidget?.context?.path ?? "" });
+    const response = await fetch(`${baseUrl}course-map?${query}`, { headers, cache: "no-store" }).catch(() => null);
     const dialog = document.createElement("dialog");
     dialog.className = "jp-RenderedHTMLCommon";
     dialog.ariaLabel = "Course map";
@@ -79,14 +81,11 @@
       if (link || event.target.matches("dialog, button")) dialog.close();
       if (!link) return;
       event.preventDefault();
-      reveal(app, decodeURIComponent(response.headers.get("Lessons-Folder")) + fileName(link), link.hash);
+      const [path] = link.getAttribute("href").split("#");
+      reveal(app, decodeURIComponent(response.headers.get("Lessons-Folder") + path), link.hash);
     };
     document.body.append(dialog);
     dialog.showModal();
-  }
-
-  function fileName(address) {
-    return decodeURIComponent(address.pathname.split("/").pop());
   }
 
   function activate(app) {

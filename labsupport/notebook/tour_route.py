@@ -1,0 +1,105 @@
+"""Work out from the progress file where the reader is on the tour.
+
+The route follows the notebooks' own links: the end of one stop leads to the next, whether or not its task was done.
+A stop is identified by the ID of its task, such as "T.3".
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from labsupport import locations
+from labsupport.lessons import catalogue
+from labsupport.notebook import record, sittings
+
+END = "end of stop"  # The kind of the entry that a stop's last cell records.
+STOPS = {stop.exercises[0].id: stop for stop in catalogue.TOUR}
+TASK_OF = {f"{stop.notebook}.ipynb": task for task, stop in STOPS.items()}
+PREDICTION_NAME = re.compile(r"(?:T|tour)[-.]?(\d)-")
+LESSON_NUMBER = re.compile(r"\d\d\b")
+
+
+def standing(file: Path | None = None) -> dict[str, Any]:
+    """Return ``{"done", "of", "continue_at", "in_lessons", "stops": [{"id", "title", "notebook", "state"}]}``.
+
+    "continue_at" is the ID of a stop, or "" after the tour. "in_lessons" is whether the reader has begun the lessons.
+    """
+    entries = record.entries("check", "stage", "hint", "prediction", "activity", END, file=file)
+    visits = [entry for entry in entries if _stop_of(entry)]
+    checks = [entry for entry in visits if entry["kind"] == "check" and entry.get("outcome") != "not started"]
+    tried = set(map(_stop_of, checks))
+    passed = {_stop_of(entry) for entry in checks if entry.get("outcome") == "pass"}
+    return {
+        "done": len(passed),
+        "of": len(STOPS),
+        "continue_at": _continue_at(visits, passed),
+        "in_lessons": _has_begun_lessons(entries),
+        "stops": [
+            {
+                "id": task,
+                "title": STOPS[task].title,
+                "notebook": notebook,
+                "state": "done" if task in passed else "tried" if task in tried else "to do",
+            }
+            for notebook, task in TASK_OF.items()
+        ],
+    }
+
+
+def running_notebook() -> Path | None:
+    """Return the notebook of the tour that this kernel runs, or None if it runs another."""
+    namespace = vars(sys.modules["__main__"])
+    paths = [Path(str(namespace[variable])) for variable in sittings.PATH_VARIABLES if variable in namespace]
+    if found := next(filter(task_in, paths), None):
+        return found
+    # A copy has another name, and testbook and nbconvert give none. The kernel's latest check then tells the stop.
+    tasks = [task for entry in record.own_entries() if (task := _stop_of(entry))]
+    if tasks and Path.cwd().name == locations.TOUR_FOLDER:
+        return Path.cwd().parent / f"{STOPS[tasks[-1]].notebook}.ipynb"
+    return None
+
+
+def task_in(notebook: Path) -> str:
+    """Return the ID of the task in a notebook of the tour, or "" for any other notebook."""
+    return TASK_OF.get(f"{notebook.parent.name}/{notebook.name}", "")
+
+
+def _stop_of(entry: record.Entry) -> str:
+    predicted = PREDICTION_NAME.match(str(entry.get("name")))
+    task = f"T.{predicted[1]}" if predicted else str(entry.get("exercise"))
+    return task if task in STOPS else ""
+
+
+def _continue_at(visits: Sequence[record.Entry], passed: set[str]) -> str:
+    route = [*STOPS, ""]
+    if not visits:
+        return route[0]
+    if len(passed) == len(STOPS):
+        return ""
+    latest = _stop_of(visits[-1])
+    ended = {_stop_of(entry) for entry in visits if entry["kind"] == END}
+    # After Run All, a reader solves the task without running the last cell again.
+    has_left = visits[-1]["kind"] == END or latest in passed & ended
+    return route[route.index(latest) + 1] if has_left else latest
+
+
+def _has_begun_lessons(entries: Sequence[record.Entry]) -> bool:
+    """Return whether the reader has worked in a lesson. Following one of the tour's links for a look does not count."""
+    has_toured = False
+    is_reading_lesson = False
+    for entry in entries:
+        if _stop_of(entry):
+            has_toured = True
+            is_reading_lesson = False
+        elif LESSON_NUMBER.match(str(entry.get("exercise") or entry.get("lesson") or entry.get("name"))):
+            if entry["kind"] == "prediction":
+                is_reading_lesson = True
+            elif entry.get("outcome") == "not started":
+                is_reading_lesson |= not has_toured
+            else:
+                return True
+    return is_reading_lesson
