@@ -11,7 +11,7 @@ from typing import Any
 
 from labsupport.compat.old_names import old_name
 from labsupport.errors import LearnerError
-from labsupport.notebook import record
+from labsupport.notebook import record, tour_route
 from labsupport.problems.dice import Dice
 from labsupport.view.cards import Table
 from labsupport.view.panels.live import Choices
@@ -33,7 +33,9 @@ class Prediction(Choices):
         self.formerly = _reworded.get(name, {})
 
     def _store(self, option: str) -> None:
-        record.add("prediction", name=self.name, guess=option)
+        notebook = tour_route.running_notebook()
+        stop = {"exercise": tour_route.task_in(notebook)} if notebook else {}
+        record.add("prediction", name=self.name, guess=option, **stop)
 
     actual = ""
     because = ""

@@ -19,7 +19,6 @@ from labsupport.notebook import record, sittings
 END = "end of stop"  # The kind of the entry that a stop's last cell records.
 STOPS = {stop.exercises[0].id: stop for stop in catalogue.TOUR}
 TASK_OF = {f"{stop.notebook}.ipynb": task for task, stop in STOPS.items()}
-PREDICTION_NAME = re.compile(r"(?:T|tour)[-.]?(\d)-")
 LESSON_NUMBER = re.compile(r"\d\d\b")
 
 
@@ -69,8 +68,7 @@ def task_in(notebook: Path) -> str:
 
 
 def _stop_of(entry: record.Entry) -> str:
-    predicted = PREDICTION_NAME.match(str(entry.get("name")))
-    task = f"T.{predicted[1]}" if predicted else str(entry.get("exercise"))
+    task = str(entry.get("exercise"))
     return task if task in STOPS else ""
 
 

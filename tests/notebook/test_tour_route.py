@@ -13,7 +13,7 @@ import pytest
 
 import labsupport
 from labsupport.lessons import catalogue
-from labsupport.notebook import progress, record, tour_route
+from labsupport.notebook import progress, record
 from tests import given
 
 ROUTE = [*catalogue.TOUR, catalogue.lesson("00")]
@@ -53,7 +53,7 @@ def work(rng: random.Random, index: int) -> bool:
     """Record one action at a stop, and return whether it passed the task."""
     action = rng.choice(["pass", "pass", "fail", "unknown", "not started", "hint", "prediction"])
     if action == "prediction":
-        record.add(action, name=f"T{index + 1}-late", guess="yes")
+        record.add(action, name="T-late", guess="yes", exercise=TASKS[index].id)
     elif action == "hint":
         record.add(action, exercise=TASKS[index].id, rung=1)
     else:
@@ -142,14 +142,16 @@ def test_a_folder_without_the_tour_opens_at_the_first_lesson(lessons):
 
 
 @pytest.mark.parametrize("index", range(7))
-def test_a_notebooks_predictions_and_last_link_agree_with_the_route(index, lessons):
+def test_a_notebooks_last_link_agrees_with_the_route(index, lessons):
     text = (given.lessons() / PAGES[index]).read_text("utf-8")
     link = re.findall(r"\]\(([^)]+\.ipynb)\)", text)[-1]
     assert (lessons / "tour" / link).resolve() == lessons / PAGES[index + 1]
-    for name in re.findall(r'predict\(\\"([^\\]+)', text):
-        last_cell(lessons / PAGES[index])
-        record.add("prediction", name=name, guess="yes")
-        assert tour_route.standing()["continue_at"] == TASKS[index].id
+
+
+def test_a_prediction_marks_the_readers_place(lessons, monkeypatch):
+    monkeypatch.setattr(sys.modules["__main__"], "__session__", str(lessons / PAGES[3]), raising=False)
+    labsupport.predict("T-late", "Does it arrive?", ["yes", "no"]).choose("no")
+    assert opened(lessons) == PAGES[3]
 
 
 def test_the_cards_of_a_task_cite_no_number_and_no_grade(lessons):
