@@ -150,7 +150,7 @@ def test_a_notebooks_last_link_agrees_with_the_route(index, lessons):
 
 def test_a_prediction_marks_the_readers_place(lessons, monkeypatch):
     monkeypatch.setattr(sys.modules["__main__"], "__session__", str(lessons / PAGES[3]), raising=False)
-    labsupport.predict("T-late", "Does it arrive?", ["yes", "no"]).choose("no")
+    labsupport.predict("T-late", "Does it arrive?", ["yes", "no"])._store("no")
     assert opened(lessons) == PAGES[3]
 
 
