@@ -17,6 +17,7 @@ class EventKind(str, enum.Enum):
     SEND = "send"  # A process sent a message.
     RECEIVE = "receive"  # A message was sent to a process.
     NOTE = "note"  # The check did something other than start or signal a process.
+    LOCAL = "local"  # Something happened to a call inside one process, such as a timeout.
     START = "start"
     KILL = "kill"
     TERMINATE = "terminate"
@@ -99,7 +100,7 @@ class CaseEvent:
         is_lost: Whether the message was dropped.
         request: For a reply, what identifies its request. Equal replies to different requests are no repetition.
         ended_s: The time at which the wiretap forwarded or dropped a message. It is infinite if the message was still
-            held when the case ended, and None if it did not pass through the tap.
+            held when the case ended or was not seen to arrive, and otherwise None if it did not pass through the tap.
         subject: For a note that the check holds, releases or drops a message, that message.
         last_line: For an event without a `place`, the line that its process was running, or had run last.
     """
@@ -141,6 +142,8 @@ class CaseEvent:
             return f"[{self.text}]"
         if self.kind in ACTIONS:
             return self.text
+        if self.kind is EventKind.LOCAL:
+            return f"{self.process}: {self.text}"
         subject = f"{self.process}, line {self.place.line}" if self.place else self.process
         return f"{subject}: {self.text}" if self.kind is EventKind.LINE else f"{subject} {self.text}"
 

@@ -7,6 +7,7 @@ other addresses instead. Either way, the program's own variables keep the server
 from __future__ import annotations
 
 import contextlib
+import functools
 import importlib
 import re
 import socket
@@ -16,6 +17,7 @@ from typing import Any
 
 from labsupport.copying import rebuilding
 from labsupport.copying.own_modules import is_own
+from labsupport.observe.patching import wrapping
 
 LOCAL_HOSTS = ("127.0.0.1", "localhost")
 PORT_IN_TEXT = re.compile(r"(127\.0\.0\.1:|localhost:|\bport=|^(?=\d+$))(\d{4,5})\b")
@@ -59,9 +61,7 @@ def rerouting(router: Router, schemes: Collection[str], namespace: dict[str, Any
     """
     with contextlib.ExitStack() as undo:
         for name in ("connect", "connect_ex"):
-            original = getattr(socket.socket, name)
-            undo.callback(setattr, socket.socket, name, original)
-            setattr(socket.socket, name, _connecting(original, router))
+            undo.enter_context(wrapping(socket.socket, name, functools.partial(_connect, router)))
         for scheme in NATIVE_CLIENTS.keys() & schemes:
             library, names = NATIVE_CLIENTS[scheme]
             with contextlib.suppress(ImportError):
@@ -74,14 +74,11 @@ def rerouting(router: Router, schemes: Collection[str], namespace: dict[str, Any
         yield
 
 
-def _connecting(original: Callable[..., Any], router: Router) -> Callable[..., Any]:
-    def connect(connection: socket.socket, address: Any) -> Any:
-        is_tcp = connection.family == socket.AF_INET and connection.type == socket.SOCK_STREAM
-        if is_tcp and isinstance(address, tuple) and len(address) == 2 and address[0] in LOCAL_HOSTS:
-            address = (address[0], router.port_for(connection, address[1]))
-        return original(connection, address)
-
-    return connect
+def _connect(router: Router, original: Callable[..., Any], connection: socket.socket, address: Any) -> Any:
+    is_tcp = connection.family == socket.AF_INET and connection.type == socket.SOCK_STREAM
+    if is_tcp and isinstance(address, tuple) and len(address) == 2 and address[0] in LOCAL_HOSTS:
+        address = (address[0], router.port_for(connection, address[1]))
+    return original(connection, address)
 
 
 def _replace(spaces: list[dict[str, Any]], old: object, new: object) -> None:

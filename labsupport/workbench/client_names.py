@@ -21,6 +21,7 @@ from labsupport.services.lifecycle.base import Service
 from labsupport.services.lifecycle.node import ServiceNode
 
 DEFAULT_NAME = "client"
+MAX_MEMBERS = 50
 UNINFORMATIVE = ("channel", "connection", "conn", "_")
 CREATES_CLIENT = re.compile("connect|client|producer|consumer|channel|session|stub", re.IGNORECASE)
 # These modules connect for the course's own purposes, such as probing a server or relaying a connection.
@@ -46,11 +47,40 @@ def client_name(namespace: dict[str, Any]) -> str | None:
         return None
     # Earlier frames are the kernel's, or those of the code that called the watched code.
     frames = list(itertools.dropwhile(lambda frame: frame.f_globals is not namespace, frames))
-    variables = {id(value): name for name, value in list(namespace.items()) if not name.startswith("_")}
-    names = [variables.get(id(owner)) for owner in map(_owner, frames) if owner is not None]
+    known = variables(namespace, frames[0].f_code.co_filename if frames else "")
+    names = [known.get(id(owner)) for owner in map(_owner, frames) if owner is not None]
+    # The clients in one list are one program's connections, whichever function happens to use each of them first.
+    names = [name if name.isidentifier() else DEFAULT_NAME for name in names if name]
     for frame in filter(_is_learners, frames):
         names += [frame.f_code.co_name, _assigned_name(frame)]
     return next((name for name in names if name and _is_informative(name)), DEFAULT_NAME)
+
+
+def variables(namespace: dict[str, Any], file: str) -> dict[int, str]:
+    """Return an expression such as "ann" or "servers[0]" for each of a notebook's objects, by the object's ID.
+
+    The variable of a loop in `file` is the last choice, because it holds several objects in turn.
+    """
+    public = {name: value for name, value in list(namespace.items()) if not name.startswith("_") and name != "Out"}
+    loops = [node.target for node in _nodes(file) if isinstance(node, ast.For)]
+    looping = {node.id for target in loops for node in ast.walk(target) if isinstance(node, ast.Name)}
+    result = {id(value): name for name, value in public.items()}
+    result |= {id(item): f"{name}[{key!r}]" for name, value in public.items() for key, item in members(value).items()}
+    return result | {id(value): name for name, value in public.items() if name not in looping}
+
+
+def members(value: Any) -> dict[object, object]:
+    """Return the items of a short list, tuple or dict, by index or key. Any other value has none."""
+    if type(value) not in (list, tuple, dict) or len(value) > MAX_MEMBERS:
+        return {}
+    return value.copy() if isinstance(value, dict) else dict(enumerate(value))
+
+
+def _nodes(file: str) -> list[ast.AST]:
+    try:
+        return list(ast.walk(ast.parse("".join(linecache.getlines(file)))))
+    except (SyntaxError, SystemError):  # Python 3.11 can raise the latter while another thread is parsing.
+        return []
 
 
 def _is_informative(name: str) -> bool:
@@ -102,13 +132,9 @@ def _connecting_task() -> list[FrameType]:
 
 def _assigned_name(frame: FrameType) -> str | None:
     """Return the variable to which the current line assigns a new client."""
-    try:
-        tree = ast.parse("".join(linecache.getlines(frame.f_code.co_filename)))
-    except (SyntaxError, SystemError):  # Python 3.11 can raise the latter while another thread is parsing.
-        return None
     # Python 3.11 and later know the column, which tells two clients on one line apart.
     column = getattr(getattr(inspect.getframeinfo(frame, 0), "positions", None), "col_offset", None) or 0
-    for node in ast.walk(tree):
+    for node in _nodes(frame.f_code.co_filename):
         match node:
             case ast.Assign([ast.Name(name)], value) | ast.withitem(value, ast.Name(name)):
                 call = value.value if isinstance(value, ast.Await) else value

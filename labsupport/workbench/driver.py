@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 import types
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from labsupport.copying.own_modules import nested_code
@@ -19,8 +19,8 @@ from labsupport.observe.child import Tell, clock, reports
 from labsupport.observe.rerouting import Router, rerouting
 
 READY = "ready"
-GRPC_MESSAGE = "grpc"
-MAX_GRPC_MESSAGES = 10_000  # A child that reports without limit is killed.
+GRPC_STEP = "grpc"
+MAX_GRPC_STEPS = 20_000  # A child that reports without limit is killed.
 
 
 class ServerAddresses(types.SimpleNamespace):
@@ -83,13 +83,16 @@ def _report_async_sleeps(tell: Tell) -> None:
     asyncio.sleep = sleep
 
 
-def _reporting_grpc(tell: Tell) -> contextlib.AbstractContextManager[None]:
-    from labsupport.observe.grpc_calls import reporting_calls
+@contextlib.contextmanager
+def _reporting_grpc(tell: Tell) -> Iterator[None]:
+    from labsupport.observe.rpc.client import reporting_clients
+    from labsupport.observe.rpc.server import reporting_servers
 
-    allowance = iter(range(MAX_GRPC_MESSAGES, 0, -1))
+    allowance = iter(range(MAX_GRPC_STEPS, 0, -1))
 
-    def report(who: str, peer: str, caption: Any, sent: bool) -> None:
+    def report(observation: Sequence[object]) -> None:
         if next(allowance, 0):
-            tell(GRPC_MESSAGE, at=time.monotonic(), peer=peer, label=caption.label, text=caption.text, sent=sent)
+            tell(GRPC_STEP, fields=list(observation))
 
-    return reporting_calls(report, lambda channel: "")
+    with reporting_servers(report), reporting_clients(report):
+        yield

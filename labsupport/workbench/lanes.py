@@ -6,16 +6,22 @@ Connections with one name share a lane if they follow one another. Those that ar
 from __future__ import annotations
 
 import collections
+import dataclasses
+import itertools
 import socket
 import weakref
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport.observe.rerouting import Router
+from labsupport.observe.rpc.server import serving
+from labsupport.observe.wiretap import WireEvent
 from labsupport.observe.wiretap.lenient import LenientTap, running_servers
+from labsupport.services.lifecycle.base import running_services
 from labsupport.workbench.client_names import DEFAULT_NAME, client_name
 
 SEPARATOR = "\n"  # This separates a name from its number, and occurs in no process's name.
+KERNEL = ""  # This stands for the kernel among the names of the processes.
 MAX_NAMESAKES = 8  # Further connections share the last lane.
 
 # This holds the client that last used a lane to reach a server. It may stay connected after its cell has ended.
@@ -62,11 +68,10 @@ class LaneRouter(Router):
             self._taken.add((lane, scheme))
         return client
 
-    def grpc_lane(self, channel: object) -> str:
-        """Return the lane of a new gRPC channel."""
-        return self._free_lane(client_name(self._namespace) or DEFAULT_NAME, "grpc")
-
     def _free_lane(self, name: str, server: object) -> str:
+        handler, service = serving.get()
+        if service and name not in self._namespace:  # A gRPC handler has opened a connection of its own.
+            return grpc_lane(KERNEL, handler, service)
         lanes = [f"{name}{SEPARATOR}{number}" for number in range(MAX_NAMESAKES)]
         free = (
             lane for lane in lanes if (lane, server) not in self._taken and not _is_open(_users.get((lane, server)))
@@ -74,17 +79,49 @@ class LaneRouter(Router):
         return next(free, lanes[-1])
 
 
-def titles(lanes: Iterable[str], reserved: Collection[str]) -> dict[str, str]:
-    """Return the title of each lane. It has a number only if another lane or a name in `reserved` has that name."""
-    names = {lane: lane.partition(SEPARATOR)[0] for lane in lanes}
-    totals = collections.Counter([*names.values(), *reserved])
-    result = {}
-    for lane, name in names.items():
-        result[lane] = name
-        if SEPARATOR in lane and totals[name] > 1:
-            numbered = (f"{name} {number}" for number in range(1, len(names) + 2))
-            result[lane] = next(title for title in numbered if title not in (*result.values(), *names))
+def grpc_lane(process: str | None, server: int, service: str) -> str:
+    """Return the lane of one end of a gRPC call. A server outside the spawned processes is named after its service."""
+    return process or f"{service or DEFAULT_NAME}{SEPARATOR}{server}"
+
+
+def titles(messages: Iterable[WireEvent]) -> dict[str, str]:
+    """Return the title of each lane.
+
+    Lanes with one name get numbers if they talk to each other or to the same party, and are otherwise drawn as one.
+    """
+    contacts: dict[str, set[str]] = collections.defaultdict(set)
+    for message in messages:
+        ends = list(filter(None, (message.who, message.peer)))
+        for lane in ends:
+            contacts[lane].update(ends)
+    result = {lane: lane for lane in contacts if SEPARATOR not in lane}
+    namesakes = collections.defaultdict(list)
+    for lane in contacts:
+        if lane not in result:
+            namesakes[lane.partition(SEPARATOR)[0]].append(lane)
+    for name, lanes in namesakes.items():
+        is_ambiguous = name in result or any(contacts[a] & contacts[b] for a, b in itertools.combinations(lanes, 2))
+        numbered = (title for number in itertools.count(1) if (title := f"{name} {number}") not in contacts)
+        result |= {lane: next(numbered) if is_ambiguous else name for lane in lanes}
     return result
+
+
+def with_distinct_servers(messages: Sequence[WireEvent], tap: LenientTap, names: Mapping[int, str]) -> list[WireEvent]:
+    """Tell servers with the same title apart, by the variables that `names` has for them, or else by their ports."""
+    behind = tap.server_ports()
+    ports = collections.defaultdict(set)
+    for message in messages:
+        if not message.is_routine and message.origin[1] in behind:
+            ports[message.peer].add(behind[message.origin[1]])
+    variables = {node.port: names.get(id(service)) for service in running_services() for node in service._nodes}
+
+    def renamed(message: WireEvent) -> WireEvent:
+        port = behind.get(message.origin[1])
+        if port is None or len(ports[message.peer]) < 2:
+            return message
+        return dataclasses.replace(message, peer=f"{message.peer} ({variables.get(port) or f'port {port}'})")
+
+    return list(map(renamed, messages))
 
 
 def _is_open(client: Any) -> bool:

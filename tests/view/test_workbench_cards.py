@@ -1,5 +1,8 @@
 """The workbench's cards state what was recorded, and keep the learner's text from becoming markup."""
 
+import itertools
+import random
+
 import pytest
 from bs4 import BeautifulSoup
 
@@ -32,6 +35,15 @@ def test_the_text_of_a_diagram_leaves_out_routine_messages_lines_and_output():
 def test_a_diagram_without_arrows_says_why(record, reason):
     card = MessageDiagram(record)
     assert reason in card.text() and reason in card.html()
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_the_lanes_follow_the_request_whichever_process_sends_first(seed):
+    path = ["client", "api", "RabbitMQ", "worker", "Redis", "ann", "NATS", "dashboard"]
+    events = [CaseEvent(0, EventKind.SEND, source, "job", target) for source, target in itertools.pairwise(path)]
+    random.Random(seed).shuffle(events)
+    page = BeautifulSoup(MessageDiagram(record_of(*events), first="client").html(), "html.parser")
+    assert [lane.text for lane in page.select(".lab-lanes b")] == path
 
 
 def test_a_table_names_its_faults_and_has_one_script_for_all_runs():

@@ -213,5 +213,24 @@ def test_neither_pikas_nor_a_partition_relays_own_sockets_cause_a_note(broker):
     ):
         channel = connection.channel()
         channel.basic_get(channel.queue_declare("", exclusive=True).method.queue)
-    assert "basic.get queue=" in watch.messages[1]
+    assert "basic.get queue=" in watch.messages[0]
     assert watch.notes == []
+
+
+def test_a_diagram_quotes_the_job_and_shows_only_the_housekeeping_that_fails(broker):
+    with watch_messages() as watch, pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+        channel = connection.channel()
+        channel.queue_declare("sums", exclusive=True)
+        channel.basic_publish("", "sums", b"4,6", pika.BasicProperties(delivery_mode=2))
+        channel.basic_ack(next(channel.consume("sums"))[0].delivery_tag)
+        channel.cancel()
+        with pytest.raises(pika.exceptions.ChannelClosedByBroker):
+            channel.queue_declare("missing", passive=True)
+    *texts, rejection = [message.partition(": ")[2] for message in watch.messages]
+    assert texts == [
+        'basic.publish sums "4,6"',
+        'basic.deliver sums "4,6" delivery_tag=1',
+        "basic.ack delivery_tag=1",
+        "queue.declare queue=missing durable=false passive=true",
+    ]
+    assert "NOT_FOUND" in rejection

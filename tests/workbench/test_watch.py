@@ -1,6 +1,7 @@
 """Watching shows what unchanged clients exchange, says what it cannot show, and changes no result."""
 
 import random
+import runpy
 import socket
 import time
 
@@ -32,8 +33,8 @@ async with await nats.connect(server.url) as billing, await nats.connect(server.
             assert kernel.run(cell).error == "ZeroDivisionError"
             assert kernel.run("clean_up()\nprint(*watch.messages, *watch.notes, sep='\\n')").stdout.splitlines() == [
                 "billing -> NATS: SUB orders.new",
-                "shop -> NATS: PUB orders.new order 1",
-                "NATS -> billing: MSG orders.new order 1",
+                'shop -> NATS: PUB orders.new "order 1"',
+                'NATS -> billing: MSG orders.new "order 1"',
             ]
 
 
@@ -91,7 +92,25 @@ def test_an_older_connection_is_named_and_a_watched_one_outlives_its_cell(server
             assert newer.client_id() == number
             newer.get("unseen")
     assert texts(watch) == ["GET unseen", '"1"']
+    assert watch.notes == []
     assert server.password not in watch._diagram.page()
+
+
+def test_a_list_of_clients_is_one_lane_and_each_server_has_its_own(server):
+    cell = """with watch_messages() as watch:
+    stores = [redis.Redis.from_url(each.url) for each in servers]
+    def put(): stores[1].set("a", 1)
+    put()
+    stores[0].get("a")"""
+    with Redis().start(external=False) as other:
+        names = {"redis": redis, "watch_messages": watch_messages, "servers": [server, other]}
+        for _ in range(2):
+            exec(cell, names)
+            assert names["watch"].messages[::2] == [
+                "client -> Redis (servers[1]): SET a 1",
+                "client -> Redis (servers[0]): GET a",
+            ]
+            names["kept"] = names["stores"][0].connection_pool.get_connection()
 
 
 def test_connections_share_a_lane_unless_they_are_open_together(server):
@@ -130,13 +149,21 @@ def test_the_server_and_not_the_tap_rejects_bad_data_and_connections(nats_server
 
 
 @pytest.mark.second
-def test_postgresqls_client_is_seen_although_it_connects_in_c():
+def test_postgresqls_client_is_seen_although_it_connects_in_c(tmp_path):
     with PostgreSQL().start(external=False) as postgres:
         import psycopg
 
         original = psycopg.connect
         with watch_messages() as watch, psycopg.connect(postgres.url) as connection:
             connection.execute("SELECT 41 + 1")
+        with psycopg.connect(postgres.url) as older:
+            for line, count in [("pass", 0), ("older.execute('SELECT 1')", 1)]:
+                cell = tmp_path / f"cell_{count}.py"
+                cell.write_text(f"with watch_messages() as watch: {line}")
+                assert (
+                    len(runpy.run_path(str(cell), {"older": older, "watch_messages": watch_messages})["watch"].notes)
+                    == count
+                )
     assert "SELECT 41 + 1" in str(watch.messages)
     assert psycopg.connect is original
 

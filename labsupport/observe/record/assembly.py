@@ -202,6 +202,8 @@ def _messages(scene: Scene, activities: Mapping[Child, Activity], began_at: floa
 
 
 def _event(message: WireEvent, scene: Scene) -> CaseEvent:
+    if message.kind == "local":
+        return CaseEvent(message.at, EventKind.LOCAL, message.who, masked(message.text), label=message.label)
     about = scene.about
     ended_at = message.passage.ended_at
     is_in_flight = ended_at is not None and ended_at > scene.ended_at  # The clean-up releases all held messages.

@@ -69,11 +69,11 @@ def _key(event: CaseEvent) -> Hashable:
 
 
 def _stretches(events: Sequence[CaseEvent]) -> Iterator[list[CaseEvent]]:
-    """Split the events before each action of the check, and before each message or output that is new."""
+    """Split the events before each action of the check, each local event, and each message or output that is new."""
     known: set[Hashable] = set()
     stretch: list[CaseEvent] = []
     for event in events:
-        if event.kind in ACTIONS or (event.kind is not EventKind.LINE and _key(event) not in known):
+        if event.kind in (*ACTIONS, EventKind.LOCAL) or (event.kind is not EventKind.LINE and _key(event) not in known):
             yield stretch
             stretch = []
         known.add(_key(event))

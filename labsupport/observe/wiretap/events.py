@@ -10,7 +10,7 @@ from typing import Literal, NamedTuple
 
 from labsupport.node.text import cut
 
-Kind = Literal["publish", "deliver", "ack", "retry", "refuse", "leave", "command", "reply", "note", "other"]
+Kind = Literal["publish", "deliver", "ack", "retry", "refuse", "leave", "command", "reply", "note", "local", "other"]
 MAX_TEXT_LENGTH = 240  # The text of a message is truncated to this many characters.
 MAX_LABEL_LENGTH = 24
 
@@ -51,7 +51,7 @@ class WireEvent:
 
     Args:
         who: The name of the process that owns the connection.
-        kind: The purpose of the message, independent of its protocol.
+        kind: The purpose of the message, independent of its protocol. A "local" event happens inside `who`.
         sent: True if the learner's code sent the message, and False if the server did.
         name: The message's name in its protocol, such as "Basic.Publish", "HSET" or "SUB".
         words: The arguments, such as a key, a subject or a queue. A reply repeats the arguments of its command,

@@ -17,7 +17,7 @@ from labsupport.observe.wiretap.narrators.narrator import UNDECODED, Transcript
 from labsupport.observe.wiretap.tap import DECODERS, MAX_RECEIVED_BYTES, Wiretap, _TappedStream
 from labsupport.services.lifecycle.base import running_services
 from labsupport.services.network.discovery.systems import canonical
-from labsupport.services.network.relay import HOST, Stream
+from labsupport.services.network.relay import HOST, Stream, TcpLink
 
 MAX_MESSAGES = 2_000  # This many are stored. A connection that carries more within `FLOOD_WINDOW_S` is a flood.
 FLOOD_WINDOW_S = 10.0
@@ -77,6 +77,7 @@ class _LenientStream(_TappedStream):
     _collected: list[WireEvent] | None = None
 
     async def carry(self) -> None:
+        self.narrator.is_brief = True
         if isinstance(self.decoder, KafkaDecoder):
             self.decoder.other_taps = self.tap.broker_addresses(self.decoder.who)
         await super().carry()
@@ -142,7 +143,7 @@ class LenientTap(Wiretap):
         super().__init__()
         self.events = Messages(0)
         self.shown = Messages(0)
-        self.undecoded: dict[object, str] = {}
+        self.undecoded: dict[TcpLink, str] = {}
         self.is_routine = lambda event, request: False if event.name in ("Basic.Get", "Basic.GetEmpty") else None
         self._stream_class = _LenientStream
         self._transcript = _EagerTranscript()
@@ -159,6 +160,10 @@ class LenientTap(Wiretap):
                     self._ports[who, server] = int(url.rpartition(":")[2])
                 routes[server.port] = self._ports[who, server]
         return routes
+
+    def server_ports(self) -> dict[int, int]:
+        """Return the server's port for each port of the tap."""
+        return {port: server.port for (_, server), port in self._ports.copy().items()}
 
     def broker_addresses(self, who: str) -> dict[str, str]:
         """Return the address at which `who` should reach each of Kafka's brokers."""

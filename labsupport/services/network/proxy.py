@@ -28,7 +28,7 @@ import sys
 import time
 import warnings
 from collections import Counter, deque
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, NamedTuple, TypeVar
 from urllib.parse import parse_qs, urlsplit
 
@@ -224,6 +224,26 @@ def _count_dropped(link: TcpLink) -> int:
 
 _open_proxies: set[Proxy] = set()
 _spawned: set[asyncio.Task] = set()  # An event loop keeps only weak references to its tasks.
+_route_records: dict[int, dict[int, int]] = {}
+
+
+@contextlib.contextmanager
+def recording_routes(routes: dict[int, int]) -> Iterator[None]:
+    """Store in `routes` the local port behind each port of the proxies that are open at any time during the block."""
+    _route_records[id(routes)] = routes
+    try:
+        for proxy in _open_proxies.copy():
+            _record_routes(proxy)
+        yield
+    finally:
+        del _route_records[id(routes)]
+
+
+def _record_routes(proxy: Proxy) -> None:
+    for routes in list(_route_records.values()):
+        for server, (_, port) in proxy._routes.copy().items():
+            if systems.canonical(*server)[0] == HOST:
+                routes[port] = server[1]
 
 
 class Proxy(Relay):
@@ -305,6 +325,7 @@ class Proxy(Relay):
             f"{server.prefix}{HOST}:{port}{server.suffix}" for server, port in zip(servers, ports, strict=True)
         )
         _open_proxies.add(self)
+        _record_routes(self)
 
     def close(self) -> None:
         """Close the proxy's ports and connections."""

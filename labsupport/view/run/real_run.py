@@ -19,6 +19,7 @@ CHECK = "check"
 # These are the simulator's kinds of event with which the diagram draws the same thing.
 DRAWN_AS = {
     EventKind.NOTE: "note",
+    EventKind.LOCAL: "note",
     EventKind.START: "restart",
     EventKind.KILL: "crash",
     EventKind.EXIT: "exit",
@@ -146,6 +147,8 @@ class _Converter:
             return "tap", "", "", None, ""
         if event.raised and event.raised.has_escaped:
             return "error", event.process, "", None, event.raised.kind
+        if event.kind is EventKind.LOCAL:
+            return kind, event.process, "", None, event.label
         verb = event.text.removeprefix(f"{CHECK}: ").partition(" ")[0] if event.kind is EventKind.NOTE else ""
         verb = verb if verb.endswith("s") else ""  # Not every note begins with what the check does.
         return kind, _lane(event), "", None, "SIGTERM" if event.kind is EventKind.TERMINATE else verb

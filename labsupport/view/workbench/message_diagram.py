@@ -7,6 +7,7 @@ out. Screen readers, and untrusted notebooks, which lose their style sheets, the
 from __future__ import annotations
 
 import dataclasses
+import math
 from collections.abc import Sequence
 from html import escape
 
@@ -35,17 +36,23 @@ class MessageDiagram(WorkbenchCard):
     Args:
         record: The record, or None if no messages were seen.
         notes: Sentences that say what could not be seen or was cut.
+        first: The leftmost lane. The default is the sender of the first message.
     """
 
     record: CaseRecord | None
     notes: Sequence[str] = ()
+    first: str = ""
+
+    def messages(self) -> list[str]:
+        """Return a sentence for each arrow, and for each local event of a call."""
+        return [_sentence(event) for event in self._events() if event.kind in (*MESSAGES, EventKind.LOCAL)]
 
     def _events(self) -> list[CaseEvent]:
         return [event for event in self.record.events if _is_drawn(event)] if self.record else []
 
     def _absence(self) -> str:
         """Return the reason why the diagram has no arrow, or "" if it has one."""
-        if any(event.kind in MESSAGES for event in self._events()):
+        if self.messages():
             return ""
         return ONLY_ROUTINE if self.record and any(event.peer for event in self.record.events) else NO_MESSAGES
 
@@ -55,7 +62,7 @@ class MessageDiagram(WorkbenchCard):
     def html(self) -> str:
         parts = []
         if events := self._events():
-            parts.append(_diagram(events))
+            parts.append(_diagram(events, _lanes(events, self.first)))
         if absence := self._absence():
             parts.append(f'<p class="lab-note">{absence}</p>')
         parts.append(self._notes_html())
@@ -67,25 +74,39 @@ class MessageDiagram(WorkbenchCard):
 def _is_drawn(event: CaseEvent) -> bool:
     if event.raised:
         return event.raised.has_escaped
-    return not event.is_routine and event.kind in (*MESSAGES, *MARKERS, EventKind.NOTE, EventKind.FOLD)
+    return not event.is_routine and event.kind in (*MESSAGES, *MARKERS, EventKind.LOCAL, EventKind.NOTE, EventKind.FOLD)
 
 
 def _sentence(event: CaseEvent) -> str:
-    return f"{event}{' (lost)' * event.is_lost}"
+    return f"{event}{_fate(event)}"
 
 
-def _lanes(events: Sequence[CaseEvent]) -> list[str]:
-    """Return the names from left to right. The servers, or else a single client, are central, which shortens arrows."""
-    servers = list(dict.fromkeys(event.peer for event in events if event.kind in MESSAGES))
-    processes = dict.fromkeys(event.process for event in events if event.kind is not EventKind.FOLD)
-    clients = [name for name in processes if name and name not in servers]
-    outer, central = (servers, clients) if len(clients) == 1 < len(servers) else (clients, servers)
-    half = (len(outer) + 1) // 2
-    return [*outer[:half], *central, *outer[half:]]
+def _fate(event: CaseEvent) -> str:
+    return " (lost)" if event.is_lost else " (not seen to arrive)" * (event.ended_s == math.inf)
 
 
-def _diagram(events: Sequence[CaseEvent]) -> str:
-    lanes = _lanes(events)
+def _lanes(events: Sequence[CaseEvent], first: str) -> list[str]:
+    """Return the names from left to right, in the order in which a request from `first` can reach them."""
+    routes = dict.fromkeys(event.route for event in events if event.kind in MESSAGES)
+    names = [name for route in routes for name in route]
+    names += [event.process for event in events if event.process and event.kind is not EventKind.FOLD]
+    unplaced = set(names)
+
+    def branch(name: str) -> list[str]:
+        neighbors = sorted({other for route in routes if name in route for other in route} & unplaced)
+        unplaced.difference_update(neighbors)
+        # Short branches come first, so that the arrows to the others cross few lanes.
+        return [name, *(lane for lanes in sorted(map(branch, neighbors), key=len) for lane in lanes)]
+
+    result = []
+    for name in (first, *names):
+        if name in unplaced:
+            unplaced.remove(name)
+            result += branch(name)
+    return result
+
+
+def _diagram(events: Sequence[CaseEvent], lanes: Sequence[str]) -> str:
     names = " ".join(f"<b>{escape(name)}</b>" for name in lanes)
     rows = "".join(_row(event, lanes) for event in events)
     return (
@@ -99,8 +120,8 @@ def _row(event: CaseEvent, lanes: Sequence[str]) -> str:
         return _arrow(event, lanes)
     if event.kind in (EventKind.NOTE, EventKind.FOLD) or event.process not in lanes:
         return f'<li class="lab-remark"><span>{escape(event.text)}</span></li>'
-    marker = f"✗ {event.raised.kind}" if event.raised else MARKERS[event.kind]
-    is_fault = event.raised is not None or event.kind is EventKind.KILL
+    marker = f"✗ {event.raised.kind}" if event.raised else MARKERS.get(event.kind, event.text)
+    is_fault = event.raised is not None or event.kind in (EventKind.KILL, EventKind.LOCAL)
     return (
         f'<li class="lab-marker{" lab-fault" * is_fault}" style="--first:{lanes.index(event.process)}">'
         f'<i class="lab-spoken">{escape(str(event))} </i>'
@@ -112,9 +133,12 @@ def _arrow(event: CaseEvent, lanes: Sequence[str]) -> str:
     source, target = event.route
     start, end = lanes.index(source), lanes.index(target)
     classes = f"lab-arrow{' lab-leftward' * (end < start)}{' lab-fault' * event.is_lost}"
+    classes += " lab-unconfirmed" * (event.ended_s == math.inf)
     name = event.label if event.text.startswith(event.label) else ""
-    label = f"<b>{escape(name)}</b>{escape(event.text.removeprefix(name))}{' (lost)' * event.is_lost}"
+    label = (
+        f"<b>{escape(name)}</b>{escape(event.text.removeprefix(name))}{' (to itself)' * (start == end)}{_fate(event)}"
+    )
     return (
         f'<li class="{classes}" style="--first:{min(start, end)};--length:{abs(end - start)}">'
-        f'<i class="lab-spoken">{escape(source)} → {escape(target)}: </i><span>{label}</span></li>'
+        f'<i class="lab-spoken">{escape(source)} → {escape(target)}: </i><div><span>{label}</span></div></li>'
     )

@@ -32,7 +32,7 @@ from labsupport.checks.rpc import RpcStage, describe_value, one_line, report
 from labsupport.checks.run import Named
 from labsupport.lessons.l02_grpc.idl import Method, handler_of, idl, methods_of
 from labsupport.observe.child.peer import Peer
-from labsupport.observe.grpc_calls import format_message
+from labsupport.observe.rpc.observations import format_message
 from labsupport.observe.wiretap import WireEvent
 
 CALL_NUMBER_KEY = "check-call"  # The metadata key that identifies each of the check's calls to the learner's process.

@@ -9,7 +9,7 @@ from typing import Any
 
 from labsupport.observe.wiretap.amqp import Message, read_messages
 from labsupport.observe.wiretap.events import Caption, documented_name
-from labsupport.observe.wiretap.narrators.fields import fit, listed, settings
+from labsupport.observe.wiretap.narrators.fields import fit, listed, quoted, settings, word
 from labsupport.observe.wiretap.narrators.narrator import Narrator
 from labsupport.observe.wiretap.reader import as_text
 
@@ -89,7 +89,8 @@ class AmqpNarrator(Narrator):
         is_reply = name.endswith("-ok") and name != "basic.get-ok"
         is_routine = is_reply or name in (*HANDSHAKE, "basic.get", "basic.get-empty")
         is_routine |= name == "channel.close" and method.reply_code == REPLY_SUCCESS
-        return Caption(name, fit(name, *settings(values), payloads), is_routine)
+        parts = _brief(name, values, message, sent) if self.is_brief else [*settings(values), payloads]
+        return Caption(name, fit(name, *parts), is_routine)
 
     def _track(self, number: int, name: str, method: Any, sent: bool, body: str) -> str:
         """Update the state of a channel, and return the payloads that the method carries or settles."""
@@ -112,6 +113,18 @@ class AmqpNarrator(Narrator):
             settled = listed([unsettled.pop(tag) for tag in tags if tag in unsettled])
             return settled if sent else f"(publisher confirm) {settled}"
         return body
+
+
+def _brief(name: str, values: dict[str, Any], message: Message, sent: bool) -> list[str]:
+    """Return a message's destination, its payload and its other values. An acknowledgement has no payload."""
+    if name in ("basic.ack", "basic.nack") and not sent:
+        return ["(publisher confirm)", *settings(values if "multiple" in values or name == "basic.nack" else {})]
+    if not message.header:
+        return settings(values)
+    exchange = settings({"exchange": values["exchange"]} if values.get("exchange") else {})
+    key = values["routing_key"] and word(values["routing_key"])
+    others = {field: values[field] for field in values if field not in ("exchange", "routing_key", "delivery_mode")}
+    return [*exchange, key, quoted(message.body), *settings(others)]
 
 
 def _properties(properties: Any, sent: bool) -> dict[str, Any]:

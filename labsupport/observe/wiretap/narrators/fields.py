@@ -21,6 +21,12 @@ def word(data: bytes | str) -> str:
     return f'"{text}"' if not text or (" " in text and text[0] not in "{[") else text
 
 
+def quoted(payload: bytes) -> str:
+    """Return a payload in quotes, which set it apart from the message's other fields. JSON needs none."""
+    text = as_text(payload)
+    return text if text.startswith(("{", "[")) else f'"{text}"'
+
+
 def compact(value: Any) -> str:
     """Format a JSON value with few characters, as in ``{key: lock, lease: 7}``."""
     if isinstance(value, dict):

@@ -20,12 +20,14 @@ class Narrator:
         latest_request: The latest event that the client has sent.
         has_begun: Whether the connection has carried a message.
         expects_close: Whether the protocol has announced the end of the connection, which is then routine.
+        is_brief: Whether the captions are for an experiment's picture, in which the payload must stand out.
     """
 
     peer = "server"
     latest_request: WireEvent | None = None
     has_begun = False
     expects_close = False
+    is_brief = False
 
     def __init__(self, shared: dict[Any, Any]) -> None:
         self.shared = shared

@@ -10,7 +10,7 @@ import json
 from typing import Any
 
 from labsupport.observe.wiretap.events import Caption
-from labsupport.observe.wiretap.narrators.fields import fit, settings
+from labsupport.observe.wiretap.narrators.fields import fit, quoted, settings
 from labsupport.observe.wiretap.narrators.narrator import Narrator
 from labsupport.observe.wiretap.nats import VERBS_WITH_PAYLOAD, read_message
 from labsupport.observe.wiretap.reader import as_text
@@ -63,6 +63,9 @@ class NatsNarrator(Narrator):
             return Caption(verb, verb, is_routine=True)  # The options of CONNECT can contain a password.
         return Caption(verb, fit(verb, *words))
 
+    def _payload(self, body: bytes) -> str:
+        return quoted(body) if self.is_brief else as_text(body)
+
     def _subject(self, subject: str) -> str:
         """Return a subject, or a number such as "_INBOX.2" in place of an inbox's random name."""
         if not subject.startswith(INBOX):
@@ -87,13 +90,13 @@ class NatsNarrator(Narrator):
             return Caption(label, fit(verb, subject, *shown), call.startswith((PULL, *METADATA_CALLS)))
         is_plain_request = reply and not subject.startswith("$KV.")
         reply_to = f"reply={self._subject(reply)}" if is_plain_request else ""
-        return Caption(verb, fit(verb, self._subject(subject), reply_to, *headers, as_text(body)))
+        return Caption(verb, fit(verb, self._subject(subject), reply_to, *headers, self._payload(body)))
 
     def _deliver(self, verb: str, subject: str, reply: str, status: str, headers: list[str], body: bytes) -> Caption:
         request = self._requests.get(subject, "")
         if reply.startswith(ACK):
-            self._deliveries[reply] = as_text(body)
-            return Caption(verb, fit(verb, subject, *_position(reply), *headers, as_text(body)))
+            self._deliveries[reply] = "" if self.is_brief else as_text(body)
+            return Caption(verb, fit(verb, subject, *_position(reply), *headers, self._payload(body)))
         if status:
             status = STATUS_NAMES.get(status, status)
             is_idle = status.startswith(IDLE_STATUSES) and not request.removeprefix(API).startswith(READ_CALLS)
@@ -105,7 +108,7 @@ class NatsNarrator(Narrator):
         if request and {"stream", "seq"} <= _json(body).keys():  # A stream confirms that it has stored a message.
             return Caption(verb, fit(verb, *settings(_json(body)), f"(for {request})"))
         reply_to = f"reply={self._subject(reply)}" if reply else ""
-        return Caption(verb, fit(verb, self._subject(subject), reply_to, *headers, as_text(body)))
+        return Caption(verb, fit(verb, self._subject(subject), reply_to, *headers, self._payload(body)))
 
 
 def _api_response(verb: str, request: str, headers: list[str], body: bytes) -> Caption:

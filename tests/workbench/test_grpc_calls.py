@@ -1,6 +1,5 @@
-"""Test that `reporting_calls` reports the messages of unchanged gRPC clients, and leaves their behavior alone."""
+"""Test that `watch_messages` shows the messages of unchanged gRPC clients, and leaves their behavior alone."""
 
-import contextlib
 import itertools
 import threading
 from types import SimpleNamespace
@@ -8,9 +7,9 @@ from types import SimpleNamespace
 import grpc
 import pytest
 
+from labsupport import watch_messages
 from labsupport.lessons.l02_grpc.checks.grpc_calls import channel_to, serving
 from labsupport.lessons.l02_grpc.idl import idl, methods_of
-from labsupport.observe.grpc_calls import reporting_calls
 
 HANGS = 99
 TIMEOUT_S = 60
@@ -48,17 +47,6 @@ def stub_on(channel):
     return SimpleNamespace(**{name: method.call for name, method in methods_of("Numbers", channel).items()})
 
 
-@contextlib.contextmanager
-def watching():
-    lines = []
-
-    def report(who, peer, caption, sent):
-        lines.append(f"{who} {'->' if sent else '<-'} {peer}: {caption.text}")
-
-    with reporting_calls(report, lambda channel: "client"):
-        yield lines
-
-
 CALLS = {
     "Square": (lambda stub, request: [stub.Square(request)], [4]),
     "Square with_call": (lambda stub, request: stub.Square.with_call(request)[:1], [4]),
@@ -74,17 +62,17 @@ CALLS = {
 def test_requests_responses_and_errors_are_reported_in_order(server, kind):
     call, values = CALLS[kind]
     method = kind.split()[0]
-    with watching() as lines, channel_to(server.port) as channel:
+    with watch_messages() as watch, channel_to(server.port) as channel:
         stub = stub_on(channel)
         for _ in range(10):
             assert [response.value for response in call(stub, number(2))] == values
             with pytest.raises(grpc.RpcError, match="negative"):
                 call(stub, number(-1))
-    assert lines == 10 * [
+    assert watch.messages == 10 * [
         f"client -> Numbers: {method}(value=2)",
-        *(f"client <- Numbers: Number(value={value})" for value in values),
+        *(f"Numbers -> client: Number(value={value})" for value in values),
         f"client -> Numbers: {method}(value=-1)",
-        "client <- Numbers: INVALID_ARGUMENT (negative)",
+        "Numbers -> client: INVALID_ARGUMENT (negative)",
     ]
 
 
@@ -93,35 +81,29 @@ def test_a_deadline_is_reported_through_the_programs_own_interceptor(server):
         def intercept_unary_unary(self, continuation, details, request):
             return continuation(details._replace(timeout=0.05), request)
 
-    with watching() as lines, grpc.intercept_channel(channel_to(server.port), Deadline()) as channel:
+    with watch_messages() as watch, grpc.intercept_channel(channel_to(server.port), Deadline()) as channel:
         grpc.channel_ready_future(channel).result(TIMEOUT_S)
         with pytest.raises(grpc.RpcError):
             stub_on(channel).Square(number(HANGS))
-    assert len(lines) == 2
-    assert "<- Numbers: DEADLINE_EXCEEDED" in lines[1]
+    assert "client: DEADLINE_EXCEEDED" in watch.messages
+    assert not any(line.startswith("Numbers ->") for line in watch.messages)
 
 
 def test_a_dropped_stream_is_still_canceled(server):
-    with watching() as lines, channel_to(server.port) as channel:
+    with watch_messages() as watch, channel_to(server.port) as channel:
         stub_on(channel).CountTo(number(HANGS)).initial_metadata()
         assert server.call_ended.wait(TIMEOUT_S)
-    assert "CANCELLED" in lines[-1]
+    assert "client: CANCELLED" in watch.messages
 
 
 def test_a_channel_works_and_reports_nothing_after_the_block(server):
-    original = grpc.insecure_channel
-    with watching() as lines:
+    original = grpc._channel._handle_event
+    with watch_messages() as watch:
         channel = channel_to(server.port)
         stub = stub_on(channel)
     with channel:
         assert stub.Square(number(3)).value == 9
         with pytest.raises(grpc.RpcError, match="negative"):
             stub.Square(number(-1))
-    assert lines == []
-    assert grpc.insecure_channel is original
-
-
-def test_the_client_is_named_after_the_object_that_the_program_receives(server):
-    named = []
-    with reporting_calls(print, named.append), channel_to(server.port) as channel:
-        assert named == [channel]
+    assert watch.messages == []
+    assert grpc._channel._handle_event is original

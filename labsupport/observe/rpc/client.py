@@ -1,0 +1,104 @@
+"""Report what this process's gRPC clients send and receive. They keep gRPC's own futures, iterators and exceptions."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import functools
+import re
+import secrets
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import grpc
+from grpc import _channel
+
+from labsupport.observe.patching import wrapping
+from labsupport.observe.rpc.observations import CALL_ID_KEY, CallEnd, Observation, Report
+from labsupport.observe.rpc.server import serving
+
+LOCAL_TARGET = re.compile(r"(?:dns:/*|ipv[46]:)?(?:127\.0\.0\.1|localhost|0\.0\.0\.0|\[::1?\]):(\d+)")
+STREAM_METHODS = (grpc.UnaryStreamMultiCallable, grpc.StreamStreamMultiCallable)
+METHODS = (grpc.UnaryUnaryMultiCallable, grpc.StreamUnaryMultiCallable, *STREAM_METHODS)
+METADATA_POSITION = 2  # The request and the timeout come first.
+
+
+@contextlib.contextmanager
+def reporting_clients(report: Report) -> Iterator[None]:
+    """Report the calls that begin during the block, also on older channels. `report` may be called in any thread."""
+    classes = [each for each in vars(_channel).values() if isinstance(each, type) and issubclass(each, METHODS)]
+    with contextlib.ExitStack() as hooks:
+        for each in classes:
+            for name in vars(each).keys() & {"__call__", "with_call", "future"}:
+                hooks.enter_context(wrapping(each, name, functools.partial(_invoke, report)))
+        hooks.enter_context(wrapping(_channel, "_handle_event", _handle_event))
+        yield
+
+
+class _Call(CallEnd):
+    """The client's end of one call of a stub's method."""
+
+    def __init__(self, report: Report, method: Any) -> None:
+        self.id = secrets.token_hex(8)
+        self._method = method
+        self._has_ended = False
+        target = LOCAL_TARGET.fullmatch(method._target.decode())
+        server, service = serving.get()
+        begin = Observation(
+            time.monotonic(),
+            "begin",
+            self.id,
+            text=method._method.decode(),
+            server=server,
+            service=service,
+            port=int(target[1]) if target else 0,
+            is_connected=self._is_connected(),
+            is_streamed=isinstance(method, STREAM_METHODS),
+        )
+        super().__init__(report, begin)
+
+    def serialize(self, request: Any) -> bytes:
+        serializer = self._method._request_serializer
+        encoded = serializer(request) if serializer else request
+        self.note_request(request)
+        return encoded
+
+    def deserialize(self, encoded: bytes) -> Any:
+        deserializer = self._method._response_deserializer
+        response = deserializer(encoded) if deserializer else encoded
+        self.note_response(response)
+        return response
+
+    def end(self, code: grpc.StatusCode, details: str) -> None:
+        if not self._has_ended:
+            self._has_ended = True
+            self.note_status(code.name, details, self._is_connected())
+
+    def _is_connected(self) -> bool:
+        try:
+            return self._method._channel.check_connectivity_state(False) == grpc.ChannelConnectivity.READY.value[0]
+        except ValueError:  # The channel is closed.
+            return False
+
+
+def _invoke(report: Report, original: Callable[..., Any], method: Any, *arguments: Any, **options: Any) -> Any:
+    call = _Call(report, method)
+    observed = copy.copy(method)  # Concurrent calls share the method, and each needs its own serializers.
+    observed._request_serializer = call.serialize
+    observed._response_deserializer = call.deserialize
+    tag = (CALL_ID_KEY, call.id)
+    positional = list(arguments)
+    if len(positional) > METADATA_POSITION:
+        positional[METADATA_POSITION] = (*(positional[METADATA_POSITION] or ()), tag)
+    else:
+        options["metadata"] = (*(options.get("metadata") or ()), tag)
+    return original(observed, *positional, **options)
+
+
+def _handle_event(original: Callable[..., Any], event: Any, state: Any, deserializer: Any) -> Any:
+    """Report a status before gRPC wakes the program, so that it precedes the program's retry."""
+    callbacks = original(event, state, deserializer)
+    if state.code is not None and isinstance(call := getattr(deserializer, "__self__", None), _Call):
+        call.end(state.code, state.details)
+    return callbacks
