@@ -17,8 +17,8 @@ TIMEOUT_S = 60
 MAX_ATTEMPTS = 5
 POLICY = {
     "maxAttempts": MAX_ATTEMPTS,
-    "initialBackoff": "0.001s",
-    "maxBackoff": "0.001s",
+    "initialBackoff": "0.05s",  # With a backoff of one millisecond, gRPC itself can hang.
+    "maxBackoff": "0.05s",
     "backoffMultiplier": 1,
     "retryableStatusCodes": ["ABORTED"],
 }
@@ -154,7 +154,8 @@ def test_a_spawned_client_is_joined_with_its_server(serve):
 
 def test_a_call_without_a_connection_has_no_arrow():
     with socket.create_server(("127.0.0.1", 0)) as silent, watch_messages() as watch:
-        with grpc.insecure_channel(f"127.0.0.1:{silent.getsockname()[1]}") as channel, pytest.raises(grpc.RpcError):
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        with grpc.insecure_channel(address) as channel, pytest.raises(grpc.RpcError):
             pay_on(channel)("ann", timeout=0.05)
     assert watch.messages == ["client: Pay('ann') fails with DEADLINE_EXCEEDED"]
 
