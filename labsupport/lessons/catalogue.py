@@ -32,7 +32,7 @@ UNGRADED = (PRIMER, *TOUR)  # The tasks of these notebooks carry no points.
 CHECKS_FOLDER = "lab_checks"
 INSTRUCTORS_NUMBERS = frozenset(map(str, range(50, 100)))
 BUILT_IN = Path(__file__).parent
-# The first pass consists of sitting 1 of these exercises' lessons, and of stage 1 of each exercise.
+# The first exercise on each subject of the tour. Only the released key "first_pass" of `progress --json` uses them.
 FIRST_PASS = ("00.1", "02.1", "04.1", "07.1", "08.1", "09.1", "12.1")
 
 
@@ -81,12 +81,12 @@ def add_instructors_folder(folder: Path) -> None:
 
 
 def add_lessons_beside_notebook() -> None:
-    """Add the lessons whose checks lie in the current directory, in lessons/, or in ../lessons for a solved notebook.
+    """Add the lessons whose checks lie in the current directory, or in the lessons/ folder that belongs to it.
 
     This runs their code. Only ``check`` and ``pack`` call it, which learners run in their own folder. An
     instructor may run the other commands in a folder that a learner submitted.
     """
-    candidates = [Path(CHECKS_FOLDER), Path("lessons", CHECKS_FOLDER), Path("..", "lessons", CHECKS_FOLDER)]
+    candidates = [Path(folder, CHECKS_FOLDER) for folder in ("", "lessons", "../lessons", locations.lessons_folder())]
     found = next(filter(Path.is_dir, candidates), None)
     if found and extra_checks() is None:
         add_lessons(found)
@@ -164,6 +164,11 @@ def find(exercise_id: str) -> Exercise:
 def is_built_in(number: str) -> bool:
     """Return whether the lesson with this number is the course's, and not an instructor's own."""
     return any(BUILT_IN.glob(f"l{number}_*/lesson.py"))
+
+
+def label(lesson: Lesson) -> str:
+    """Return the words with which a message about a notebook begins, such as "Lesson 07"."""
+    return f"The notebook {lesson.notebook}" if lesson in UNGRADED else f"Lesson {lesson.number}"
 
 
 def notebook_folder(lesson: Lesson) -> Path:

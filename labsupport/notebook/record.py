@@ -51,8 +51,7 @@ def path() -> pathlib.Path:
     """
     if chosen := os.environ.get(ENVIRONMENT):
         return pathlib.Path(chosen)
-    course = locations.enclosing_course()
-    return course / "lessons" / FILE_NAME if course else pathlib.Path(FILE_NAME)
+    return locations.lessons_folder() / FILE_NAME
 
 
 def add(kind: str, **fields: Any) -> None:
@@ -85,6 +84,12 @@ def entries(*kinds: str, file: pathlib.Path | None = None) -> list[Entry]:
     if stored is None:
         stored = own.written
     return [entry for entry in [*stored, *own.pending] if entry.get("kind") in kinds]
+
+
+def own_entries() -> list[Entry]:
+    """Return the entries that this kernel has added, oldest first."""
+    own = _kernel_entries[path()]
+    return [*own.written, *own.pending]
 
 
 def stages_done(file: pathlib.Path | None = None) -> dict[str, int]:
