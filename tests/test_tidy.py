@@ -362,7 +362,7 @@ def bound_and_read(code: ast.Module) -> tuple[set[str], set[str]]:
 
 # ------------------------------------------------------------------------------------------------ exercises
 
-EXERCISE_PARTS = ("**Goal.**", "**Example.**", "**Given.**", "**Requirements.**", "\n1. ")
+EXERCISE_PARTS = ("**Goal.**", "**Example.**", "**Given.**", "**Requirements.**")
 
 every_lesson = pytest.mark.parametrize("lesson", catalogue.lessons(), ids=lambda lesson: lesson.number)
 every_exercise = pytest.mark.parametrize(
@@ -393,7 +393,7 @@ def test_an_exercise_cell_is_tagged_with_its_own_id_and_those_of_its_exercises(l
 
 
 @every_exercise
-def test_an_exercise_states_its_goal_example_api_and_numbered_requirements_before_its_cell(exercise):
+def test_an_exercise_states_its_goal_example_api_and_requirements_before_its_cell(exercise):
     lesson = next(lesson for lesson in catalogue.lessons() if exercise in lesson.exercises)
     notebook = cells(ROOT / "solutions" / f"{lesson.notebook}.ipynb")
     parts = [*EXERCISE_PARTS, f'hint("{exercise.id}")']

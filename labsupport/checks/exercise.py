@@ -12,14 +12,15 @@ from labsupport.checks.staircase import Staircase
 
 @dataclasses.dataclass(frozen=True)
 class Requirement:
-    """A numbered requirement of an exercise's statement, as a verdict cites it.
+    """A requirement of an exercise's statement, as a verdict quotes it.
 
     Args:
-        number: Its number in the statement.
-        text: A short form of the requirement, or of the part that is broken.
+        number: The number by which checks and stored verdicts cite it. Cards show it only for an instructor's exercise.
+        text: The statement's words for the requirement, or for one part of it.
         broken_by: The IDs of the misconceptions that always break it.
-        known_as: The names by which shared test cases cite it, since its number differs between their exercises.
+        known_as: The names by which a check cites this very part, or shared test cases cite it in several exercises.
         milestone: The ID of the exercise that states it, if another milestone cites it. `as_milestones` sets this.
+        stage: The stage that adds this part to a requirement of an earlier stage. No earlier failure quotes it.
     """
 
     number: int
@@ -27,6 +28,7 @@ class Requirement:
     broken_by: Sequence[str] = ()
     known_as: Sequence[str] = ()
     milestone: str = ""
+    stage: int = 0
 
     def __str__(self) -> str:
         origin = f" of {self.milestone}" if self.milestone else ""
@@ -49,8 +51,8 @@ class Exercise:
         hints: Three hints of increasing detail: where to look, a guiding question and an outline of the solution.
         stages: Maps the title of each stage, in order, to its `StagePlan`. The check runs the stages in this order, and
             partial credit follows them. Plain lists of case titles only serve ``check(..., stage=N)``.
-        requirements: The numbered requirements of the statement. If a requirement has several parts, each may have
-            an entry, and its number alone cites the first.
+        requirements: The requirements of the statement. If one has several parts, each may have an entry. Its number
+            alone cites the part without a name that the failing stage adds, or else the first that applies by then.
         related_requirements: Those of the project's other milestones, which only a name cites. See `as_milestones`.
     """
 
@@ -65,25 +67,38 @@ class Exercise:
     requirements: Sequence[Requirement] = ()
     related_requirements: Sequence[Requirement] = ()
 
-    def requirement_broken_by(self, misconception: str) -> str:
-        """Return the line that cites the requirement which a misconception breaks, or "" if none is declared."""
-        broken = next((one for one in self.requirements if misconception in one.broken_by), None)
-        return str(broken or "")
+    def requirement_broken_by(self, misconception: str, stage: int = 0) -> str:
+        """Return the line that cites what a misconception breaks in the failing `stage`, or "" if none is declared."""
+        parts = [one for one in self.requirements if misconception in one.broken_by]
+        return self._cite_part(parts, stage) if parts else ""
 
-    def cite(self, requirement: int | str) -> str:
-        """Return the line that cites a requirement, given its number or a name from `known_as`.
+    def cite(self, requirement: int | str, stage: int = 0) -> str:
+        """Return the line that cites a requirement in the failing `stage`, given its number or a name from `known_as`.
 
         Any other string is returned as it is.
 
         Raises:
             LookupError: The exercise lists no requirement with that number.
         """
-        for one in (*self.requirements, *self.related_requirements):
-            if (requirement == one.number and not one.milestone) or requirement in one.known_as:
-                return str(one)
-        if isinstance(requirement, int):
+        if isinstance(requirement, str):
+            parts = [one for one in (*self.requirements, *self.related_requirements) if requirement in one.known_as]
+            return self._cite_part(parts, stage) if parts else requirement
+        parts = [one for one in self.requirements if one.number == requirement]
+        if not parts:
             raise LookupError(f"exercise {self.id} lists no requirement {requirement}")
-        return requirement
+        first, *others = parts
+        return self._cite_part([first, *(one for one in others if not (one.stage and one.known_as))], stage)
+
+    def _cite_part(self, parts: Sequence[Requirement], stage: int) -> str:
+        """Cite the part that `stage` adds, or else the first that applies by then. Stage 0 stands for any stage.
+
+        If all these parts come later, an earlier part of the same requirement takes their place.
+        """
+        if not stage:
+            return str(parts[0])
+        added = [one for one in parts if one.stage == stage]
+        siblings = [one for one in self.requirements if one.number == parts[0].number]
+        return str(next((one for one in (*added, *parts, *siblings) if one.stage <= stage), parts[0]))
 
     @property
     def call(self) -> str:
@@ -170,7 +185,9 @@ def as_milestones(*exercises: Exercise) -> tuple[Exercise, ...]:
     milestones = []
     for position, exercise in enumerate(exercises):
         others = [*reversed(exercises[:position]), *exercises[position + 1 :]]
-        related = [dataclasses.replace(one, milestone=other.id) for other in others for one in other.requirements]
+        related = [
+            dataclasses.replace(one, milestone=other.id, stage=0) for other in others for one in other.requirements
+        ]
         milestones.append(dataclasses.replace(exercise, related_requirements=tuple(related)))
     return tuple(milestones)
 

@@ -529,14 +529,15 @@ def _broken_requirement(run: Run, fields: Mapping[str, Any]) -> str:
     # A production case demands more than the statement, so its failure breaks no numbered requirement.
     if not run.situations.keys().isdisjoint(production_cases(exercise)):
         return ""
-    diagnosed = exercise.requirement_broken_by(fields.get("misconception", ""))
+    title = next((title for title, state in run.situations.items() if state == PLAYING), "")
+    stage = exercise._staircase.number_of(title) if title else exercise._staircase.first_open(run.situations.items())
+    diagnosed = exercise.requirement_broken_by(fields.get("misconception", ""), stage)
     if diagnosed or named is None:
         return diagnosed
-    title = next((title for title, state in run.situations.items() if state == PLAYING), "")
     # A failure outside a case, such as in `begin`, prevents the first case from running.
     of_cases = case_requirements(exercise)
     with contextlib.suppress(LookupError):  # A wrong number in a case's decorator must not cost the verdict.
-        return exercise.cite(named or of_cases.get(title, next(iter(of_cases.values()), run.requirement)))
+        return exercise.cite(named or of_cases.get(title, next(iter(of_cases.values()), run.requirement)), stage)
     return ""
 
 

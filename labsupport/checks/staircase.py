@@ -27,7 +27,7 @@ class StagePlan(Sequence[str]):
             ratio 15 : 65 : 20.
         cases: The titles of its test cases, in the order in which they run. One stage may omit them, and then has all
             cases that no other stage lists.
-        requirements: The numbers that the statement lists under this stage.
+        requirements: The numbers of the requirements that the statement lists under this stage.
         hint: What to add for this stage, in a sentence or two.
     """
 
@@ -75,6 +75,10 @@ class Staircase:
         """Return the number of a test case's stage, counted from 1. Without stages, it is 0."""
         return self._place(case)[0]
 
+    def first_open(self, cases: Iterable[tuple[str, str]]) -> int:
+        """Return the first stage with a case that is not cleared, or else the last, given each case's result."""
+        return min((self.number_of(case) for case, state in cases if state not in CLEARED), default=len(self.plans))
+
     def ordered(self, cases: Iterable[str]) -> list[str]:
         """Return the titles of test cases in the order in which they run."""
         return sorted(cases, key=self._place)
@@ -93,8 +97,7 @@ class Staircase:
         elif outcome is Outcome.NOT_STARTED or not cases:
             current = 1
         else:
-            open_stages = [self.number_of(case) for case, state in cases if state not in CLEARED]
-            current = min(open_stages, default=len(self.plans))
+            current = self.first_open(cases)
         counts = Counter(plan.kind for plan in self.plans)
         total = sum(WEIGHTS[kind] for kind in counts)
         return tuple(

@@ -12,6 +12,7 @@ from typing import Any
 
 from labsupport.compat.old_names import old_name
 from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.view.citations import label_and_text
 from labsupport.view.looks import BLUE, GREY, NO_MATH, OLIVE, ORANGE
 from labsupport.view.player import sources
 from labsupport.view.spacetime.picture import SpaceTime
@@ -170,9 +171,8 @@ class VerdictCard(Card):
         verdict = self.verdict
         lines = [("", as_sentence(verdict.summary))]
         if verdict.requirement:
-            numbered = re.fullmatch(r"(.+) \(item (\d+(?: of \S+)?)\)", verdict.requirement)
-            label = f"requirement {numbered[2]}" if numbered else "requirement"
-            lines.append((label, as_sentence(numbered[1] if numbered else verdict.requirement)))
+            label, text = label_and_text(verdict.exercise, verdict.requirement)
+            lines.append((label, as_sentence(text)))
         # Show "expected" and "got" unless they only repeat the summary, as they do after an exception or a timeout.
         is_repetition = not verdict.got and " " in verdict.expected and verdict.expected in verdict.summary
         if verdict.got != verdict.summary and not is_repetition:

@@ -1,7 +1,5 @@
 """A verdict carries its broken requirement and the cause of an early end as fields."""
 
-import json
-import re
 from types import SimpleNamespace
 
 import pytest
@@ -98,15 +96,11 @@ def test_the_card_puts_the_requirements_number_first():
     assert "requirement 2: Remember." in VerdictCard(verdict_of("diagnosed")).text()
 
 
-def test_every_exercise_cites_numbers_of_its_statement_for_its_own_misconceptions():
+def test_a_misconception_breaks_one_requirement_of_its_own_exercise():
     for lesson in catalogue.lessons():
-        cells = json.loads(catalogue.solved_notebook(lesson).read_text("utf-8"))["cells"]
-        texts = ["".join(cell["source"]) for cell in cells if cell["cell_type"] == "markdown"]
         for exercise in lesson.exercises:
-            [statement] = [text for text in texts if f'hint("{exercise.id}")' in text and "Requirements" in text]
-            numbers = set(map(int, re.findall(r"^(\d+)\. ", statement, re.M)))
-            assert {one.number for one in exercise.requirements} <= numbers, exercise.id
-            names = [name for one in exercise.requirements for name in one.broken_by]
+            broken = {(name, one.number) for one in exercise.requirements for name in one.broken_by}
+            names = [name for name, _ in broken]
             assert names and sorted(names) == sorted(exercise.misconceptions.keys() & names), exercise.id
 
 

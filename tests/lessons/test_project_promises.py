@@ -69,7 +69,7 @@ def test_the_probed_server_gets_no_entries_that_name_it_as_their_creator():
 def test_the_card_names_the_earlier_milestone():
     requirement = catalogue.find("17.5").cite("one vote")
     verdict = Verdict(exercise="17.5", outcome=Outcome.FAIL, summary="n1 voted twice", requirement=requirement)
-    assert "requirement 3 of 17.1: Vote for at most one candidate per term." in VerdictCard(verdict).text()
+    assert "requirement of 17.1: A server votes for at most one candidate per term." in VerdictCard(verdict).text()
 
 
 def test_a_number_cites_only_the_milestones_own_requirement():

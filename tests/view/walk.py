@@ -9,7 +9,6 @@ from __future__ import annotations
 import itertools
 import os
 import pathlib
-import re
 
 from playwright.sync_api import Locator, Page, expect
 
@@ -44,7 +43,7 @@ class Learner:
         self.run_down_to("x-00-1")
         card = self.answer(WRONG)
         expect(card.locator(".lab-run")).to_be_attached()
-        lines = ["FAIL 00.1", re.compile(r"requirement \d:"), "diagnosis:"]
+        lines = ["FAIL 00.1", "requirement:", "diagnosis:"]
         self.sees("fail", card, *map(card.locator("section").get_by_text, lines))
 
         card.get_by_text("Hint 1 of").click()

@@ -22,6 +22,7 @@ from labsupport.grading.review import forms, groups, items, listings
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.forms import Form
 from labsupport.view.cards import VerdictCard, as_sentence
+from labsupport.view.citations import label_and_text
 
 TEMPLATES = Path(__file__).with_name("templates")
 DESCRIPTIONS = {
@@ -169,6 +170,7 @@ def _environment() -> jinja2.Environment:
     own: dict[str, Callable] = {
         "for_browser": _for_browser,
         "reason": lambda text: as_sentence(_for_browser(text)),
+        "label_and_text": label_and_text,
         "described": _described,
         "verdict": _verdict,
         "cells": listings.cells,

@@ -14,11 +14,18 @@ LESSON = Lesson(
             takes=("Echoer",),
             checked_by="labsupport.lessons.l00_start_here.checks.echo:Echoes",
             requirements=(
-                Requirement(1, "reply to each `Echo` exactly once", ["answers_twice", "silent_on_nothing"]),
-                Requirement(2, "copy the request's three fields unchanged", ["drops_fields", "changes_the_payload"]),
+                Requirement(
+                    1, "Reply to each `Echo` with exactly one `EchoOk`.", ["answers_twice", "silent_on_nothing"]
+                ),
+                Requirement(
+                    2,
+                    "Copy `number`, `payload` and `trace_id` from the request to the response without changing them.",
+                    ["drops_fields", "changes_the_payload"],
+                ),
                 Requirement(
                     3,
-                    "send the response as a reply to its request",
+                    "Send the response as a reply to the request, so that it reaches the right client with the "
+                    "request's ID.",
                     ["answers_the_wrong_sender", "sends_instead_of_replying"],
                 ),
             ),
@@ -61,17 +68,27 @@ LESSON = Lesson(
             takes=("Pinger",),
             checked_by="labsupport.lessons.l00_start_here.checks.ping:Pinging",
             requirements=(
-                Requirement(1, "send the pings 1 to 5 in order, each after the previous pong"),
+                Requirement(1, "Send the pings 1 to 5 in order, each only after the previous pong has arrived."),
                 Requirement(
                     2,
-                    "resend the current ping every 0.2 seconds until its pong arrives",
+                    "Resend the current ping, with the same number, every 0.2 seconds until its pong arrives. Never "
+                    "give up.",
                     ["never_resends", "new_number_on_every_resend", "waits_too_long", "gives_up", "does_not_wait"],
                 ),
-                Requirement(3, "count each number once, and report the new total"),
-                Requirement(4, "ignore pongs for earlier numbers", ["counts_every_pong", "answers_old_pongs"]),
+                Requirement(
+                    3,
+                    "Count each number exactly once, when its first pong arrives. Report the new total with "
+                    '`ctx.note("counted", total=...)`.',
+                ),
+                Requirement(
+                    4,
+                    "Ignore pongs for earlier numbers. They must not change the count, trigger a ping or postpone a "
+                    "retry.",
+                    ["counts_every_pong", "answers_old_pongs"],
+                ),
                 Requirement(
                     5,
-                    "never resend a ping after its pong has arrived",
+                    "Never resend a ping after its pong has arrived, and send nothing after the fifth pong.",
                     ["resends_after_the_answer", "drops_late_pongs"],
                 ),
             ),

@@ -15,12 +15,24 @@ LESSON = Lesson(
             checked_by="labsupport.lessons.l01_why_distributed.checks.failure_detector:Detection",
             requirements=(
                 Requirement(
-                    1, "send every peer a heartbeat every 0.1 seconds", ["timer_set_once", "silent_to_suspects"]
+                    1,
+                    "Send a heartbeat to every peer every 0.1 seconds, including the peers that you suspect.",
+                    ["timer_set_once", "silent_to_suspects"],
                 ),
-                Requirement(2, "report each change of a peer's status once", ["repeats_itself"]),
+                Requirement(
+                    2,
+                    'Call `ctx.note("restore", peer=...)` once when you stop suspecting a peer. Report each change of '
+                    "status only once.",
+                    ["repeats_itself"],
+                    stage=3,
+                ),
+                Requirement(
+                    2, 'Call `ctx.note("suspect", peer=...)` once when you start to suspect a peer.', ["repeats_itself"]
+                ),
                 Requirement(
                     3,
-                    "suspect a silent peer within 1 second",
+                    "Suspect a peer within 1 second of its last heartbeat, or of your own start if it has never sent "
+                    "one.",
                     [
                         "never_suspects_the_silent",
                         "one_timeout_for_all",
@@ -32,14 +44,26 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     3,
-                    "suspect a peer that you have restored before within 6 seconds",
+                    "Suspect a previously restored peer within 6 seconds of its last heartbeat.",
                     ["gives_up_on_who_came_back", "learns_without_bound"],
+                    stage=5,
                 ),
-                Requirement(4, "tolerate one or two lost heartbeats", ["one_lost_heartbeat"]),
                 Requirement(
-                    5, "restore a peer within 1 second of its heartbeat", ["never_restores", "restart_looks_old"]
+                    4,
+                    "Do not suspect a peer because of only one or two consecutive lost heartbeats.",
+                    ["one_lost_heartbeat"],
                 ),
-                Requirement(6, "wrongly suspect a peer at most five times", ["learns_nothing", "learns_too_slowly"]),
+                Requirement(
+                    5,
+                    "Restore a suspected peer within 1 second of receiving a heartbeat from it, and never before.",
+                    ["never_restores", "restart_looks_old"],
+                ),
+                Requirement(
+                    6,
+                    "Do not wrongly suspect a peer more than five times, even if its link repeatedly fails for one to "
+                    "two seconds.",
+                    ["learns_nothing", "learns_too_slowly"],
+                ),
             ),
             misconceptions={
                 "timer_set_once": "Your node did not keep sending heartbeats while it was running, so its peers will "
@@ -162,10 +186,16 @@ LESSON = Lesson(
             takes=("Generator",),
             checked_by="labsupport.lessons.l01_why_distributed.checks.unique_ids:Ids",
             requirements=(
-                Requirement(1, "reply within 1 second, even during a partition", ["asks_another_node"]),
+                Requirement(
+                    1,
+                    "A running node replies to every `Generate` with a `GenerateOk` within 1 second, even during a "
+                    "partition.",
+                    ["asks_another_node"],
+                ),
                 Requirement(
                     2,
-                    "no ID is returned twice",
+                    "No ID is ever returned twice, whether by different nodes, by the same node, or by the same node "
+                    "after a restart.",
                     [
                         "no_node_id",
                         "wall_clock_only",
@@ -177,7 +207,11 @@ LESSON = Lesson(
                         "clock_set_back",
                     ],
                 ),
-                Requirement(3, "a random ID has at least 100 random bits", ["small_random_space"]),
+                Requirement(
+                    3,
+                    "If you rely on randomness for uniqueness, each ID contains at least 100 random bits.",
+                    ["small_random_space"],
+                ),
             ),
             misconceptions={
                 "no_node_id": "Two different nodes returned the same ID. All nodes run the same code from the same "
@@ -226,11 +260,19 @@ LESSON = Lesson(
             takes=("Broadcaster",),
             checked_by="labsupport.lessons.l01_why_distributed.checks.broadcast:Broadcasts",
             requirements=(
-                Requirement(1, "reply within 1 second, even during a partition", ["answers_only_when_all_have_it"]),
-                Requirement(2, "`ReadOk` lists each value exactly once", ["seen_mark_lost_at_restart"]),
+                Requirement(
+                    1,
+                    "Reply to `Topology`, `Broadcast` and `Read` within 1 second, even during a partition.",
+                    ["answers_only_when_all_have_it"],
+                ),
+                Requirement(
+                    2,
+                    "`ReadOk` lists every value that the node has received, each exactly once.",
+                    ["seen_mark_lost_at_restart"],
+                ),
                 Requirement(
                     3,
-                    "an acknowledged value reaches every node",
+                    "Once a node has replied `BroadcastOk`, the value eventually reaches every node.",
                     [
                         "sends_once",
                         "starts_anew_when_told_again",
@@ -241,7 +283,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     3,
-                    "an acknowledged value reaches every node even if nodes crash",
+                    "An acknowledged value is never lost, even if all nodes crash and restart.",
                     [
                         "timer_not_set_after_restart",
                         "forgets_at_restart",
@@ -250,15 +292,28 @@ LESSON = Lesson(
                         "answers_before_saving",
                         "value_and_debt_in_two_steps",
                     ],
+                    stage=4,
                 ),
                 Requirement(
                     4,
-                    "without faults, a value reaches the whole grid within 1 second and 60 messages",
+                    "In a 3 × 3 grid without faults, a value reaches all nodes within 1 second, using at most 60 "
+                    "messages.",
                     ["waits_for_the_next_round", "everyone_tells_everyone", "resends_too_soon"],
                 ),
-                Requirement(5, "missing values arrive within 3 seconds of a recovery", ["waits_too_long"]),
-                Requirement(6, "the traffic per value does not grow", ["whole_set_on_each_change"]),
-                Requirement(7, "the nodes stop sending once they all have every value", ["resends_for_ever"]),
+                Requirement(5, "After a partition heals, missing values arrive within 3 seconds.", ["waits_too_long"]),
+                Requirement(
+                    5, "After a node restarts, missing values arrive within 3 seconds.", ["waits_too_long"], stage=4
+                ),
+                Requirement(
+                    6,
+                    "The traffic per value does not grow with the number of earlier values.",
+                    ["whole_set_on_each_change"],
+                ),
+                Requirement(
+                    7,
+                    "Once every node has every value, the nodes stop sending messages to each other.",
+                    ["resends_for_ever"],
+                ),
             ),
             misconceptions={
                 "sends_once": "Your node did not resend a value after the message that carried it was lost. The "

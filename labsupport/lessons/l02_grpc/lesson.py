@@ -35,22 +35,29 @@ LESSON = Lesson(
             takes=("Greeter",),
             checked_by="labsupport.lessons.l02_grpc.checks.greeter:Greetings",
             requirements=(
-                Requirement(1, "one greeting per language, in order, in the form `Hola, Ada!`"),
-                Requirement(2, "`SayHello` returns all greetings in one response"),
+                Requirement(
+                    1,
+                    "A request produces one greeting per language, in order. Single spaces separate the greetings in "
+                    "a response.",
+                ),
+                Requirement(2, "`SayHello` returns all greetings for its request in one response."),
                 Requirement(
                     3,
-                    "`SayHelloInEach` sends each greeting as soon as it has been looked up",
+                    "`SayHelloInEach` sends one response per language, as soon as that language has been looked up.",
                     ["replies_collected_first"],
                 ),
-                Requirement(4, "`SayHelloToAll` returns the greetings for all requests, in order, in one response"),
+                Requirement(
+                    4, "`SayHelloToAll` returns the greetings for all of its requests, in order, in one response."
+                ),
                 Requirement(
                     5,
-                    "`Chat` sends one response per request, without waiting for the next",
+                    "`Chat` sends one response per request, without waiting for the next request.",
                     ["bidi_reads_everything_first"],
                 ),
                 Requirement(
                     6,
-                    "an empty name ends the call with `INVALID_ARGUMENT`, an unknown language with `NOT_FOUND`",
+                    "In every method, an empty name ends the call with `INVALID_ARGUMENT`. An unknown language ends "
+                    "it with `NOT_FOUND`.",
                     [
                         "empty_name_answered_ok",
                         "catches_its_own_abort",
@@ -58,9 +65,13 @@ LESSON = Lesson(
                         "one_code_for_every_error",
                     ],
                 ),
-                Requirement(7, "stop the lookups once the client has canceled", ["ignores_cancellation"]),
                 Requirement(
-                    8, "concurrent calls are independent", ["state_shared_between_calls", "one_caller_at_a_time"]
+                    7,
+                    "Every method stops looking up languages once the client has canceled the call.",
+                    ["ignores_cancellation"],
+                ),
+                Requirement(
+                    8, "Concurrent calls are independent.", ["state_shared_between_calls", "one_caller_at_a_time"]
                 ),
             ),
             misconceptions={
@@ -155,10 +166,15 @@ LESSON = Lesson(
             takes=("Guard",),
             checked_by="labsupport.lessons.l02_grpc.checks.interceptor:Gate",
             requirements=(
-                Requirement(1, "allow only a call with the exact token", ["any_token_will_do"]),
+                Requirement(
+                    1,
+                    "A call is allowed only if its `authorization` metadata is exactly `Bearer ` followed by the "
+                    "token.",
+                    ["any_token_will_do"],
+                ),
                 Requirement(
                     2,
-                    "a call without the token ends with `UNAUTHENTICATED`",
+                    "A call that is not allowed ends with `UNAUTHENTICATED`, and its method does not run.",
                     [
                         "raises_instead_of_aborting",
                         "refused_as_missing",
@@ -166,27 +182,60 @@ LESSON = Lesson(
                         "refuses_after_the_first_request",
                     ],
                 ),
-                Requirement(3, "an allowed call behaves as it would without the interceptor"),
-                Requirement(3, "pass streamed messages on one at a time", ["stream_collected_first"]),
+                Requirement(
+                    3, "An allowed call behaves as it would without the interceptor, and ends with the same status."
+                ),
+                Requirement(
+                    3,
+                    "Streamed messages are passed on one at a time.",
+                    ["stream_collected_first"],
+                    known_as=["streaming"],
+                    stage=4,
+                ),
                 Requirement(
                     4,
-                    "record a call once, when it ends, with the status that the client receives",
+                    "Record every call once, even a rejected or failed one, with the status code that the client "
+                    "receives.",
                     [
                         "metrics_skip_failed_calls",
-                        "stream_counted_when_it_starts",
                         "crash_counted_as_ok",
                         "state_shared_between_calls",
                         "abort_counted_as_accident",
                     ],
+                    stage=3,
                 ),
-                Requirement(4, "record a successful call once, when it ends, with `OK`", known_as=["success"]),
                 Requirement(
-                    4, "record `CANCELLED` if the client cancels a response stream", ["misses_callers_who_leave"]
+                    4,
+                    "When a successful call ends, and not before, call `self.record` once with `OK`.",
+                    ["stream_counted_when_it_starts"],
+                    known_as=["success"],
                 ),
-                Requirement(5, "log one line with the method name and the status code"),
-                Requirement(6, "never send the token to a client", ["secret_in_the_refusal"]),
-                Requirement(6, "never log or print the token", ["secret_in_log_line"]),
-                Requirement(7, "a call to an unknown method ends with `UNIMPLEMENTED`", ["unknown_method_crashes"]),
+                Requirement(
+                    4,
+                    "If the client cancels a response stream, record `CANCELLED`.",
+                    ["misses_callers_who_leave"],
+                    stage=5,
+                ),
+                Requirement(
+                    5,
+                    "For each call that you record, also log one line that contains the method name and the name of "
+                    "the status code.",
+                ),
+                Requirement(
+                    6,
+                    "The token never appears in an error sent to a client.",
+                    ["secret_in_the_refusal"],
+                    known_as=["token in error"],
+                ),
+                Requirement(
+                    6, "The token never appears in the log or in printed output.", ["secret_in_log_line"], stage=5
+                ),
+                Requirement(
+                    7,
+                    "If the server has no such method, the client still receives `UNIMPLEMENTED`, with or without a "
+                    "token.",
+                    ["unknown_method_crashes"],
+                ),
             ),
             misconceptions={
                 "only_unary_covered": "Your interceptor handles unary calls but skips or breaks the three streaming "
@@ -317,49 +366,61 @@ LESSON = Lesson(
             takes=("Bank", "Teller"),
             checked_by="labsupport.lessons.l02_grpc.checks.exactly_once:BankStage",
             requirements=(
-                Requirement(1, "reject an amount of zero or less with `INVALID_ARGUMENT`"),
+                Requirement(
+                    1, "Reject an amount of zero or less with `INVALID_ARGUMENT`, without changing the ledger."
+                ),
                 Requirement(
                     2,
-                    "a request with a higher number than its client's latest is a new deposit",
+                    "A request with a higher number than its client's latest is a new deposit. Call `ledger.add` once "
+                    "and respond with the balance.",
                     ["dedupe_by_payload", "forgets_who_asked", "gap_taken_for_a_mistake"],
                 ),
                 Requirement(
                     3,
-                    "a duplicate gets the original response and does not change the ledger",
-                    ["remembers_the_id_but_not_the_reply", "runs_every_copy", "two_copies_at_once"],
+                    "A duplicate of a client's latest deposit gets the original response and does not change the "
+                    "ledger.",
+                    ["remembers_the_id_but_not_the_reply", "runs_every_copy"],
+                ),
+                Requirement(
+                    3, "Detect a duplicate even while the original is running.", ["two_copies_at_once"], stage=3
                 ),
                 Requirement(
                     4,
-                    "a request with a lower number fails and does not change the ledger",
+                    "A request with a lower number than its client's latest does not change the ledger and ends with "
+                    "any error status. If the bank has never seen that deposit, it may instead apply it once.",
                     ["late_duplicate_runs_again", "older_copy_gets_the_last_reply"],
                 ),
-                Requirement(5, "keep each client's latest response until its next deposit", ["forgets_too_early"]),
-                Requirement(5, "store only each client's latest response", ["table_grows_without_bound"]),
-                Requirement(6, "each deposit gets the next number", ["one_number_for_two_deposits"]),
+                Requirement(5, "Keep each client's latest response until its next deposit.", ["forgets_too_early"]),
+                Requirement(5, "Store only each client's latest response.", ["table_grows_without_bound"], stage=6),
+                Requirement(6, "Give each deposit the next number.", ["one_number_for_two_deposits"]),
                 Requirement(
                     6,
-                    "all attempts of a deposit use the same number",
-                    ["new_request_id_per_retry"],
-                    known_as=["same number"],
-                ),
-                Requirement(
-                    6,
-                    "a request has the account, the amount and a client ID that no other client has",
+                    "Its request carries the account, the amount and a client ID that no other client has.",
                     known_as=["request"],
                 ),
                 Requirement(
-                    7,
-                    "make up to `attempts` attempts; retry after `UNAVAILABLE` and `DEADLINE_EXCEEDED`, but not after "
-                    "`INVALID_ARGUMENT`",
-                    ["gives_up_at_once", "retries_a_refusal"],
+                    6,
+                    "A retry reuses its deposit's number.",
+                    ["new_request_id_per_retry"],
+                    known_as=["same number"],
+                    stage=5,
                 ),
-                Requirement(7, "give each attempt the timeout `timeout_s`", ["waits_for_ever"], known_as=["timeout"]),
+                Requirement(
+                    7,
+                    "Make up to `attempts` attempts. Retry after `UNAVAILABLE` and `DEADLINE_EXCEEDED`, but not after "
+                    "`INVALID_ARGUMENT`.",
+                    ["gives_up_at_once", "retries_a_refusal"],
+                    stage=5,
+                ),
+                Requirement(7, "Call the bank with `timeout=timeout_s`.", ["waits_for_ever"], known_as=["timeout"]),
                 Requirement(
                     8,
-                    "the result is done after a success, refused after `INVALID_ARGUMENT`, and otherwise unknown",
+                    'Return `("refused", None)` after `INVALID_ARGUMENT`. Otherwise, return `("unknown", None)` if no '
+                    "attempt succeeds.",
                     ["timeout_taken_as_did_not_happen", "every_error_taken_for_a_refusal"],
+                    stage=5,
                 ),
-                Requirement(8, "return done and the balance after a success", known_as=["done"]),
+                Requirement(8, 'Return `("done", balance)` on success.', known_as=["done"]),
             ),
             misconceptions={
                 "new_request_id_per_retry": "Your Teller used a new number when it retried a deposit. The bank "
@@ -500,29 +561,40 @@ LESSON = Lesson(
             takes=("Shop",),
             checked_by="labsupport.lessons.l02_grpc.checks.deadline_budget:ShopStage",
             requirements=(
-                Requirement(1, "call `Price`, then `Take` if it succeeded, and return the `Receipt` from `Price`"),
+                Requirement(
+                    1, "Call `Price`, then call `Take` if `Price` succeeded, and return the `Receipt` from `Price`."
+                ),
                 Requirement(
                     2,
-                    "each timeout is the customer's remaining time, up to 10 seconds",
+                    "The timeout of each call is the customer's remaining time, up to 10 seconds. You may apply that "
+                    "maximum to each call or to the whole purchase.",
                     ["no_deadline", "fresh_full_deadline_per_hop", "as_patient_as_its_customer"],
                 ),
                 Requirement(
                     3,
-                    "retry an unavailable `Price` after a random delay whose limit doubles",
+                    "Retry `Price` whenever it fails with `UNAVAILABLE`. Before each retry, sleep for a random time "
+                    "between zero and a limit. The limit starts at 0.05 s and doubles after every retry.",
                     ["immediate_retries", "no_jitter", "constant_backoff", "gives_up_at_once"],
                 ),
-                Requirement(4, "never retry `Take`", ["retries_a_non_idempotent_call"]),
+                Requirement(4, "Never retry `Take`.", ["retries_a_non_idempotent_call"]),
                 Requirement(
                     5,
-                    "do not call or sleep past the customer's deadline",
+                    "Do not start a call after the customer's deadline, and do not start a sleep that would end after "
+                    "it. End `Buy` with an error status instead.",
                     ["retries_after_the_budget_is_spent", "sleeps_past_the_end"],
                 ),
                 Requirement(
                     6,
-                    "end `Buy` with the depot's error code, unless `Price` was `UNAVAILABLE`",
+                    "If `Take` fails, or `Price` fails with any code other than `UNAVAILABLE`, end `Buy` with that "
+                    "same status code.",
                     ["retries_every_error", "downstream_error_becomes_unknown", "last_call_unguarded"],
                 ),
-                Requirement(7, "each `Buy` has its own deadline and backoff", ["state_shared_between_calls"]),
+                Requirement(
+                    7,
+                    "Each call to `Buy` has its own deadline and its own backoff, even when several customers are "
+                    "served concurrently.",
+                    ["state_shared_between_calls"],
+                ),
             ),
             misconceptions={
                 "no_deadline": "Your Shop called the depot without a deadline. Python does not propagate the "

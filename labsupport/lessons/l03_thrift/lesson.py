@@ -24,16 +24,27 @@ LESSON = Lesson(
             checked_by="labsupport.lessons.l03_thrift.checks.calculator:CalculatorStage",
             requirements=(
                 Requirement(
-                    1, "return the sum, difference, product or quotient", ["integer_division", "zero_taken_for_nothing"]
+                    1,
+                    "Return the sum, difference, product or quotient of `left` and `right`.",
+                    ["integer_division", "zero_taken_for_nothing"],
                 ),
-                Requirement(2, "raise `CannotCalculate` for a division by zero"),
-                Requirement(3, "raise `CannotCalculate` for an unknown operation", ["unknown_operation_calculated"]),
+                Requirement(2, "Raise `CannotCalculate` for a division by zero."),
+                Requirement(
+                    3,
+                    "Raise `CannotCalculate` for an operation that is not one of the four.",
+                    ["unknown_operation_calculated"],
+                ),
                 Requirement(
                     4,
-                    "the exception carries the client's `operation` and a `reason`",
+                    "Always set the exception's `operation` to the value that the client sent, and its `reason` to a "
+                    "non-empty string.",
                     ["text_in_the_first_field", "exception_without_its_fields"],
                 ),
-                Requirement(5, "concurrent calls do not affect each other", ["state_shared_between_calls"]),
+                Requirement(
+                    5,
+                    "Concurrent calls do not affect each other. The server calls one handler object from many threads.",
+                    ["state_shared_between_calls"],
+                ),
             ),
             misconceptions={
                 "undeclared_exception": "Your handler raised an exception that the IDL does not declare. Thrift "
@@ -112,21 +123,36 @@ LESSON = Lesson(
             takes=("new_version",),
             checked_by="labsupport.lessons.l03_thrift.checks.evolution:EvolutionStage",
             requirements=(
-                Requirement(1, "rename `quantity` to `pieces`", ["renamed_as_a_new_field"]),
+                Requirement(1, "Rename `quantity` to `pieces`.", ["renamed_as_a_new_field"]),
                 Requirement(
-                    2, "remove `coupon`, so that no field receives the coupons of old clients", ["reused_field_number"]
+                    2,
+                    "Remove `coupon`. No field may receive the coupons that old clients still send.",
+                    ["reused_field_number"],
                 ),
-                Requirement(3, "a comment mentions the coupon's field ID", ["removed_without_reserving"]),
-                Requirement(4, "add the string field `note`, which is empty if it was not sent", ["no_default"]),
-                Requirement(5, "add the string field `customer_name`, and keep `customer`"),
+                Requirement(
+                    3,
+                    "Add a comment that mentions the coupon's field ID, so that the ID is not reused later.",
+                    ["removed_without_reserving"],
+                ),
+                Requirement(
+                    4,
+                    "Add a string field `note`. If a client does not send it, the server reads an empty string.",
+                    ["no_default"],
+                ),
+                Requirement(
+                    5,
+                    "Add a string field `customer_name`. Keep the numeric `customer` field, because old programs "
+                    "still need it.",
+                ),
                 Requirement(
                     6,
-                    "orders arrive intact between old and new programs",
+                    "Old clients can call `place` on a new server, and new clients can call it on an old server. The "
+                    "item, the quantity and the customer arrive intact in both directions.",
                     ["changed_type", "renumbering", "renamed_method"],
                 ),
                 Requirement(
                     7,
-                    "an order that lacks a field is still accepted",
+                    "An order that lacks any of the fields is still accepted.",
                     ["new_required_field", "old_field_made_required"],
                 ),
             ),
@@ -206,29 +232,45 @@ LESSON = Lesson(
             takes=("serve", "Caller"),
             checked_by="labsupport.lessons.l03_thrift.checks.serving:ServerStage",
             requirements=(
-                Requirement(1, "serve forever, with the given protocol and transport"),
+                Requirement(1, "Serve requests forever, with the given protocol and transport."),
                 Requirement(
                     2,
-                    "keep serving while other clients stall or are idle",
+                    "Keep serving other clients while one client stalls in the middle of a request, or while 40 "
+                    "clients are connected but idle.",
                     ["one_slow_client_blocks", "silent_clients_fill_the_pool"],
                 ),
-                Requirement(3, "call any method with the given protocol and transport, and return its result"),
+                Requirement(
+                    3, "`call` calls the named method with the given protocol and transport, and returns its result."
+                ),
                 Requirement(
                     4,
-                    "each `Caller` opens its own connection at its first call, and reuses it",
+                    "Each `Caller` opens its own connection on the first call and reuses it for later calls.",
                     ["connection_per_call", "connection_of_the_class"],
                 ),
                 Requirement(
                     5,
-                    "raise an exception after `timeout_s` seconds without a reply",
+                    "If no reply arrives within `timeout_s` seconds, raise an exception.",
                     ["seconds_for_milliseconds", "returns_nothing_for_a_timeout", "waits_for_ever"],
                 ),
-                Requirement(5, "never return a late reply as another call's result", ["late_reply_taken_for_the_next"]),
-                Requirement(6, "never retry a call", ["calls_again_without_a_reply"]),
+                Requirement(
+                    5,
+                    "A late reply must never be returned as the result of another call.",
+                    ["late_reply_taken_for_the_next"],
+                    stage=4,
+                ),
+                Requirement(
+                    6,
+                    "Never retry a call, because the server may already have executed it.",
+                    ["calls_again_without_a_reply"],
+                ),
                 Requirement(
                     7,
-                    "after a connection fails, the next call opens a new one",
-                    ["keeps_a_broken_connection", "first_failure_sticks"],
+                    "A call may raise an exception if the connection is broken. The next call then opens a new "
+                    "connection.",
+                    ["keeps_a_broken_connection"],
+                ),
+                Requirement(
+                    7, "If a connection cannot be opened, the next call tries again.", ["first_failure_sticks"], stage=5
                 ),
             ),
             misconceptions={

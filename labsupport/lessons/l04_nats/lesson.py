@@ -49,23 +49,35 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "subscribe to exactly the subjects below `prefix`",
+                    "Subscribe to all subjects below `prefix`, at any depth. Do not subscribe to anything else, not "
+                    "even to `prefix` itself.",
                     ["no_wildcard", "star_instead_of_greater", "subscribes_to_everything"],
                 ),
                 Requirement(
                     2,
-                    "call `ready()` only after the server has registered the subscription",
+                    "Call `ready()` only after the server has registered the subscription, however slow the network "
+                    "is.",
                     ["ready_before_flush", "trusts_one_flush"],
                 ),
-                Requirement(3, "pass every message to `handle` once, in order"),
+                Requirement(3, "Pass every message to `handle` once, in order."),
                 Requirement(
-                    3, "handle the messages one at a time", ["handles_in_background"], known_as=["one at a time"]
+                    3,
+                    "Handle one message at a time, even in a burst of 300.",
+                    ["handles_in_background"],
+                    known_as=["one at a time"],
+                    stage=2,
                 ),
-                Requirement(4, "every instance receives every matching message", ["joins_a_queue_group"]),
-                Requirement(5, "keep running until `stop` is set", ["returns_before_stop", "silence_ends_it"]),
+                Requirement(
+                    4,
+                    "Receive every matching message even if other instances of your subscriber are running.",
+                    ["joins_a_queue_group"],
+                ),
+                Requirement(5, "Keep running until `stop` is set.", ["returns_before_stop"]),
+                Requirement(5, "Keep running even if no messages arrive for an hour.", ["silence_ends_it"], stage=3),
                 Requirement(
                     6,
-                    "before returning, handle all messages that the server has sent",
+                    "After `stop` is set, handle all messages that the server has already sent, including those that "
+                    "are still in flight, and then return.",
                     ["drops_backlog_on_exit", "empties_only_its_own_queue", "drains_before_the_unsub"],
                 ),
             ),
@@ -169,22 +181,37 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "subscribe to `subject`, and return the subscription"),
-                Requirement(1, "only one worker handles each request", ["no_common_group"], known_as=["one worker"]),
-                Requirement(2, "reply on the request's reply subject", ["reply_to_wrong_subject"]),
+                Requirement(1, "In `serve`, subscribe to `subject` and return the subscription."),
+                Requirement(
+                    1,
+                    "When several workers are running, each request is handled by only one of them.",
+                    ["no_common_group"],
+                    known_as=["one worker"],
+                    stage=2,
+                ),
+                Requirement(
+                    2,
+                    "Send exactly one reply to each request, on that request's reply subject.",
+                    ["reply_to_wrong_subject"],
+                ),
                 Requirement(
                     3,
-                    "reply to a failed request with an error, and keep serving",
+                    "If the request cannot be decoded, has no `numbers`, or makes `compute` raise an exception, reply "
+                    "with an error and keep serving.",
                     ["error_swallowed", "error_kills_the_worker"],
                 ),
                 Requirement(
                     4,
-                    "send one request, and wait up to `timeout_s` seconds",
+                    "In `ask`, send one request, wait up to `timeout_s` seconds for the reply, and never retry.",
                     ["no_timeout", "ignores_the_timeout", "asks_again"],
                 ),
-                Requirement(5, "the result follows the worker's reply", ["error_taken_for_result"]),
-                Requirement(6, 'return `"nobody"` if no worker is subscribed', ["nobody_taken_for_unknown"]),
-                Requirement(7, 'return `"unknown"` after a timeout', ["timeout_means_failed"]),
+                Requirement(
+                    5,
+                    'Return `("done", sum)` or `("failed", error)`, according to the worker\'s reply.',
+                    ["error_taken_for_result"],
+                ),
+                Requirement(6, 'Return `("nobody", ...)` if no worker is subscribed.', ["nobody_taken_for_unknown"]),
+                Requirement(7, 'Return `("unknown", ...)` if the request times out.', ["timeout_means_failed"]),
             ),
             misconceptions={
                 "no_common_group": "Both of your workers received the same requests. The server delivers a message "
@@ -278,19 +305,23 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "use the durable consumer `billing`, and include earlier orders",
+                    "Read from a durable consumer named `billing`. Include orders that were published before it was "
+                    "created, and do not limit the number of deliveries.",
                     ["fresh_durable_name", "only_new_orders"],
                 ),
-                Requirement(2, "add each order's price to its account, and acknowledge it", ["never_acks"]),
                 Requirement(
                     2,
-                    "update the account, and then acknowledge",
-                    ["ack_before_work"],
+                    "Add the price of each order to its account's `total`, and acknowledge the message.",
+                    ["never_acks"],
                     known_as=["each job is applied and then acknowledged"],
                 ),
                 Requirement(
+                    2, "Acknowledge a message only after you have updated the account.", ["ack_before_work"], stage=2
+                ),
+                Requirement(
                     3,
-                    "bill each order exactly once",
+                    "Bill each order exactly once, even if it is redelivered after a crash or arrives after newer "
+                    "orders.",
                     [
                         "not_idempotent",
                         "remembers_in_memory",
@@ -301,20 +332,25 @@ LESSON = Lesson(
                     known_as=["no job is lost", "each job is applied once"],
                 ),
                 Requirement(
-                    4, "bill a republished order only once", ["remembers_only_the_last", "sequence_as_identity"]
+                    4,
+                    "Bill an order only once even if the shop publishes the same `id` again, up to an hour and 100 "
+                    "orders later. Acknowledge the duplicate too.",
+                    ["remembers_only_the_last", "sequence_as_identity"],
                 ),
                 Requirement(
                     5,
-                    "never overwrite a concurrent update",
+                    "Never overwrite an update that reached the account after you read it.",
                     known_as=["no update is overwritten"],
                 ),
                 Requirement(
-                    6, "a slow `price` call does not cause an order to be priced again", ["work_longer_than_ack_wait"]
+                    6,
+                    "Do not let a slow `price` call cause an order to be redelivered and priced again.",
+                    ["work_longer_than_ack_wait"],
                 ),
-                Requirement(7, "keep running when no orders arrive", ["silence_ends_it"]),
+                Requirement(7, "Keep running even if no orders arrive for an hour.", ["silence_ends_it"]),
                 Requirement(
                     8,
-                    "do not acknowledge an order whose write was rejected",
+                    "If the server rejects a write, do not acknowledge or terminate the message.",
                     known_as=["no job is dropped while a server fails"],
                 ),
             ),

@@ -16,20 +16,34 @@ LESSON = Lesson(
             checked_by="labsupport.lessons.l05_kafka.checks.keyed_producer:Sending",
             requirements=(
                 Requirement(
-                    1, "send each event to the partition of its account's older events", ["random_key", "python_hash"]
+                    1,
+                    "Send each `text` as the value of a message, to the partition that holds the account's older "
+                    "events.",
+                    ["random_key", "python_hash"],
                 ),
-                Requirement(2, "the events of an account stay in order"),
-                Requirement(3, "no event is stored twice", ["retries_without_idempotence"]),
+                Requirement(2, "Each account's events must appear in the log in the same order as in `events`."),
+                Requirement(3, "Store each event once.", ["retries_without_idempotence"]),
+                Requirement(
+                    3,
+                    "No event may be stored twice, even if the connection breaks and the broker's response is lost.",
+                    ["retries_without_idempotence"],
+                    stage=3,
+                ),
                 Requirement(
                     4,
-                    "an event is stored only when all in-sync replicas have it",
+                    "An event counts as stored only when all in-sync replicas have it.",
                     ["wants_no_answer", "trusts_the_leader"],
                 ),
-                Requirement(5, "return the events that were stored", ["never_retries"]),
-                Requirement(5, "wait for the outcome of every event", ["never_flushes"]),
+                Requirement(
+                    5,
+                    "Return a list of the stored pairs, each once and in any order, even if the broker is slow.",
+                    ["never_retries"],
+                    stage=2,
+                ),
+                Requirement(5, "Wait for the outcome of every event.", ["never_flushes"]),
                 Requirement(
                     6,
-                    "leave a rejected event out of the result, and send the others",
+                    "If the broker rejects an event, leave it out of the result and still send the others.",
                     ["ignores_delivery_reports", "one_event_stops_the_rest"],
                 ),
             ),
@@ -132,17 +146,30 @@ LESSON = Lesson(
             takes=("consume",),
             checked_by="labsupport.lessons.l05_kafka.checks.consumer:Applying",
             requirements=(
-                Requirement(1, "apply all jobs one at a time and in order, including earlier ones", ["only_new_jobs"]),
                 Requirement(
-                    2, "never commit past an unfinished job", ["commits_before_the_work", "commits_the_whole_batch"]
+                    1,
+                    "Apply the jobs one at a time, in offset order, including those that are already in the topic.",
+                    ["only_new_jobs"],
                 ),
                 Requirement(
-                    3, "commit each finished job within about five seconds", ["offset_of_the_last", "never_commits"]
+                    2,
+                    "Never commit past a job that `apply` has not finished.",
+                    ["commits_before_the_work", "commits_the_whole_batch"],
                 ),
-                Requirement(4, "resume at the committed offset after a restart", ["new_group"]),
-                Requirement(5, "stay in the group during a slow job", ["work_longer_than_poll_interval"]),
                 Requirement(
-                    6, "keep polling when there are no jobs, and allow for gaps in the offsets", ["silence_ends_it"]
+                    3,
+                    "Commit each finished job within about five seconds, even if the next job is still running.",
+                    ["offset_of_the_last", "never_commits"],
+                ),
+                Requirement(4, "After a restart, resume at the committed offset.", ["new_group"]),
+                Requirement(
+                    5, "Stay in the consumer group while a slow job is running.", ["work_longer_than_poll_interval"]
+                ),
+                Requirement(
+                    6,
+                    "Never return. When there are no new jobs, keep polling. Do not assume that offsets are "
+                    "consecutive.",
+                    ["silence_ends_it"],
                 ),
             ),
             misconceptions={
@@ -229,17 +256,66 @@ LESSON = Lesson(
             takes=("Log",),
             checked_by="labsupport.lessons.l05_kafka.checks.replicated_log:ReplicatedLog",
             requirements=(
-                Requirement(1, "`Send` appends the message and returns a higher offset"),
-                Requirement(2, "`Poll` returns the records from the requested offset on", ["poll_skips"]),
-                Requirement(3, "a committed offset never decreases", ["commit_moves_back"]),
-                Requirement(4, "`ListCommittedOffsets` returns the committed offsets of the requested keys"),
+                Requirement(
+                    1,
+                    "`Send` appends `msg` to the log for `key` and returns its offset. Offsets increase within each "
+                    "log, and gaps are allowed.",
+                ),
+                Requirement(
+                    2,
+                    "`Poll` returns each log's records in offset order, starting at the requested offset. An unknown "
+                    "key has an empty log.",
+                    ["poll_skips"],
+                ),
+                Requirement(
+                    3,
+                    "`CommitOffsets` stores an offset for each key. A committed offset never decreases, even if an "
+                    "older commit arrives late.",
+                    ["commit_moves_back"],
+                ),
+                Requirement(
+                    4,
+                    "`ListCommittedOffsets` returns the committed offsets of the requested keys, and omits keys that "
+                    "have none.",
+                ),
                 Requirement(
                     5,
-                    "acknowledged data survives a crash",
+                    "Acknowledged messages survive a restart of `n1`, a restart of `n2` and the permanent loss of "
+                    "`n1`.",
+                    ["forgets_at_restart", "acks_before_the_copy"],
+                    stage=3,
+                ),
+                Requirement(
+                    5,
+                    "Acknowledged messages survive a restart of `n1`.",
                     ["forgets_at_restart", "acks_before_the_copy"],
                 ),
-                Requirement(6, "an offset always holds the same message", ["offset_reused"]),
-                Requirement(7, "answer requests within the clients' timeout"),
+                Requirement(
+                    5,
+                    "Acknowledged commits, like messages, survive restarts and the permanent loss of `n1`.",
+                    ["forgets_at_restart", "acks_before_the_copy"],
+                    stage=6,
+                ),
+                Requirement(
+                    6,
+                    "An offset in a `SendOk` always holds that message. No message is stored at two offsets.",
+                    ["offset_reused"],
+                    known_as=["acknowledged offset"],
+                ),
+                Requirement(
+                    6,
+                    "Once any client has seen a message at an offset in a `PollOk`, that offset always holds that "
+                    "message.",
+                    ["offset_reused"],
+                    stage=5,
+                ),
+                Requirement(7, "Requests are answered within the clients' timeout."),
+                Requirement(
+                    7,
+                    "`n1` may delay its replies while it cannot reach `n2`. It must answer promptly again once the "
+                    "connection recovers.",
+                    stage=4,
+                ),
             ),
             misconceptions={
                 "poll_skips": (

@@ -14,11 +14,11 @@ LESSON = Lesson(
             takes=("subscribe",),
             checked_by="labsupport.lessons.l06_rabbitmq.checks.router:Departments",
             requirements=(
-                Requirement(1, "declare the exchange `events`"),
-                Requirement(2, "return the name of the queue"),
+                Requirement(1, "Declare the exchange `events`, durable or not."),
+                Requirement(2, "Return the name of the queue that the worker should consume from."),
                 Requirement(
                     3,
-                    "a department receives the events that it needs and no others",
+                    "A department receives all the events that it needs and no others.",
                     [
                         "everything_for_everybody",
                         "whole_keys_only",
@@ -27,8 +27,23 @@ LESSON = Lesson(
                         "one_queue_for_all",
                     ],
                 ),
-                Requirement(4, "an event goes to exactly one worker of a department", ["queue_for_each_worker"]),
-                Requirement(5, "events wait while a department has no workers", ["gone_with_its_readers"]),
+                Requirement(
+                    3,
+                    "Extra words at the end of a key must not affect the routing.",
+                    ["whole_keys_only", "star_for_many_words", "hash_for_one_word"],
+                    stage=3,
+                ),
+                Requirement(
+                    4,
+                    "Each event goes to exactly one worker in each department that needs it.",
+                    ["queue_for_each_worker"],
+                ),
+                Requirement(
+                    5,
+                    "Events that arrive while a department has no workers wait for its next worker, with no limit on "
+                    "their number or age.",
+                    ["gone_with_its_readers"],
+                ),
             ),
             misconceptions={
                 "everything_for_everybody": (
@@ -113,22 +128,31 @@ LESSON = Lesson(
             takes=("publish_orders",),
             checked_by="labsupport.lessons.l06_rabbitmq.checks.publisher:Orders",
             requirements=(
-                Requirement(1, "declare the queue `orders`, and bind it to `shop`"),
-                Requirement(2, "publish each order to `shop` with its routing key"),
+                Requirement(1, "Declare a queue named `orders`, and bind it to `shop` with the binding key `order`."),
+                Requirement(2, "Publish each order to `shop` with its routing key."),
                 Requirement(
                     3,
-                    "return the orders that were routed and confirmed",
+                    "Return a list with the body of every order that was routed and confirmed, one entry per order.",
                     ["no_confirms", "asks_the_return_value", "promises_before_the_confirm"],
                 ),
                 Requirement(
-                    4, "every returned order survives a broker restart", ["forgets_persistence", "forgets_durability"]
+                    4,
+                    "Every returned order must still be in its queue after a broker restart.",
+                    ["forgets_persistence", "forgets_durability"],
                 ),
                 Requirement(
                     5,
-                    "leave out an unroutable or rejected order, and do not retry it",
+                    "If an order is unroutable, or a full queue rejects it, leave it out of the result and continue "
+                    "with the next order. Do not retry it.",
                     ["not_mandatory", "counts_an_unroutable_order", "takes_a_refusal_for_a_failure"],
                 ),
-                Requirement(6, "reconnect and continue after a connection error", ["one_break_ends_it"]),
+                Requirement(
+                    6,
+                    "If the connection cannot be opened or breaks, keep reconnecting, with pauses of at most a few "
+                    "seconds. Then continue with the order whose outcome is unknown. It may be queued twice, but must "
+                    "appear only once in the result.",
+                    ["one_break_ends_it"],
+                ),
             ),
             misconceptions={
                 "no_confirms": (
@@ -230,14 +254,26 @@ LESSON = Lesson(
             takes=("audit",),
             checked_by="labsupport.lessons.l06_rabbitmq.books:Audits",
             requirements=(
-                Requirement(1, "return a dictionary with the lost, repeated and late messages"),
                 Requirement(
-                    2, "a lost message was confirmed but never received", ["unconfirmed_is_lost", "compares_counts"]
+                    1,
+                    'Return a dictionary with the keys `"lost"`, `"repeated"` and `"late"`. Each value is a set or '
+                    "list of messages.",
                 ),
-                Requirement(3, "a repeated message was received more than once", ["a_set_forgets_repeats"]),
+                Requirement(
+                    2,
+                    "`lost` contains the messages that were confirmed but never received.",
+                    ["unconfirmed_is_lost", "compares_counts"],
+                ),
+                Requirement(
+                    3,
+                    "`repeated` contains the messages that were received more than once, whether or not they were "
+                    "confirmed.",
+                    ["a_set_forgets_repeats"],
+                ),
                 Requirement(
                     4,
-                    "a late message first arrived after a later one with the same key",
+                    "`late` contains each message that was received after another message that has the same key and "
+                    "was sent later. Only the first arrival of each message counts, and confirmation does not matter.",
                     ["a_repeat_is_not_late", "order_across_keys", "blames_who_was_early"],
                 ),
             ),

@@ -14,14 +14,28 @@ LESSON = Lesson(
             takes=("Ring",),
             checked_by="labsupport.lessons.l07_key_value.checks.ring:RingCheck",
             requirements=(
-                Requirement(1, "`owners` returns `count` distinct nodes", ["the_ring_ends", "same_node_twice"]),
+                Requirement(
+                    1,
+                    "`owners(key, count)` returns `count` distinct nodes, starting with the key's primary owner.",
+                    ["the_ring_ends", "same_node_twice"],
+                    stage=2,
+                ),
+                Requirement(1, "`owners(key, 1)` returns a list with the key's primary owner."),
                 Requirement(
                     2,
-                    "the owners depend on neither the process nor the order of `nodes`",
+                    "The result is the same in every process, and it does not depend on the order of `nodes` or on "
+                    "other `Ring` instances.",
                     ["hash_of_one_process", "order_of_the_list"],
                 ),
-                Requirement(3, "no node owns more than 1.5 times its fair share", ["few_points"]),
-                Requirement(4, "most keys do not move when a node is added", ["most_keys_move"]),
+                Requirement(
+                    3, "No node is the primary owner of more than 1.5 times its fair share of the keys.", ["few_points"]
+                ),
+                Requirement(
+                    4,
+                    "When a node is added, a key either keeps its primary owner or moves to the new node. Most keys "
+                    "do not move.",
+                    ["most_keys_move"],
+                ),
             ),
             misconceptions={
                 "the_ring_ends": "Your ring returned too few owners for some keys. This happens when the search stops "
@@ -94,25 +108,42 @@ LESSON = Lesson(
             takes=("Register",),
             checked_by="labsupport.lessons.l07_key_value.checks.register:RegisterCheck",
             requirements=(
-                Requirement(1, "every node accepts concurrent reads and writes for any key"),
-                Requirement(2, "a key that has never been written reads as `None`"),
+                Requirement(
+                    1, "Every node accepts reads and writes for any key, including several concurrent requests."
+                ),
+                Requirement(2, "Reading a key that has never been written returns `None`."),
                 Requirement(
                     3,
-                    "a read returns the latest write",
-                    [
-                        "reads_one_copy",
-                        "writes_one_copy",
-                        "takes_any_answer",
-                        "counts_alone",
-                        "clock_for_a_version",
-                    ],
+                    "A read returns the latest write.",
+                    ["reads_one_copy", "writes_one_copy", "takes_any_answer", "counts_alone", "clock_for_a_version"],
                 ),
                 Requirement(
-                    3, "acknowledged writes survive a crash of all nodes", ["forgets_at_restart"], known_as=["durable"]
+                    3,
+                    "Acknowledged writes survive even if all three nodes crash and restart.",
+                    ["forgets_at_restart"],
+                    known_as=["durable"],
+                    stage=3,
                 ),
-                Requirement(3, "after concurrent writes, all reads agree", ["equal_versions"], known_as=["one order"]),
-                Requirement(3, "the history is linearizable", ["no_write_back"], known_as=["linearizable"]),
-                Requirement(4, "two connected nodes respond within 1 second", ["waits_for_all"]),
+                Requirement(
+                    3,
+                    "After concurrent writes to a key, all reads agree.",
+                    ["equal_versions"],
+                    known_as=["one order"],
+                    stage=4,
+                ),
+                Requirement(
+                    3,
+                    "The history is linearizable under all of the faults above, even if a write never finishes.",
+                    ["no_write_back"],
+                    known_as=["linearizable"],
+                    stage=4,
+                ),
+                Requirement(
+                    4,
+                    "Whenever two nodes are running and can reach each other, both respond to requests within 1 "
+                    "second.",
+                    ["waits_for_all"],
+                ),
             ),
             misconceptions={
                 "waits_for_all": "Your store stopped responding when one of the three nodes was down. An operation "
@@ -200,7 +231,8 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "`write` takes each highest counter in `seen`, and then increments its writer's",
+                    "`write` returns one version. To compute its clock, take each writer's highest counter in `seen`, "
+                    "and then increase the counter of `writer` by one.",
                     [
                         "forgets_what_it_saw",
                         "does_not_count_its_write",
@@ -211,7 +243,8 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     2,
-                    "`merge` keeps exactly the versions that no newer version replaces",
+                    "`merge` returns a list, in any order, of the versions from both lists that are not replaced by a "
+                    "newer version. Concurrent versions are all kept.",
                     [
                         "keeps_what_was_seen",
                         "last_to_arrive_wins",
@@ -220,8 +253,8 @@ LESSON = Lesson(
                         "replaces_all_or_nothing",
                     ],
                 ),
-                Requirement(3, "`merge` returns no version twice", ["repeats_a_version"]),
-                Requirement(4, "neither function modifies the clocks that it receives"),
+                Requirement(3, "`merge` returns no version twice.", ["repeats_a_version"]),
+                Requirement(4, "Neither function modifies the clocks that it receives."),
             ),
             misconceptions={
                 "forgets_what_it_saw": "Your `write` left out the counters of the version that the writer had read. "
@@ -302,14 +335,31 @@ LESSON = Lesson(
             takes=("Counter",),
             checked_by="labsupport.lessons.l07_key_value.checks.counter:CounterCheck",
             requirements=(
-                Requirement(1, "respond to `Add` and `Read` immediately", ["asks_the_others_first"]),
+                Requirement(
+                    1, "Every node responds to `Add` and `Read` within 0.1 seconds.", ["asks_the_others_first"]
+                ),
+                Requirement(
+                    1, "A partitioned node also responds within 0.1 seconds.", ["asks_the_others_first"], stage=4
+                ),
                 Requirement(
                     2,
-                    "every node converges to the sum of all deltas within 5 seconds",
-                    ["merges_by_sum", "one_number_for_all", "only_grows", "sends_once"],
+                    "Within 5 seconds of the last `Add`, every node returns the sum of all deltas.",
+                    ["merges_by_sum", "one_number_for_all", "sends_once"],
+                    stage=2,
                 ),
-                Requirement(2, "a node counts its own additions", known_as=["own additions"]),
-                Requirement(3, "duplicated messages do not change the result", ["sends_increments"]),
+                Requirement(2, "A node counts its own additions.", known_as=["own additions"]),
+                Requirement(2, "The sum includes negative deltas.", ["only_grows"], stage=3),
+                Requirement(
+                    2,
+                    "The nodes also converge within 5 seconds of the end of a partition, which drops messages.",
+                    ["sends_once"],
+                    stage=4,
+                ),
+                Requirement(
+                    3,
+                    "Duplicated and reordered messages between your nodes do not change the result.",
+                    ["sends_increments"],
+                ),
             ),
             misconceptions={
                 "merges_by_sum": "Your counter's value was too high. If a node adds each received total to its "

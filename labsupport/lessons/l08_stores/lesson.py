@@ -53,17 +53,24 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "acquire the lock, and then read, change and write the document"),
-                Requirement(1, "release the lock before you return", ["keeps_the_lock"]),
-                Requirement(2, "while another process holds the lock, try to acquire it at least once per second"),
+                Requirement(
+                    1,
+                    "Acquire a lock under the key `lock`. Then read the document, apply `change`, write the result "
+                    "and release the lock before you return.",
+                    ["keeps_the_lock"],
+                ),
+                Requirement(
+                    2, "While another process holds the lock, keep trying to acquire it, at least once per second."
+                ),
                 Requirement(
                     3,
-                    "the lock expires within `ttl_ms`, wherever your process crashes",
+                    "The lock must expire within `ttl_ms`, wherever your process crashes.",
                     ["never_expires", "expires_in_a_second_step"],
                 ),
                 Requirement(
                     4,
-                    "after your lock expires, change neither the document nor another process's lock",
+                    "If your lock has expired, you must neither change the document nor release another process's "
+                    "lock.",
                     [
                         "writes_without_its_lock",
                         "checks_then_writes",
@@ -73,7 +80,8 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     5,
-                    "start over after losing the lock, so that the change is in the document exactly once",
+                    "After losing the lock, wait for it and start over. When `update` returns, its change must be in "
+                    "the document exactly once.",
                     ["forgets_a_refused_change"],
                 ),
             ),
@@ -172,24 +180,41 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "modify `table` in place, and never return"),
-                Requirement(2, "include the keys that exist at the start"),
+                Requirement(1, "Modify `table` in place, and never return."),
+                Requirement(2, "Include the keys that exist when `mirror` starts."),
                 Requirement(
-                    2, "include the keys that change during the start", ["watches_from_now"], known_as=["startup"]
+                    2,
+                    "Include keys that change while `mirror` is starting.",
+                    ["watches_from_now"],
+                    known_as=["startup"],
+                    stage=2,
                 ),
-                Requirement(3, "reflect every write within three seconds", ["reads_once"]),
+                Requirement(3, "Reflect every write within three seconds.", ["reads_once"]),
                 Requirement(
                     3,
-                    "reflect every write and deletion within three seconds",
+                    "Reflect deletions as well as writes within three seconds.",
                     ["ignores_deletes"],
                     known_as=["deletions"],
+                    stage=2,
+                ),
+                Requirement(3, "An empty string is a valid value.", known_as=["empty value"], stage=5),
+                Requirement(
+                    4,
+                    "Survive connection errors and timeouts. Catch up within three seconds after the connection "
+                    "recovers.",
+                    ["misses_what_came_meanwhile", "ends_at_a_break"],
                 ),
                 Requirement(
                     4,
-                    "survive connection errors, and catch up afterward",
-                    ["misses_what_came_meanwhile", "ends_at_a_break"],
+                    "Recover even if the first read fails, and however long an outage lasts.",
+                    ["ends_at_a_break"],
+                    stage=5,
                 ),
-                Requirement(5, "catch up even after a compaction", ["goes_on_behind_the_gap"]),
+                Requirement(
+                    5,
+                    "Catch up correctly even if the changes that you missed have been compacted.",
+                    ["goes_on_behind_the_gap"],
+                ),
             ),
             misconceptions={
                 "reads_once": (
@@ -272,14 +297,20 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "if the seat is free, book it and return `True`"),
-                Requirement(2, "never change another person's booking", ["last_writer_wins", "asks_then_writes"]),
+                Requirement(1, "If the seat is free, book it for `person` and return `True`."),
+                Requirement(
+                    2,
+                    "Never change or remove another person's booking, even if that person books at the same moment.",
+                    ["last_writer_wins", "asks_then_writes"],
+                ),
                 Requirement(
                     3,
-                    "return `True` if the seat belongs to `person`, and `False` only if it is someone else's",
+                    "Return `True` if the seat belongs to `person`, whether it was booked by this call or an earlier "
+                    "one. Return `False` only if it belongs to someone else.",
                     ["takes_itself_for_another"],
                 ),
-                Requirement(4, "neither give up nor raise after one of the four errors"),
+                Requirement(4, "Do not give up or raise an exception after one of the given errors."),
+                Requirement(4, "Keep trying through up to 100 errors in a row.", stage=4),
             ),
             misconceptions={
                 "last_writer_wins": (
@@ -358,22 +389,37 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
+                Requirement(1, "Move the money at most once for each transfer ID.", ["forgets_what_it_moved"], stage=3),
+                Requirement(1, "Move `amount` from the source to the target, and return `True`.", known_as=["moves"]),
                 Requirement(
-                    1, "a transfer changes both balances, at most once", ["forgets_what_it_moved", "moves_in_two_steps"]
+                    1,
+                    "Move the money only once, even if your process crashes, a response is lost, or two processes run "
+                    "the same transfer concurrently.",
+                    ["moves_in_two_steps", "forgets_what_it_moved"],
+                    stage=4,
                 ),
-                Requirement(1, "move `amount` from the source to the target, and return `True`", known_as=["moves"]),
-                Requirement(2, "return `True` if the money has moved", ["takes_its_own_move_for_another"]),
                 Requirement(
-                    3, "refuse a transfer only if, and as long as, the balance does not cover it", ["overdraws"]
+                    2,
+                    "Return `True` if an earlier call has moved the money, regardless of the source's current balance.",
+                    ["takes_its_own_move_for_another"],
+                ),
+                Requirement(
+                    3,
+                    "If the source's balance is less than `amount`, change nothing and return `False`. The same "
+                    "transfer must succeed if it is retried when the balance is sufficient.",
+                    ["overdraws"],
                 ),
                 Requirement(
                     4,
-                    "concurrent transfers neither overwrite each other nor overdraw an account",
+                    "Concurrent transfers must neither overwrite each other's updates nor make a balance negative.",
                     ["reads_then_writes"],
                 ),
-                Requirement(5, "after a connection error, retry or raise an exception"),
+                Requirement(5, "After a connection error, either retry or raise an exception. Do not return `False`."),
                 Requirement(
-                    5, "after a connection error or a conflict, retry or raise an exception", known_as=["conflicts"]
+                    5,
+                    "After a `TransactionConflict`, also retry or raise an exception.",
+                    known_as=["conflicts"],
+                    stage=5,
                 ),
             ),
             misconceptions={

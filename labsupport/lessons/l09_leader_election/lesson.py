@@ -65,17 +65,42 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "reply to every `WhoLeads` immediately"),
+                Requirement(
+                    1, "Reply to every `WhoLeads` immediately. Reply with `Leads(None)` while no leader is known."
+                ),
                 Requirement(
                     2,
-                    "all nodes report the highest running node within two seconds",
+                    "Within two seconds of any fault or recovery, the nodes agree on the highest running node.",
+                    ["highest_that_there_is", "names_the_dead", "stays_with_the_lower", "two_leaders"],
+                    stage=4,
+                ),
+                Requirement(
+                    2,
+                    "Within two seconds of a crash, the nodes again report the highest running node.",
+                    ["highest_that_there_is", "names_the_dead", "stays_with_the_lower", "two_leaders"],
+                    stage=2,
+                ),
+                Requirement(
+                    2,
+                    "Within two seconds of startup, all running nodes report the running node with the highest ID.",
                     ["highest_that_there_is", "names_the_dead", "stays_with_the_lower", "two_leaders"],
                 ),
-                Requirement(3, "an election finishes even if another node crashes during it", ["waits_for_a_word"]),
-                Requirement(4, "keep reporting the leader until the next fault or recovery"),
-                Requirement(5, "during a partition, each group reports its own highest node"),
-                Requirement(6, "without faults, send at most 50 messages per second", ["all_talk"]),
-                Requirement(6, "do not flood the network", known_as=["flood"]),
+                Requirement(
+                    3,
+                    "The nodes agree on the highest running node within two seconds even if another node crashes "
+                    "during the election.",
+                    ["waits_for_a_word"],
+                ),
+                Requirement(4, "The nodes keep reporting the elected leader until the next fault or recovery."),
+                Requirement(5, "During a partition, each group reports its own highest running node."),
+                Requirement(
+                    6,
+                    "While there are no faults, the five nodes together send each other at most 50 messages per "
+                    "second on average.",
+                    ["all_talk"],
+                    stage=5,
+                ),
+                Requirement(6, "Do not flood the network.", known_as=["flood"]),
             ),
             misconceptions={
                 "highest_that_there_is": "Your nodes chose the highest ID in the cluster although they had never "
@@ -155,22 +180,42 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "campaign with the key `leader`, your name and a lease of 2 seconds"),
-                Requirement(2, "as the leader, and only then, call `work()` and write each schedule"),
-                Requirement(3, "a healthy leader keeps its leadership", ["no_sign_of_life"]),
-                Requirement(4, "a standby candidate takes over within five seconds", ["waits_with_an_old_lease"]),
+                Requirement(
+                    1,
+                    "Campaign by creating the key `leader` with the value `me`, attached to a lease with a TTL of 2 "
+                    "seconds.",
+                ),
+                Requirement(
+                    2,
+                    "While you are the leader, call `work()` repeatedly and write each string that it returns to the "
+                    "key `schedule`. Do not call `work()` while you are on standby.",
+                ),
+                Requirement(3, "A healthy leader keeps its leadership indefinitely.", ["no_sign_of_life"]),
+                Requirement(
+                    4,
+                    "If the leader crashes or is paused, a standby candidate takes over within five seconds.",
+                    ["waits_with_an_old_lease"],
+                ),
                 Requirement(
                     5,
-                    "a former leader changes neither `schedule` nor `leader`",
+                    "A former leader never changes the keys `schedule` or `leader` after another candidate has taken "
+                    "over.",
                     ["no_fencing", "asks_then_writes", "gives_up_a_foreign_place"],
                 ),
                 Requirement(
-                    6, "after losing leadership, discard your schedule and campaign again", ["never_runs_again"]
+                    6,
+                    "After losing leadership, campaign again. Discard any schedule that you computed before you lost "
+                    "it.",
+                    ["never_runs_again"],
                 ),
+                Requirement(7, "Return when `work()` returns `None`.", known_as=["returns"]),
                 Requirement(
-                    7, "when `work()` returns `None`, give up leadership immediately and return", ["keeps_the_place"]
+                    7,
+                    "Give up leadership immediately when you return.",
+                    ["keeps_the_place"],
+                    known_as=["resigns"],
+                    stage=5,
                 ),
-                Requirement(7, "when `work()` returns `None`, return", known_as=["returns"]),
             ),
             misconceptions={
                 "no_sign_of_life": "Your leader never renewed its lease, so the lease expired while the leader was "
@@ -254,18 +299,39 @@ LESSON = Lesson(
             },
             requirements=(
                 Requirement(
-                    1, "join with a sequential znode that disappears when your session ends", ["outlives_its_owner"]
+                    1,
+                    "Join the queue by creating a sequential znode under `/line`. It must disappear when your session "
+                    "ends.",
+                    ["outlives_its_owner"],
                 ),
                 Requirement(
                     2,
-                    "work while your znode has the lowest sequence number, and only then",
+                    "Call `work()` repeatedly, but only while your znode has the lowest sequence number.",
                     ["compares_whole_names", "waits_for_who_is_gone", "takes_waking_for_its_turn"],
                 ),
-                Requirement(3, "do not poll; only a leaving candidate's successor is notified", ["wakes_the_herd"]),
-                Requirement(4, "never own more than one znode", ["takes_a_second_place"]),
-                Requirement(5, "a partitioned leader stops before the next one starts", ["works_without_a_word"]),
-                Requirement(6, "if your session expires, join the queue again"),
-                Requirement(7, "once `work()` has returned `False`, delete your znode and return"),
+                Requirement(
+                    3,
+                    "Do not poll while you wait. When a candidate leaves, only its direct successor is notified.",
+                    ["wakes_the_herd"],
+                ),
+                Requirement(
+                    4,
+                    "Never own more than one znode, even if the response to `create` is lost.",
+                    ["takes_a_second_place"],
+                ),
+                Requirement(
+                    5,
+                    "If you are partitioned from ZooKeeper while you lead, stop calling `work()` before the next "
+                    "candidate takes over.",
+                    ["works_without_a_word"],
+                ),
+                Requirement(6, "If your session expires, join the queue again."),
+                Requirement(
+                    7,
+                    "Once `work()` has returned `False`, do not call it again. Delete your znode and return.",
+                    known_as=["stops working"],
+                ),
+                Requirement(7, "Finish resigning even if the connection breaks during the deletion.", stage=5),
             ),
             misconceptions={
                 "compares_whole_names": "Your code ordered the znodes by their full names. A name begins with the "

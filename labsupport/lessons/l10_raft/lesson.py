@@ -17,35 +17,61 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "a higher term clears the vote and makes the server a follower",
+                    "When any message carries a higher term, the server adopts that term, clears its vote and becomes "
+                    "a follower.",
                     ["one_vote_for_ever", "ignores_later_terms"],
                     known_as=["term"],
                 ),
                 Requirement(
-                    2, "every election starts a new term", ["asks_once", "same_term_again"], known_as=["new term"]
+                    2,
+                    "Every call of `start_election` makes the server a candidate in a new term, in which it votes for "
+                    "itself and requests the other servers' votes.",
+                    ["asks_once", "same_term_again"],
+                    known_as=["new term"],
                 ),
-                Requirement(3, "vote for one candidate per term", ["votes_twice"]),
                 Requirement(
                     3,
-                    "vote only in the current term, for one candidate whose log is up to date",
+                    "The server grants its vote unless it has voted for a different candidate in that term.",
+                    ["votes_twice"],
+                    known_as=["one vote"],
+                ),
+                Requirement(
+                    3,
+                    "The server denies a request whose term is stale, or whose candidate's log is not up to date.",
                     ["votes_in_the_past", "any_log_will_do"],
                     known_as=["vote"],
+                    stage=2,
                 ),
-                Requirement(4, "answer each request with the server's current term", known_as=["response"]),
-                Requirement(5, "save the term and the vote before sending", ["tells_before_it_saves"]),
+                Requirement(
+                    4,
+                    "The server answers each request with a `RequestVoteResponse` that carries its own current term.",
+                    known_as=["response"],
+                ),
+                Requirement(
+                    5,
+                    "The term and the vote are saved before the server sends a message that depends on them.",
+                    ["tells_before_it_saves"],
+                ),
                 Requirement(
                     6,
-                    "reset the election timer exactly when granting a vote",
+                    "The server resets its election timer when it grants a vote, and at no other point in your code. "
+                    "An unelectable candidate must not be able to delay the other servers' elections.",
                     ["any_message_calms_it"],
                     known_as=["timer"],
                 ),
                 Requirement(
                     7,
-                    "a candidate leads as soon as a majority has voted for it in its term",
+                    "A candidate becomes the leader as soon as more than half of the cluster, including itself, has "
+                    "granted it a vote in the current term. Denied, duplicated and stale votes do not count.",
                     ["two_are_enough", "waits_for_all", "counts_refusals", "counts_a_vote_twice", "counts_old_votes"],
                     known_as=["majority"],
                 ),
-                Requirement(8, "only a candidate counts votes", known_as=["only candidates"]),
+                Requirement(
+                    8,
+                    "A server that is not a candidate does not count votes. A vote can still arrive after the "
+                    "candidate has crashed and restarted.",
+                    known_as=["only candidates"],
+                ),
             ),
             misconceptions={
                 "votes_twice": "Your node voted for two candidates in the same term. Both can then collect a "
@@ -168,41 +194,47 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "the candidate's log must be at least as up to date as the voter's",
+                    "`is_up_to_date` returns True exactly when the candidate's log is at least as up to date as this "
+                    "server's whole log, including its uncommitted entries.",
                     ["longer_is_newer", "only_terms_count"],
                     known_as=["vote"],
                 ),
                 Requirement(
                     2,
-                    "reject any request that fails the consistency check",
+                    "`handle_append_entries` returns `None` if a request or heartbeat fails the consistency check.",
                     ["does_not_look_back", "trusts_heartbeats"],
                     known_as=["consistency check"],
                 ),
-                Requirement(3, "append the missing entries"),
+                Requirement(3, "`handle_append_entries` appends the entries that the follower lacks."),
                 Requirement(
                     3,
-                    "append the missing entries, and discard only those from the first conflict on",
+                    "If an existing entry conflicts with a new one, the follower first discards that entry and all "
+                    "later ones. It never discards entries without a conflict.",
                     ["keeps_the_tail", "cuts_always"],
                     known_as=["log"],
+                    stage=2,
                 ),
                 Requirement(
                     4,
-                    "return the highest index that the request proves to match",
+                    "`handle_append_entries` returns the highest index that this request proves to match the leader's "
+                    "log.",
                     ["claims_its_own"],
                     known_as=["match index"],
                 ),
                 Requirement(
                     5,
-                    "a follower commits up to `leader_commit`, but not beyond the index that it returns",
+                    "The follower raises `commit_index` to `leader_commit`, but not beyond the index that it returns.",
                     ["commits_unseen"],
                     known_as=["append_entries", "request_vote_response"],
                 ),
                 Requirement(
                     6,
-                    "commit up to an entry of the current term that a majority stores",
+                    "`advance_commit_index` finds the last entry that a majority of the cluster is known to store. If "
+                    "that entry is from the current term, the method raises `commit_index` to its index. The leader "
+                    "counts toward the majority, and the cluster has three to five servers.",
                     ["counts_old_entries", "counts_what_it_sent", "two_copies_are_enough"],
                 ),
-                Requirement(7, "`commit_index` never decreases"),
+                Requirement(7, "`commit_index` never decreases."),
             ),
             misconceptions={
                 "longer_is_newer": "Your node voted for a candidate whose log is longer but ends in an earlier term. "
@@ -308,21 +340,33 @@ LESSON = Lesson(
             takes=("Persistence",),
             checked_by="labsupport.lessons.l10_raft.checks.persistence:PersistenceCheck",
             requirements=(
-                Requirement(1, "load the saved term and vote", ["forgets_its_term", "forgets_its_vote"]),
                 Requirement(
                     1,
-                    "a restart restores the term, the vote and the log",
+                    "`load_state` restores the term and the vote, which are 0 and `None` on the first start. Loading "
+                    "must not overwrite the saved state.",
+                    ["forgets_its_term", "forgets_its_vote"],
+                ),
+                Requirement(
+                    1,
+                    "Besides the term and the vote, `load_state` restores the log, which is empty on the first start.",
                     ["forgets_its_log"],
                     known_as=["whole state"],
+                    stage=2,
                 ),
                 Requirement(
                     2,
-                    "save the term and the vote atomically",
+                    "`set_term_and_vote` updates both attributes and saves them atomically before it returns, under "
+                    "any keys except `log` and `snapshot`.",
                     ["saves_one_by_one"],
                     known_as=["term", "vote", "response", "new term"],
                 ),
-                Requirement(3, "update the log, and save it before returning", known_as=["log"]),
-                Requirement(4, "save the list of entries under the key `log`"),
+                Requirement(
+                    3,
+                    "`replace_entries_after` updates the log and saves it before it returns, even if the log only "
+                    "becomes shorter.",
+                    known_as=["log"],
+                ),
+                Requirement(4, "The list of entries is saved under the key `log`."),
             ),
             misconceptions={
                 "forgets_its_term": "Your node restarted with a lower term than it had before the crash. It then "
@@ -379,38 +423,55 @@ LESSON = Lesson(
             takes=("Snapshots",),
             checked_by="labsupport.lessons.l10_raft.checks.snapshots:SnapshotCheck",
             requirements=(
-                Requirement(1, "remove the applied entries, and keep all later ones", ["never_cuts", "cuts_too_much"]),
+                Requirement(
+                    1,
+                    "`take_snapshot` removes the applied entries from the log, in memory and under the key `log` on "
+                    "disk. At most 20 applied entries may remain, and every entry after `last_applied` must remain.",
+                    ["never_cuts", "cuts_too_much"],
+                ),
                 Requirement(
                     2,
-                    "the snapshot and the log fit together after any crash",
+                    "A snapshot and the log that follows it are saved so that they still fit together after a crash "
+                    "at any point.",
                     ["saves_one_by_one"],
                     known_as=["crash at a save"],
                 ),
                 Requirement(
                     3,
-                    "`load_snapshot` restores the state, the log and both indexes",
+                    "`load_snapshot` restores `self.state`, and rebuilds `self.log` with the snapshot's last index "
+                    "and term. It sets `self.last_applied` and `self.commit_index` to the snapshot's last index. It "
+                    "also works if no snapshot has been saved yet.",
                     ["forgets_the_state"],
                     known_as=["restart", "commit index"],
                 ),
                 Requirement(
-                    4, "ignore a snapshot that is not ahead of `last_applied`", ["goes_back"], known_as=["old snapshot"]
-                ),
-                Requirement(
-                    5, "adopt a newer snapshot, and keep only the entries that follow it", known_as=["install_snapshot"]
+                    4,
+                    "`handle_install_snapshot` ignores a snapshot that is not ahead of `self.last_applied`.",
+                    ["goes_back"],
+                    known_as=["old snapshot"],
                 ),
                 Requirement(
                     5,
-                    "keep the later entries exactly if the log contains the snapshot's last entry",
+                    "`handle_install_snapshot` sets `self.state`, `self.log`, `self.last_applied` and "
+                    "`self.commit_index` from the received snapshot. It keeps the later entries if the log contains "
+                    "the snapshot's last entry, and discards them if it does not.",
+                    known_as=["install_snapshot"],
+                ),
+                Requirement(
+                    5,
+                    "It keeps the later entries if the log contains the snapshot's last entry, and discards them if "
+                    "it does not.",
                     ["drops_what_it_has", "keeps_what_does_not_follow"],
                 ),
                 Requirement(
                     5,
-                    "an installed snapshot sets `state`, `log`, `last_applied` and `commit_index`",
+                    "`handle_install_snapshot` sets `self.state`, `self.log`, `self.last_applied` and "
+                    "`self.commit_index` from the received snapshot.",
                     known_as=["four attributes"],
                 ),
                 Requirement(
                     6,
-                    "save an installed snapshot before returning",
+                    "An installed snapshot and the remaining log are saved before the method returns.",
                     ["snapshot_in_memory"],
                     known_as=["restart after install"],
                 ),
@@ -507,22 +568,48 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "every command gets a log entry, and one reply after that entry is applied",
+                    "A client receives the result of its command only after that command's entry has been committed "
+                    "and applied. Each request gets at most one reply.",
                     ["answers_too_early"],
                     known_as=["given messages"],
+                    stage=2,
                 ),
-                Requirement(1, "every command gets a log entry", known_as=["entry"]),
-                Requirement(2, "a read reflects every acknowledged write", ["reads_too_early"]),
-                Requirement(3, "a leader without a majority returns no results", ["believes_it_leads"]),
+                Requirement(1, "Every command, including a read, gets a log entry.", known_as=["entry"]),
+                Requirement(
+                    2,
+                    "A read reflects every write that was acknowledged before the read began, including writes that "
+                    "an earlier leader acknowledged.",
+                    ["reads_too_early"],
+                ),
+                Requirement(
+                    3,
+                    "A leader that cannot reach a majority returns no results, even for reads and for commands that "
+                    "would change nothing.",
+                    ["believes_it_leads"],
+                ),
                 Requirement(
                     4,
-                    "only the leader appends a request, at most once, and each entry is applied once",
+                    "Each request is appended at most once, and only by the leader. Each entry is applied only once.",
                     ["does_it_twice"],
                     known_as=["log", "state"],
                 ),
-                Requirement(5, "a client never receives another entry's result", ["answers_for_another"]),
-                Requirement(6, "return no error for a command that may still commit", ["refuses_what_may_happen"]),
-                Requirement(7, "answer every request within one second", ["one_client_only"], known_as=["progress"]),
+                Requirement(
+                    5,
+                    "If another leader's entry replaces the entry of a pending request, the client does not receive "
+                    "that other entry's result. Such a request needs no reply.",
+                    ["answers_for_another"],
+                ),
+                Requirement(
+                    6,
+                    "A client does not receive an error for a command that may still commit.",
+                    ["refuses_what_may_happen"],
+                ),
+                Requirement(
+                    7,
+                    "While the leader can reach a majority, every request is answered within one second.",
+                    ["one_client_only"],
+                    known_as=["progress"],
+                ),
             ),
             misconceptions={
                 "answers_too_early": "Your leader acknowledged a write before it was committed. If the leader crashes "

@@ -16,33 +16,59 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "all clients receive the same value",
+                    "All clients receive the same value, including clients that send their proposal after a value has "
+                    "been chosen.",
                     [
                         "ignores_what_was_accepted",
                         "not_the_highest_ballot",
                         "tells_too_soon",
-                        "counts_messages",
                         "two_are_a_majority",
                         "proposes_twice",
-                        "counts_old_promises",
+                        "accepts_lower_ballots",
+                    ],
+                ),
+                Requirement(
+                    1,
+                    "All clients receive the same value even when ballots overlap.",
+                    [
+                        "not_the_highest_ballot",
                         "accepts_lower_ballots",
                         "accepting_is_no_promise",
                         "two_nodes_one_ballot",
                     ],
+                    stage=4,
                 ),
-                Requirement(2, "the chosen value was proposed by a client"),
+                Requirement(
+                    1,
+                    "All clients receive the same value even when responses are delayed or duplicated.",
+                    ["counts_messages", "counts_old_promises", "proposes_twice"],
+                    stage=5,
+                ),
+                Requirement(2, "A client receives a value that one of the clients proposed."),
                 Requirement(
                     3,
-                    "all clients receive the same value, even after restarts",
+                    "All clients receive the same proposed value even when any number of nodes crash and restart with "
+                    "only the state that they have saved.",
                     ["forgets_at_restart", "forgets_its_promise", "ballot_used_again"],
                 ),
                 Requirement(
-                    4, "a connected majority replies within five seconds", ["waits_for_all", "asks_again_too_soon"]
+                    4,
+                    "While a majority of the nodes is running and connected, a client of one of those nodes receives "
+                    "its reply within five seconds.",
+                    ["waits_for_all", "asks_again_too_soon"],
                 ),
                 Requirement(
-                    5, "concurrent proposals get replies within five seconds", ["answers_one_client", "duels_for_ever"]
+                    5,
+                    "The limit of five seconds also applies when several clients propose at once, at the same node or "
+                    "at different nodes.",
+                    ["answers_one_client", "duels_for_ever"],
                 ),
-                Requirement(6, "reply after a partition has healed", ["asks_only_once"]),
+                Requirement(
+                    6,
+                    "A node that received a proposal during a partition replies after the partition has healed, "
+                    "without a retry from the client.",
+                    ["asks_only_once"],
+                ),
             ),
             misconceptions={
                 "waits_for_all": "Your proposer did not finish while one of three nodes was down. If a phase waits "
@@ -183,25 +209,42 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "an acknowledged write is never lost",
-                    ["own_log_wins", "tells_only_what_counts", "still_follows_the_old_leader"],
+                    "A write that was acknowledged to a client survives a leader change.",
+                    ["own_log_wins", "tells_only_what_counts"],
+                ),
+                Requirement(
+                    1,
+                    "Acknowledged writes survive an old leader's log and messages.",
+                    ["still_follows_the_old_leader"],
+                    stage=3,
+                ),
+                Requirement(
+                    1,
+                    "Acknowledged writes survive repeated leader changes, even when nodes crash and restart.",
+                    stage=4,
                 ),
                 Requirement(
                     2,
-                    "a value that a read has returned is committed, and keeps its position",
+                    "A value that a read has returned stays in the log at the same position. Reads never return "
+                    "uncommitted values.",
                     ["puts_logs_together", "last_change_decides", "counts_too_soon"],
                 ),
                 Requirement(
                     3,
-                    "a leader that can reach a majority accepts writes within one second",
+                    "If the node that received `Lead` can reach a majority, it accepts writes within one second.",
                     ["waits_for_all", "counts_from_its_own_epoch"],
                 ),
                 Requirement(
                     4,
-                    "connected followers return the same values as the leader",
+                    "Within one second, every node that is connected to the new leader returns the same committed "
+                    "values as the leader.",
                     ["leaves_followers_behind", "keeps_its_own_changes"],
                 ),
-                Requirement(5, "two nodes never lead in the same epoch", ["keeps_the_old_epoch"]),
+                Requirement(
+                    5,
+                    "Two nodes never lead in the same epoch, even if their recoveries overlap.",
+                    ["keeps_the_old_epoch"],
+                ),
             ),
             misconceptions={
                 "waits_for_all": "Your leader did not accept writes while one of three nodes was down. If recovery "

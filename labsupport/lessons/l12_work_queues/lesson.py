@@ -64,43 +64,52 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "record every valid job in `sums` and `total`, and acknowledge it",
+                    "Record every valid job in `sums` and `total`, and acknowledge it.",
                     ["never_acks"],
                     known_as=["each job is applied and then acknowledged"],
                 ),
                 Requirement(
                     1,
-                    "lose no job in a crash",
+                    "No job is lost if the worker is killed or the broker restarts.",
                     ["auto_ack", "ack_before_work", "trusts_redelivered"],
                     known_as=["no job is lost"],
+                    stage=2,
                 ),
                 Requirement(
                     2,
-                    "count each job ID once",
+                    "Count each job ID once, even if it is redelivered, is published again up to an hour and 100 jobs "
+                    "later, or reaches two workers at the same time.",
                     ["not_idempotent", "remembers_in_memory", "mark_and_effect_in_two_steps", "checks_then_acts"],
                     known_as=["each job is applied once"],
                 ),
-                Requirement(3, "`total` stays correct with concurrent workers", ["reads_then_writes"]),
+                Requirement(
+                    3,
+                    "Keep `total` correct when several workers process different jobs concurrently.",
+                    ["reads_then_writes"],
+                ),
                 Requirement(
                     4,
-                    "hold at most 10 unacknowledged jobs",
+                    "Hold at most 10 unacknowledged jobs.",
                     ["unlimited_prefetch"],
                     known_as=["the prefetch is limited"],
                 ),
                 Requirement(
                     5,
-                    "dead-letter a malformed message, and continue",
+                    "Send a message to the dead-letter exchange if its body is not a JSON object with all three "
+                    "fields, and continue with the next message.",
                     ["requeues_poison_for_ever", "dies_of_poison", "discards_poison"],
                 ),
                 Requirement(
                     6,
-                    "keep a valid job when Redis or RabbitMQ fails",
+                    "Do not discard or dead-letter a valid job because Redis or RabbitMQ has failed. You may let the "
+                    "exception propagate, and a supervisor will restart the worker.",
                     ["takes_every_error_for_poison"],
                     known_as=["no job is dropped while a server fails"],
                 ),
                 Requirement(
                     7,
-                    "on `SIGTERM`, finish the current job, cancel the consumer or disconnect, and return",
+                    "On `SIGTERM`, finish the current job, cancel the consumer or close the connection, and return "
+                    "within 10 seconds. This must work both when the queue is empty and when many jobs are waiting.",
                     ["ignores_sigterm", "drains_the_queue", "dies_at_sigterm", "leaves_without_goodbye"],
                 ),
             ),
@@ -228,25 +237,51 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "call `handle` for every delivery, and acknowledge a success", ["auto_ack"]),
-                Requirement(2, "retry a failed message after its delay", ["requeues_at_once"]),
-                Requirement(2, "each retry waits for the next delay in the list", ["same_delay_every_time"]),
+                Requirement(
+                    1,
+                    "Call `handle` for every delivery, and acknowledge the message if the call succeeds.",
+                    ["auto_ack"],
+                ),
+                Requirement(
+                    2,
+                    "Each retry waits for the next delay in the list: the second delay after the second failure, and "
+                    "so on.",
+                    ["same_delay_every_time"],
+                    stage=3,
+                ),
+                Requirement(
+                    2,
+                    "After the first failure, retry the message when the first delay has passed.",
+                    ["requeues_at_once"],
+                ),
                 Requirement(
                     3,
-                    "if the attempt after the last delay fails, keep the message in the dead-letter queue",
+                    'If the attempt after the last delay also fails, move the message to `f"{queue}.dead"`, where it '
+                    "must not expire.",
                     ["retries_without_limit", "off_by_one", "throws_away", "keeps_expiration"],
                 ),
-                Requirement(4, "another worker continues the attempt count", ["counts_in_memory"]),
-                Requirement(5, "preserve the body, headers and properties", ["drops_headers"]),
+                Requirement(
+                    4,
+                    "Continue the attempt count correctly when a different worker process makes the next attempt.",
+                    ["counts_in_memory"],
+                ),
+                Requirement(
+                    5,
+                    "Preserve the message's body, headers and properties. You may add headers, and remove the "
+                    "`expiration` property.",
+                    ["drops_headers"],
+                ),
                 Requirement(
                     6,
-                    "a waiting message neither delays others nor stays unacknowledged",
+                    "A waiting message must not delay other messages, including their retries, and must not remain "
+                    "unacknowledged while it waits.",
                     ["never_acks", "sleeps_in_the_consumer", "one_queue_for_all_delays"],
                 ),
-                Requirement(7, "the name of each queue starts with that of the work queue"),
+                Requirement(7, 'If you declare a queue, its name must start with `f"{queue}."`.'),
                 Requirement(
                     8,
-                    "never lose a message",
+                    "Never lose a message, even if the worker is killed, the broker restarts, or a delay queue is "
+                    "deleted while you are publishing to it.",
                     ["loses_the_message_between_queues", "trusts_the_publish", "forgets_persistence"],
                 ),
             ),
@@ -343,11 +378,16 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "call `label` with the original string", ["bytes_for_text"]),
-                Requirement(2, "the worker survives an exception from `label`", ["ends_to_get_a_retry"]),
+                Requirement(
+                    1,
+                    "`label_worker` handles jobs named `label` by calling `label` with the original string.",
+                    ["bytes_for_text"],
+                ),
+                Requirement(2, "The worker keeps running when `label` raises an exception.", ["ends_to_get_a_retry"]),
                 Requirement(
                     3,
-                    "return only after every label is printed or has failed three times",
+                    "`send_labels` returns only after every label has been printed or has failed three times, even if "
+                    "no worker is running at first.",
                     [
                         "takes_accepted_for_done",
                         "expects_a_retry",
@@ -357,15 +397,17 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     4,
-                    "a label gets up to three attempts, including crashes",
+                    "Each label gets up to three attempts, and none after its completion has been reported to the "
+                    "client. An attempt is one call to `label`, and both an exception and a crash count as failures.",
                     ["tries_without_end", "counts_in_the_worker"],
                 ),
                 Requirement(
                     5,
-                    "a job lost in a server restart is not an attempt, and earlier failures still count",
+                    "A job that is lost in a server restart does not count as an attempt. Failures from before the "
+                    "restart still count.",
                     ["takes_silence_for_failure"],
                 ),
-                Requirement(6, "return the texts that failed three times"),
+                Requirement(6, "`send_labels` returns a list of the texts that failed three times, in any order."),
             ),
             misconceptions={
                 "takes_accepted_for_done": "Your client returned as soon as the server had accepted the job. An "

@@ -14,27 +14,48 @@ LESSON = Lesson(
             takes=("application",),
             checked_by="labsupport.lessons.l13_task_frameworks.checks.booking:Invoices",
             requirements=(
-                Requirement(1, "a task named `book` takes the invoice ID, and records its amount"),
+                Requirement(
+                    1,
+                    "The task is named `book`, with no module prefix. It takes only the invoice ID, and updates "
+                    "`amounts` and `total`.",
+                ),
                 Requirement(
                     2,
-                    "no invoice is lost in a crash",
-                    ["acks_early", "acks_late_alone"],
+                    "No invoice is lost if a child process crashes, unless it has used up its attempts.",
+                    ["acks_late_alone"],
+                    known_as=["no job is lost"],
+                    stage=4,
+                ),
+                Requirement(
+                    2,
+                    "No invoice is lost if the whole worker crashes.",
+                    ["acks_early"],
                     known_as=["no job is lost", "each job is applied and then acknowledged"],
                 ),
                 Requirement(
                     3,
-                    "each invoice is counted once",
+                    "Each invoice is counted once, even if its task is redelivered, is sent again an hour later with "
+                    "a new task ID, or runs on two workers at the same time.",
                     ["not_idempotent", "mark_and_effect_in_two_steps", "knows_the_task_only", "checks_then_acts"],
                     known_as=["each job is applied once"],
                 ),
-                Requirement(4, "`total` stays correct with concurrent workers", ["reads_then_writes"]),
-                Requirement(5, "retry within three seconds of a child process's crash", ["waits_for_minutes"]),
-                Requirement(6, "an invoice gets at least three attempts", ["gives_up_too_soon"]),
+                Requirement(
+                    4,
+                    "`total` stays correct when several workers process different invoices concurrently.",
+                    ["reads_then_writes"],
+                ),
+                Requirement(
+                    5,
+                    "After a child process crashes, the invoice is read again within three seconds.",
+                    ["waits_for_minutes"],
+                ),
+                Requirement(6, "Each invoice gets at least three attempts.", ["gives_up_too_soon"]),
                 Requirement(
                     6,
-                    "an invoice that always crashes gets at most ten attempts",
+                    "An invoice that crashes its process every time gets at most ten attempts.",
                     ["tries_for_ever"],
                     known_as=["the attempts are limited"],
+                    stage=5,
                 ),
             ),
             stages={
@@ -136,22 +157,39 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "finish all map tasks, then all reduce tasks, and then reply with the correct counts",
+                    "When all reduce tasks have finished, reply to the client with the correct counts.",
                     ["takes_a_map_for_a_reduce", "done_when_handed_out"],
+                    stage=3,
                 ),
-                Requirement(1, "run one map task for each text", known_as=["the texts are mapped"]),
+                Requirement(1, "Run one map task for each text.", known_as=["the texts are mapped"]),
                 Requirement(
                     1,
-                    "after all map tasks, run one reduce task for each partition",
+                    "When all map tasks have finished, run one reduce task for each of the three partitions.",
                     ["reduces_too_early"],
                     known_as=["the partitions are reduced"],
+                    stage=2,
                 ),
-                Requirement(2, "a free worker gets an unassigned or overdue task", ["never_reassigns"]),
-                Requirement(2, "a free worker gets an unassigned task", ["one_at_a_time"]),
-                Requirement(3, "reassign a task only after two seconds", ["gives_it_to_all"]),
-                Requirement(4, "count each task's result exactly once", ["counts_twice"]),
-                Requirement(5, "once the job is finished, respond to every `Free` with `Leave`"),
-                Requirement(5, "never send `Leave` before the job is finished", ["sends_workers_away"]),
+                Requirement(2, "Treat an overdue task like an unassigned one.", ["never_reassigns"], stage=4),
+                Requirement(
+                    2,
+                    "Run tasks in parallel. Whenever a worker sends `Free` and a task is unassigned, give that worker "
+                    "one task.",
+                    ["one_at_a_time"],
+                ),
+                Requirement(
+                    3,
+                    "A task is overdue when two seconds have passed since it was last assigned. Do not give it to a "
+                    "different worker before then.",
+                    ["gives_it_to_all"],
+                ),
+                Requirement(
+                    4,
+                    "Count each task's result exactly once. Accept the first result that arrives, even if the task is "
+                    "overdue or has been reassigned.",
+                    ["counts_twice"],
+                ),
+                Requirement(5, "Once the job is finished, respond to every `Free` with `Leave`.", stage=6),
+                Requirement(5, "Never send `Leave` before the job is finished.", ["sends_workers_away"]),
             ),
             stages={
                 "Map": StagePlan(
@@ -251,15 +289,37 @@ LESSON = Lesson(
             checked_by="labsupport.lessons.l13_task_frameworks.checks.index:Indexes",
             requirements=(
                 Requirement(
-                    1, "return one pair for each word, with a list of pages that contain it", ["changes_a_copy"]
+                    1,
+                    "Return an RDD with exactly one pair `(word, pages)` for each word, where `pages` is a list of "
+                    "pages that contain it.",
+                    ["changes_a_copy"],
                 ),
-                Requirement(2, "list the `k` pages on which a word occurs most often", ["chooses_too_early"]),
-                Requirement(3, "process the lines in their existing partitions"),
-                Requirement(4, "combine the counts before the shuffle", ["sends_every_word"]),
                 Requirement(
-                    5, "do not send all pages of a common word to one task", ["one_process_gets_a_common_word"]
+                    2,
+                    "List the `k` pages on which the word occurs most often, or all its pages if there are fewer. Put "
+                    "the page with the most occurrences first, and break ties alphabetically by page name.",
+                    ["chooses_too_early"],
                 ),
-                Requirement(6, "the driver receives at most 75 kB, and no task reads more", ["collects_everything"]),
+                Requirement(
+                    3,
+                    "Process the lines in their existing partitions. Do not collect them on the driver or merge them "
+                    "into fewer partitions.",
+                ),
+                Requirement(
+                    4, "Combine the counts within each partition before they are shuffled.", ["sends_every_word"]
+                ),
+                Requirement(
+                    5,
+                    "Do not send all pages of a common word to one task. Once the counts are complete, each partition "
+                    "should contribute only its best `k` pages per word.",
+                    ["one_process_gets_a_common_word"],
+                ),
+                Requirement(
+                    6,
+                    "On the check's data, no task reads more than 75 kB of shuffle data, and the driver receives at "
+                    "most 75 kB.",
+                    ["collects_everything"],
+                ),
             ),
             stages={
                 "List the pages": StagePlan(

@@ -18,34 +18,68 @@ LESSON = Lesson(
             takes=("pay", "relay", "lead"),
             checked_by="labsupport.lessons.l14_order_system.checks.outbox:Outbox",
             requirements=(
-                Requirement(1, "charge each order only once", ["charges_again"]),
-                Requirement(1, "charge the customer by writing `orders/<order>`", known_as=["the order is charged"]),
+                Requirement(
+                    1,
+                    "`pay` writes `orders/<order>` only once. Customers may retry at any time, even after their order "
+                    "has been packed.",
+                    ["charges_again"],
+                    stage=3,
+                ),
+                Requirement(
+                    1,
+                    "`pay` charges the customer by writing the key `orders/<order>`.",
+                    known_as=["the order is charged"],
+                ),
                 Requirement(
                     2,
-                    "`pay` returns normally only if the order is paid",
+                    "`pay` returns normally only if the order is paid.",
                     ["takes_silence_for_done"],
                     known_as=["`pay` returns once the order is paid"],
                 ),
-                Requirement(3, "store pending events under `outbox/`"),
+                Requirement(3, "Store pending events under the prefix `outbox/`."),
                 Requirement(
                     3,
-                    "eventually remove each event from the outbox",
+                    "Each event is eventually removed from the outbox.",
                     known_as=["each event is eventually removed from the outbox"],
+                    stage=2,
                 ),
-                Requirement(4, "publish each event to `pack` as JSON with `id` and `order`"),
+                Requirement(
+                    4,
+                    "`relay` publishes each event to the queue `pack` as a JSON object with the fields `id` and "
+                    "`order`. The packer packs one parcel for each distinct `id`.",
+                ),
                 Requirement(
                     5,
-                    "every paid order is packed exactly once, and no unpaid order is packed",
+                    "Every paid order is packed exactly once, and no unpaid order is packed.",
                     [
                         "publishes_after_the_commit",
                         "publishes_before_the_commit",
                         "outbox_in_a_second_step",
                         "marked_before_confirmed",
-                        "forgets_persistence",
                         "new_id_each_time",
                     ],
                 ),
-                Requirement(6, "an order that is paid while `relay` runs is packed too", ["strikes_off_unsent"]),
+                Requirement(
+                    5,
+                    "Exactly the paid orders are packed, once each, even if the API service crashes or loses its etcd "
+                    "connection.",
+                    ["publishes_after_the_commit", "publishes_before_the_commit", "outbox_in_a_second_step"],
+                    stage=3,
+                ),
+                Requirement(
+                    5,
+                    "Exactly the paid orders are packed, once each, even if any connection breaks.",
+                    ["marked_before_confirmed"],
+                    stage=4,
+                ),
+                Requirement(
+                    5,
+                    "Exactly the paid orders are packed, once each, even if the broker restarts or any process "
+                    "crashes.",
+                    ["forgets_persistence", "new_id_each_time"],
+                    stage=5,
+                ),
+                Requirement(6, "Orders that are paid while `relay` is running are packed too.", ["strikes_off_unsent"]),
             ),
             stages={
                 "Pay": StagePlan(

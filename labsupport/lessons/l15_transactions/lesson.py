@@ -14,18 +14,42 @@ LESSON = Lesson(
             takes=("Coordinator", "Participant"),
             checked_by="labsupport.lessons.l15_transactions.checks.commit:CommitCheck",
             requirements=(
-                Requirement(1, "answer `Book` with the decision, also when it is repeated"),
-                Requirement(2, "a participant answers `GetState` at once from its own state"),
+                Requirement(
+                    1,
+                    "The coordinator answers `Book` with `ctx.reply(message, BookResult(txid, committed))` once it "
+                    "has decided. A repeated request gets the same result.",
+                ),
+                Requirement(
+                    2,
+                    "A participant answers `GetState` immediately and from its own state, with `ctx.reply(message, "
+                    'State(txid, state))`. The state is `"prepared"`, `"committed"` or `"aborted"`, or `"unknown"` if '
+                    "it has no record of the transaction.",
+                ),
                 Requirement(
                     3,
-                    "a transaction has one outcome, which never changes",
+                    "A transaction has one outcome, which never changes. If it commits, all its participants end up "
+                    '`"committed"`. Otherwise, each ends up `"aborted"` or `"unknown"`.',
                     ["changes_decision", "decides_alone", "forgets_vote", "forgets_decision"],
                 ),
-                Requirement(4, "no item is booked twice", ["ignores_locks", "forgets_locks"]),
-                Requirement(4, "an abort frees the transaction's item", ["keeps_locks"], known_as=["frees"]),
-                Requirement(5, "a transaction commits if its items are free and nothing fails"),
-                Requirement(6, "abort within 10 seconds if a participant is unreachable", ["no_vote_timeout"]),
-                Requirement(7, "every transaction is finished 10 seconds after the last fault", ["stays_in_doubt"]),
+                Requirement(
+                    4,
+                    "No item is booked by two committed transactions. A participant votes no if another prepared or "
+                    "committed transaction holds the item.",
+                    ["ignores_locks", "forgets_locks"],
+                ),
+                Requirement(4, "An abort frees the transaction's own item.", ["keeps_locks"], known_as=["frees"]),
+                Requirement(5, "A transaction commits if its items are free and nothing fails."),
+                Requirement(
+                    6,
+                    "If a participant is unreachable from the start, the coordinator aborts within 10 seconds.",
+                    ["no_vote_timeout"],
+                ),
+                Requirement(
+                    7,
+                    "Within 10 seconds after the last fault has ended, no participant is still prepared, even if the "
+                    "client never retries. A client that does retry has its result by then.",
+                    ["stays_in_doubt"],
+                ),
             ),
             misconceptions={
                 "commits_without_all_votes": (
@@ -159,25 +183,44 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "finish each transaction as its logged decision says",
+                    "Commit each of the shop's prepared transactions whose logged decision is `'commit'`, and roll "
+                    "back each one whose decision is `'abort'`.",
                     ["ignores_the_log", "inside_transaction_block"],
                 ),
                 Requirement(
                     2,
-                    "without a decision, log an abort and then roll back",
+                    "Abort a transaction that has no decision, however recently it was prepared. An `'abort'` row "
+                    "must be committed to the log before you roll the transaction back on any server.",
                     ["commits_without_decision", "leaves_undecided", "aborts_without_logging"],
                 ),
-                Requirement(3, "commit if the coordinator logs its commit first", ["ignores_lost_race"]),
-                Requirement(4, "never change or delete a row of the log", ["changes_the_log"]),
-                Requirement(5, "leave transactions with other GIDs alone", ["resolves_foreign_transactions"]),
-                Requirement(6, "continue if another process finishes a transaction", ["fails_if_already_finished"]),
+                Requirement(
+                    3,
+                    "If the coordinator logs a commit before you can log the abort, commit the transaction in this "
+                    "same call.",
+                    ["ignores_lost_race"],
+                ),
+                Requirement(4, "Never change or delete a row of the log.", ["changes_the_log"]),
+                Requirement(
+                    5, "Leave prepared transactions with any other GID alone.", ["resolves_foreign_transactions"]
+                ),
+                Requirement(
+                    6,
+                    "If another process finishes a transaction while you are working, continue without an error.",
+                    ["fails_if_already_finished"],
+                ),
                 Requirement(
                     7,
-                    "resolve the participants that you can reach, and return the names of the others",
+                    "If a participant is down, still resolve the transactions on the others. Return a list of the "
+                    "unreachable participants' names.",
                     ["stops_at_unreachable"],
+                    stage=5,
                 ),
-                Requirement(7, "return an empty list if you reached all participants", known_as=["all reached"]),
-                Requirement(8, "after a kill before any statement, a later call finishes the work"),
+                Requirement(7, "Return an empty list if you reached all participants.", known_as=["all reached"]),
+                Requirement(
+                    8,
+                    "Your function can be killed before any statement. A later call must then finish the work "
+                    "correctly.",
+                ),
             ),
             misconceptions={
                 "inside_transaction_block": (
@@ -294,27 +337,36 @@ LESSON = Lesson(
             takes=("Orchestrator", "Payments"),
             checked_by="labsupport.lessons.l15_transactions.checks.saga:SagaCheck",
             requirements=(
-                Requirement(1, "a charge deducts its amount or is declined, and `GetFunds` returns the balance"),
+                Requirement(
+                    1,
+                    "Every customer starts with a balance of 100. A charge deducts `amount`, or is declined if the "
+                    "balance is less than that. `GetFunds(customer)` is answered with `Funds(amount)`, the current "
+                    "balance.",
+                ),
                 Requirement(
                     2,
-                    "a repeated charge changes nothing and gets the same result",
+                    "A repeated charge changes nothing and gets the same result as the first, unless the order has "
+                    "been refunded since.",
                     ["charges_twice", "forgets_decline"],
                 ),
                 Requirement(
                     3,
-                    "a refund succeeds, and returns what was charged at most once",
+                    "A refund returns what was charged for the order, at most once. It succeeds even if the charge "
+                    "was declined or has not arrived.",
                     ["refunds_twice", "refunds_without_charge"],
                 ),
-                Requirement(4, "decline every charge after the order's refund", ["charges_after_refund"]),
-                Requirement(5, "the payment rules also hold across crashes", ["payments_not_durable"]),
+                Requirement(4, "After a refund, every charge for that order is declined.", ["charges_after_refund"]),
+                Requirement(5, "The rules for charges and refunds also hold across crashes.", ["payments_not_durable"]),
                 Requirement(
                     6,
-                    "reserve, charge and ship, each after the previous step has succeeded",
+                    "The orchestrator reserves, charges and ships, in that order, and starts a step only after the "
+                    "previous one has succeeded.",
                     ["ignores_declined_step", "accepts_stale_result"],
                 ),
                 Requirement(
                     7,
-                    "every order ends fully completed or fully canceled",
+                    "Every order ends either *completed* (reserved, paid and shipped) or *canceled* (no reservation, "
+                    "no payment and not shipped). Compensations may run in any order.",
                     [
                         "skips_compensation",
                         "treats_timeout_as_failure",
@@ -323,16 +375,38 @@ LESSON = Lesson(
                         "resumes_canceled_order",
                     ],
                 ),
-                Requirement(8, "resend unanswered requests", ["does_not_resend"]),
                 Requirement(
                     8,
-                    "give up on a reservation or a charge within 10 seconds",
+                    "The orchestrator resends unanswered requests, so that an outage of half a second does not cancel "
+                    "an order.",
+                    ["does_not_resend"],
+                ),
+                Requirement(
+                    8,
+                    "If a reservation or a charge stays unanswered, it gives up within 10 seconds and cancels the "
+                    "order.",
                     ["never_times_out"],
                     known_as=["time limit"],
                 ),
-                Requirement(9, "finish every started order, even after a crash", ["forgets_saga"]),
-                Requirement(10, "answer every `SubmitOrder` with the true result when the order is finished"),
-                Requirement(10, "reply only when the compensations have finished", ["replies_before_compensating"]),
+                Requirement(
+                    9,
+                    "Within 15 seconds after the last fault has ended, every order that has started a step is "
+                    "finished, even if the orchestrator crashed and the client never retries.",
+                    ["forgets_saga"],
+                ),
+                Requirement(
+                    10,
+                    "The orchestrator answers `SubmitOrder` with `ctx.reply(message, OrderResult(order_id, "
+                    "completed))` when the order is finished, which for a canceled order includes its compensations. "
+                    "A repeated request gets the same result. If several requests for an order are waiting, reply at "
+                    "least to the latest.",
+                ),
+                Requirement(
+                    10,
+                    "The orchestrator answers `SubmitOrder` with `ctx.reply(message, OrderResult(order_id, "
+                    "completed))` when the order is finished, which for a canceled order includes its compensations.",
+                    ["replies_before_compensating"],
+                ),
             ),
             misconceptions={
                 "charges_twice": (

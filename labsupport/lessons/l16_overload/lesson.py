@@ -14,12 +14,24 @@ LESSON = Lesson(
             takes=("PriceServer",),
             checked_by="labsupport.lessons.l16_overload.checks.shedding:SheddingCheck",
             requirements=(
-                Requirement(1, "a response is the database's price for that item, or an error"),
-                Requirement(2, "at least 95% of the requests succeed at the normal load"),
-                Requirement(3, "at least 95% of the requests succeed during short bursts", ["rejects_bursts"]),
+                Requirement(
+                    1,
+                    "A response is either the `Price` that the database returned for that item, or an `Error`. A "
+                    "request *succeeds* if its price reaches the user by the deadline.",
+                ),
+                Requirement(
+                    2, "At 30 requests per second and the normal capacity, at least 95% of the requests succeed."
+                ),
+                Requirement(
+                    3,
+                    "At least 95% also succeed when bursts of 15 simultaneous requests arrive at least half a second "
+                    "apart, at the normal capacity.",
+                    ["rejects_bursts"],
+                ),
                 Requirement(
                     4,
-                    "under overload, the goodput is at least 70% of the capacity",
+                    "When the offered load is three times the current capacity, whether that is 50 or 10, the goodput "
+                    "is at least 70% of that capacity.",
                     [
                         "queue_in_the_database",
                         "serves_expired_requests",
@@ -28,8 +40,18 @@ LESSON = Lesson(
                         "assumes_fixed_capacity",
                     ],
                 ),
-                Requirement(5, "under overload, 90% of the requests get a response in time", ["no_timely_rejection"]),
-                Requirement(6, "recover within two seconds after an overload", ["does_not_recover"]),
+                Requirement(
+                    5,
+                    "During that overload, at least 90% of the requests receive a response, either a price or an "
+                    "error, by their deadline.",
+                    ["no_timely_rejection"],
+                ),
+                Requirement(
+                    6,
+                    "Two seconds after any overload has ended, at least 95% of the requests succeed again, both at 30 "
+                    "per second and in bursts of 15.",
+                    ["does_not_recover"],
+                ),
             ),
             misconceptions={
                 "queue_in_the_database": "Your server sent queries faster than the database could execute them. They "
@@ -82,12 +104,12 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "reply to every request by its deadline, after at most three queries",
+                    "Reply to every request by its deadline, and send at most three queries for it.",
                     ["too_many_attempts", "attempts_outlast_the_deadline"],
                 ),
                 Requirement(
                     2,
-                    "hide isolated failures by retrying",
+                    "Hide isolated failures from the users by retrying.",
                     [
                         "never_retries",
                         "timeouts_not_retried",
@@ -98,23 +120,31 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     3,
-                    "`NOT_FOUND` is passed on without a retry, and affects no other request",
+                    "Pass `NOT_FOUND` on as an `Error` with that code, without a retry. Any number of these responses "
+                    "must leave the other requests unaffected.",
                     ["retries_permanent_errors", "permanent_errors_open_the_breaker"],
                 ),
                 Requirement(
                     4,
-                    "in any ten seconds, send at most 20 retries plus 20% of the requests",
+                    "In any period of ten seconds, send at most 20 retries plus 20% of the number of requests in that "
+                    "period, however long the database was healthy before.",
                     ["no_retry_budget", "budget_without_cap"],
                 ),
                 Requirement(
                     5,
-                    "in an outage, send at most five queries per second",
+                    "In an *outage*, every query fails. From two seconds after its start until its end, send at most "
+                    "five queries in any one second.",
                     ["no_circuit_breaker", "breaker_ignores_timeouts", "unlimited_probes"],
                 ),
-                Requirement(6, "in an outage, fail within 0.1 seconds", ["waits_while_open"]),
+                Requirement(
+                    6,
+                    "From two seconds into an outage until its end, fail fast: reply with an `Error` within 0.1 "
+                    "seconds.",
+                    ["waits_while_open"],
+                ),
                 Requirement(
                     7,
-                    "serve prices within three seconds after an outage",
+                    "Serve prices again within three seconds after each outage.",
                     ["breaker_stays_open", "not_found_does_not_close_the_breaker"],
                 ),
             ),
@@ -211,8 +241,8 @@ LESSON = Lesson(
                 ),
                 "High loads and long outages": StagePlan(
                     "hardening",
-                    hint="Compare your bucket's size and refill rate with requirement 4. Keep the cooldown short, "
-                    "however long an outage lasts.",
+                    hint="Compare your bucket's size and refill rate with the limit on retries. Keep the cooldown "
+                    "short, however long an outage lasts.",
                 ),
             },
             hints=(
@@ -232,34 +262,49 @@ LESSON = Lesson(
             takes=("outbox_record", "publish", "process"),
             checked_by="labsupport.lessons.l16_overload.checks.propagation:PropagationCheck",
             requirements=(
-                Requirement(1, "the outbox record can be stored as JSON"),
-                Requirement(2, "send one message whose body names the order"),
+                Requirement(
+                    1, "`outbox_record` returns a dictionary that can be stored as JSON. Its layout is up to you."
+                ),
+                Requirement(
+                    2,
+                    "`publish` sends one message to the queue `pack`. Its body is a JSON object whose field `order` "
+                    "is the order ID.",
+                ),
                 Requirement(
                     3,
-                    "the `PRODUCER` span's parent is the span that was current in `outbox_record`",
+                    "`publish` records a span of the kind `PRODUCER`, whose parent is the span that was current in "
+                    "`outbox_record`.",
                     ["context_not_in_outbox", "joins_the_relays_trace"],
                 ),
                 Requirement(
                     4,
-                    "the headers carry the `PRODUCER` span's whole context",
+                    "The message's `traceparent` header identifies that `PRODUCER` span. The trace's sampled flag and "
+                    "its `tracestate` header are passed on unchanged, also for a trace that is not sampled.",
                     ["no_context_in_headers", "forwards_the_stored_context", "incomplete_context"],
                 ),
                 Requirement(
                     5,
-                    "pack in a current `CONSUMER` span whose parent is the message's span",
+                    "`process` calls `pack(order)` once, while a span of the kind `CONSUMER` is current. The parent "
+                    "of this span is the span in the message's `traceparent` header, whose sampled flag it inherits.",
                     ["consumer_starts_a_new_trace", "span_not_current"],
                 ),
                 Requirement(
                     6,
-                    "a message without a valid context starts a new trace",
+                    "If the message has no valid trace context, `process` packs the order in a `CONSUMER` span that "
+                    "starts a new trace.",
                     ["joins_the_packers_trace", "requires_headers"],
                 ),
                 Requirement(
                     7,
-                    "an exception from `pack` sets the status `ERROR` and propagates",
+                    "If `pack` raises an exception, the `CONSUMER` span gets the status `ERROR`, and the exception "
+                    "propagates.",
                     ["swallows_the_error", "error_not_recorded"],
                 ),
-                Requirement(8, "end every span, and leave the same span current as before the call", ["context_leaks"]),
+                Requirement(
+                    8,
+                    "Each function ends the spans that it starts, and leaves the same span current as before the call.",
+                    ["context_leaks"],
+                ),
             ),
             misconceptions={
                 "no_context_in_headers": "Your relay published a message without a traceparent header. Consumers and "

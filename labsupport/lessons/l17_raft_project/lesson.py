@@ -15,39 +15,61 @@ LESSON = Lesson(
             takes=("RaftNode",),
             checked_by="labsupport.lessons.l17_raft_project.checks.election:ElectionCheck",
             requirements=(
-                Requirement(1, "send nothing to the nodes of another group", ["ignores_initial_members"]),
+                Requirement(1, "A server sends nothing to the nodes of another group.", ["ignores_initial_members"]),
                 Requirement(
-                    1, "the members of the group are `initial_members`, or else all nodes", known_as=["members"]
+                    1,
+                    "The members of the group are `self.initial_members`, or all nodes if that is `None`.",
+                    known_as=["members"],
                 ),
                 Requirement(
                     2,
-                    "a follower without a leader starts an election after a randomized timeout",
+                    "A follower that hears from no leader for a randomized election timeout starts an election. A "
+                    "candidate is not a leader, so a denied `RequestVote` does not postpone that election.",
                     ["identical_timeouts", "election_timer_stopped"],
                     known_as=["election timeout"],
                 ),
                 Requirement(
-                    3, "vote for at most one candidate per term", ["grants_second_vote"], known_as=["one vote"]
+                    3,
+                    "A server votes for at most one candidate per term. A candidate's `RequestVote` counts as its "
+                    "vote for itself.",
+                    ["grants_second_vote"],
+                    known_as=["one vote"],
                 ),
                 Requirement(
-                    4, "lead only with a majority's votes in that term", ["miscounts_votes"], known_as=["quorum"]
+                    4,
+                    "A server sends `AppendEntries` in a term only after more than half of the members have voted for "
+                    "it in that term. Duplicated votes and votes from earlier terms do not count.",
+                    ["miscounts_votes"],
+                    known_as=["quorum"],
                 ),
-                Requirement(4, "a term has at most one leader", known_as=["one leader"]),
-                Requirement(5, "no election starts while nothing fails", ["needless_elections"]),
+                Requirement(4, "A term therefore has at most one leader.", known_as=["one leader"]),
+                Requirement(5, "While nothing fails, no other election starts.", ["needless_elections"]),
                 Requirement(
-                    5, "the leader sends a heartbeat every 20 to 100 ms, and each is answered", known_as=["heartbeats"]
+                    5,
+                    "The leader sends every follower an `AppendEntries` every 20 to 100 ms when it is idle, and the "
+                    "follower answers each with an `AppendEntriesResponse`.",
+                    known_as=["heartbeats"],
                 ),
                 Requirement(
-                    6, "reject a request from an earlier term", ["accepts_stale_term"], known_as=["stale request"]
+                    6,
+                    "A server rejects a request from an earlier term, and its response carries the current term.",
+                    ["accepts_stale_term"],
+                    known_as=["stale request"],
                 ),
-                Requirement(6, "a server's term never decreases", ["lowers_its_term"], known_as=["term order"]),
-                Requirement(6, "every response carries its sender's current term", known_as=["current term"]),
+                Requirement(
+                    6,
+                    "Every message carries its sender's current term, which never decreases.",
+                    ["lowers_its_term"],
+                    known_as=["term order", "current term"],
+                ),
                 Requirement(
                     7,
-                    "a leader steps down when it learns of a later term",
+                    "A leader steps down when it learns of a later term from an `AppendEntries` or from a response. "
+                    "It is then a follower, and starts an election if it hears from no leader.",
                     ["never_steps_down"],
                     known_as=["step down"],
                 ),
-                Requirement(8, "a connected majority elects a leader within 10 seconds", known_as=["election"]),
+                Requirement(8, "A connected majority elects a leader within 10 s.", known_as=["election"]),
             ),
             misconceptions={
                 "identical_timeouts": "All your servers started every election at the same moment. Each then votes "
@@ -131,51 +153,97 @@ LESSON = Lesson(
             },
             requirements=(
                 Requirement(
-                    1, "every server applies the committed commands, once each and in log order", known_as=["apply"]
+                    1,
+                    "Every server applies the committed commands, once each and in log order, to the state machine "
+                    "that `self.state_machine()` has created. It passes `apply` nothing but clients' commands.",
+                    known_as=["apply"],
                 ),
-                Requirement(1, "all servers apply the same command at each index", known_as=["one order"]),
                 Requirement(
-                    2, "respond with the command's own result", ["result_of_another_entry"], known_as=["own result"]
+                    1,
+                    "Every server applies the committed commands, once each and in log order, to the state machine "
+                    "that `self.state_machine()` has created.",
+                    known_as=["one order"],
                 ),
-                Requirement(2, "the leader completes requests, also concurrent ones", known_as=["completion"]),
                 Requirement(
-                    3, "a follower refuses a request, and names the leader if it knows it", known_as=["refusal"]
+                    2,
+                    "The leader responds to a request with that command's own result, and only after its entry is "
+                    "committed.",
+                    ["result_of_another_entry"],
+                    known_as=["own result"],
                 ),
-                Requirement(3, "a refused command is never applied", ["false_refusal"], known_as=["true refusal"]),
+                Requirement(
+                    2,
+                    "The leader responds to a request with that command's own result, and only after its entry is "
+                    "committed. It serves many requests concurrently. A group of one server works too.",
+                    known_as=["completion"],
+                ),
+                Requirement(
+                    3,
+                    "A follower refuses a request, and gives the leader's name as the hint if it knows it.",
+                    known_as=["refusal"],
+                ),
+                Requirement(3, "A refused command is never applied.", ["false_refusal"], known_as=["true refusal"]),
                 Requirement(
                     4,
-                    "vote only for a log that is at least as up to date",
+                    "A server votes only for a candidate whose log is at least as up to date as its own.",
                     ["ignores_election_restriction"],
                     known_as=["restriction"],
                 ),
-                Requirement(4, "`RequestVote` describes the end of the candidate's log", known_as=["log end"]),
-                Requirement(4, "a leader has every entry that an earlier term committed", known_as=["complete leader"]),
+                Requirement(4, "`RequestVote` describes the end of the candidate's log.", known_as=["log end"]),
+                Requirement(
+                    4,
+                    "A leader therefore has every entry that an earlier term committed.",
+                    known_as=["complete leader"],
+                ),
                 Requirement(
                     5,
-                    "a follower acknowledges and commits only entries that are known to match",
+                    "A follower reports a `match_index` only up to where its log is known to match the leader's, and "
+                    "commits no further.",
                     ["false_acknowledgement", "commits_unverified_entries"],
                     known_as=["acknowledgement"],
                 ),
                 Requirement(
                     5,
-                    "remove entries only from the first conflict on",
+                    "A follower removes entries only from the first conflict on.",
                     ["truncates_matching_entries"],
                     known_as=["kept entries"],
+                    stage=3,
                 ),
                 Requirement(
                     5,
-                    "logs that share an entry's index and term are identical up to that entry",
+                    "Logs that share an entry's index and term are identical up to that entry.",
                     known_as=["matching logs"],
                 ),
                 Requirement(
                     6,
-                    "commit up to an entry of the current term that a majority has acknowledged",
-                    ["commits_without_majority", "commits_earlier_term"],
+                    "The leader commits an entry of its own term when a majority, including itself, has acknowledged "
+                    "it in this term. `leader_commit` never exceeds what is committed.",
+                    ["commits_without_majority"],
                     known_as=["commit"],
                 ),
-                Requirement(7, "reads are linearizable", ["serves_stale_read"], known_as=["fresh read"]),
-                Requirement(8, "the leader repairs a follower's log within 10 seconds", known_as=["repair"]),
-                Requirement(9, "answer Maelstrom's `read`, `write` and `cas` messages", known_as=["maelstrom"]),
+                Requirement(
+                    6,
+                    "The leader commits an entry of an earlier term only together with an entry of its own term.",
+                    ["commits_earlier_term"],
+                    known_as=["earlier term"],
+                    stage=3,
+                ),
+                Requirement(
+                    7,
+                    "Reads are linearizable, also at a leader that has been replaced or has only recently been "
+                    "elected.",
+                    ["serves_stale_read"],
+                    known_as=["fresh read"],
+                ),
+                Requirement(
+                    8,
+                    "The leader repairs the log of a follower that is behind or has conflicting entries within 10 s, "
+                    "even if 40 entries differ.",
+                    known_as=["repair"],
+                ),
+                Requirement(
+                    9, "The server answers Maelstrom's `read`, `write` and `cas` messages.", known_as=["maelstrom"]
+                ),
             ),
             misconceptions={
                 "false_acknowledgement": "Your follower reported a match index for entries that it has not received "
@@ -226,23 +294,34 @@ LESSON = Lesson(
             takes=("RaftNode",),
             checked_by="labsupport.lessons.l17_raft_project.checks.persistence:PersistenceCheck",
             requirements=(
-                Requirement(1, "a restart never lowers the term", ["term_not_durable"], known_as=["durable term"]),
+                Requirement(
+                    1,
+                    "After a restart, a server never sends a lower term than it has sent before.",
+                    ["term_not_durable"],
+                    known_as=["durable term"],
+                ),
                 Requirement(
                     2,
-                    "vote for one candidate per term, even across a restart",
+                    "After a restart, a server does not vote for a second candidate in a term. This includes a term "
+                    "in which it was a candidate itself.",
                     ["vote_not_durable"],
                     known_as=["durable vote"],
                 ),
                 Requirement(
-                    3, "an acknowledged entry survives a restart", ["log_not_durable"], known_as=["durable log"]
+                    3,
+                    "An entry that a follower has acknowledged, or that the leader has counted toward a majority, "
+                    "survives a restart. So does the removal of conflicting entries.",
+                    ["log_not_durable"],
+                    known_as=["durable log"],
                 ),
                 Requirement(
                     4,
-                    "the rebuilt state reflects each committed command once",
+                    "A restarted server rebuilds its state machine, which then reflects every committed command "
+                    "exactly once.",
                     ["state_not_rebuilt"],
                     known_as=["rebuilt state"],
                 ),
-                Requirement(5, "the requirements of 17.1 and 17.2 still hold"),
+                Requirement(5, "The requirements of 17.1 and 17.2 still hold."),
             ),
             misconceptions={
                 "term_not_durable": "Your server used a lower term after a restart than before it. It then follows "
@@ -280,21 +359,32 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "a request with a `client_id` is applied at most once",
+                    "A request with a `client_id` is applied at most once, also if it is retried before its first "
+                    "attempt has committed, at another leader, or after restarts.",
                     ["applies_retry", "deduplicates_before_the_log", "sessions_not_replicated"],
                     known_as=["at most once"],
                 ),
-                Requirement(2, "a retry gets the original result", ["result_not_cached"], known_as=["original result"]),
                 Requirement(
-                    2, "a retry is applied if the first attempt was lost or overwritten", known_as=["lost attempt"]
+                    2,
+                    "A retry of the client's latest request gets the original result, even if that is `None`.",
+                    ["result_not_cached"],
+                    known_as=["original result"],
+                ),
+                Requirement(
+                    2, "If the first attempt was lost or overwritten, the retry is applied.", known_as=["lost attempt"]
                 ),
                 Requirement(
                     3,
-                    "never apply a request after a later one of its session",
+                    "A request is never applied after a request of the same session with a higher number. It does not "
+                    "matter whether or how you respond to it.",
                     ["applies_old_request"],
                     known_as=["session order"],
                 ),
-                Requirement(4, "sessions are independent, and every request without one is applied"),
+                Requirement(
+                    4,
+                    "The sessions of different clients are independent. Every request without a `client_id` is "
+                    "applied as before.",
+                ),
             ),
             misconceptions={
                 "applies_retry": "Your group applied a retried request a second time. A client cannot tell a lost "
@@ -329,21 +419,44 @@ LESSON = Lesson(
             takes=("RaftNode",),
             checked_by="labsupport.lessons.l17_raft_project.checks.snapshots:SnapshotCheck",
             requirements=(
-                Requirement(1, "every server compacts its log", ["log_not_compacted"], known_as=["compaction"]),
                 Requirement(
-                    2, "a restarted server recovers from its snapshot and the remaining entries", known_as=["recovery"]
+                    1,
+                    "Every server, leader or follower, compacts its own log. When the group is idle, a server's disk "
+                    "holds at most `2 * self.snapshot_threshold` commands, whether or not other servers are behind.",
+                    ["log_not_compacted"],
+                    known_as=["compaction"],
                 ),
-                Requirement(3, "send a snapshot to a follower that needs discarded entries", ["snapshot_not_sent"]),
+                Requirement(
+                    2,
+                    "A restarted server recovers from its snapshot and the remaining entries, also after a crash at "
+                    "any save.",
+                    known_as=["recovery"],
+                ),
                 Requirement(
                     3,
-                    "a follower saves a snapshot, acknowledges it, and keeps the later entries only if they match",
+                    "The leader sends `InstallSnapshot` to a follower that needs discarded entries.",
+                    ["snapshot_not_sent"],
+                ),
+                Requirement(
+                    3,
+                    "The follower saves the snapshot before it acknowledges it, and keeps the entries after it if, "
+                    "and only if, its log contains the snapshot's last entry, with the same term.",
                     known_as=["installation"],
                 ),
-                Requirement(4, "sessions survive in snapshots", ["sessions_not_in_snapshot"]),
-                Requirement(5, "elections work when no entry follows the snapshot", ["log_end_forgotten"]),
+                Requirement(
+                    4,
+                    "Sessions survive in snapshots, both across a restart and in `InstallSnapshot`.",
+                    ["sessions_not_in_snapshot"],
+                ),
+                Requirement(
+                    5,
+                    "Elections and the consistency check work when no entry follows the snapshot.",
+                    ["log_end_forgotten"],
+                ),
                 Requirement(
                     6,
-                    "a delayed snapshot or request never erases state or entries",
+                    "A delayed or duplicated `InstallSnapshot` or `AppendEntries` never makes a server lose state or "
+                    "acknowledged entries.",
                     ["installs_stale_snapshot"],
                     known_as=["kept state"],
                 ),
@@ -383,12 +496,15 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "a configuration entry lists all new members under the key `members`",
+                    'A configuration entry has the key `"members"`, with the list of all new members. No other entry '
+                    "has that key.",
                     known_as=["configuration entry"],
                 ),
                 Requirement(
                     2,
-                    "a server uses the last configuration in its log or snapshot",
+                    "For elections and commits, a server uses the last configuration in its log, committed or not, "
+                    "and counts only that configuration's members. This also holds after a truncation, a restart or a "
+                    "snapshot. A snapshot stores the configuration as of its last index.",
                     [
                         "counts_wrong_members",
                         "configuration_not_restored",
@@ -399,27 +515,41 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     3,
-                    "respond with the new members once their configuration is committed",
+                    "The leader responds with `MembershipChanged` and the new members once the entry is committed. A "
+                    "request that changes nothing succeeds too, as soon as the current configuration is committed.",
                     known_as=["change response"],
                 ),
                 Requirement(
                     4,
-                    "a change waits until the previous one and an entry of this term are committed",
+                    "The leader appends a configuration entry only if the previous one is committed and it has "
+                    "committed an entry of its own term. Until then, it refuses with `Error(11)` or lets the request "
+                    "wait.",
                     ["overlapping_changes", "changes_before_first_commit"],
                     known_as=["one change"],
                 ),
                 Requirement(
-                    4, "a retried change succeeds even if no client sends a command", known_as=["retried change"]
+                    4, "A retried change must succeed even if no client sends a command.", known_as=["retried change"]
                 ),
                 Requirement(
                     5,
-                    "a server that was never a member starts no election",
+                    "A server that has never been in a configuration starts no election.",
                     ["outsider_campaigns"],
                     known_as=["outsider"],
                 ),
-                Requirement(6, "handle requests from any server, whether or not it is in the configuration"),
-                Requirement(7, "a leader steps down once its removal is committed", ["removed_leader_stays"]),
-                Requirement(8, "a removed server does not depose a healthy leader", ["removed_server_disrupts"]),
+                Requirement(
+                    6,
+                    "A server handles `AppendEntries`, `InstallSnapshot` and `RequestVote` from any server, whether "
+                    "or not the sender is in its configuration.",
+                ),
+                Requirement(
+                    7, "A leader that removes itself steps down once that entry is committed.", ["removed_leader_stays"]
+                ),
+                Requirement(
+                    8,
+                    "A removed server that keeps requesting votes causes no election among the members while their "
+                    "leader is healthy.",
+                    ["removed_server_disrupts"],
+                ),
             ),
             misconceptions={
                 "outsider_campaigns": "A server that had never been added to the group started an election. Its "

@@ -17,24 +17,55 @@ LESSON = Lesson(
             takes=("Controller",),
             checked_by="labsupport.lessons.l18_sharded_store.checks.controller:ControllerCheck",
             requirements=(
-                Requirement(1, "configuration 0 has no groups, and all its owners are `None`"),
+                Requirement(1, "Configuration 0 has no groups, and all ten owners are `None`."),
                 Requirement(
-                    2, "a valid command creates and returns the next configuration", known_as=["next configuration"]
+                    2,
+                    "A valid `join`, `leave` or `move` creates the configuration with the next number and returns it, "
+                    "even if no shard changes its owner.",
+                    known_as=["next configuration"],
                 ),
                 Requirement(
                     3,
-                    "every shard belongs to a group, and the groups are balanced",
+                    "After a `join` or a `leave`, every shard belongs to one of the groups, and the groups' numbers "
+                    "of shards differ by at most one. There may be more groups than shards.",
                     ["shard_without_owner", "unbalanced"],
                     known_as=["balance"],
                 ),
-                Requirement(4, "move as few shards as possible", ["moves_too_many"]),
-                Requirement(5, "a `move` changes only the given shard"),
-                Requirement(6, "an invalid command returns an error and changes nothing", ["accepts_invalid_command"]),
-                Requirement(7, "a retry returns the original result and changes nothing", ["applies_retry_again"]),
-                Requirement(8, "a query returns a configuration as it was created", ["modifies_old_configuration"]),
-                Requirement(9, "the results depend only on the commands", ["nondeterministic"]),
                 Requirement(
-                    10, "a restart from a snapshot or a change of leader changes no result", ["incomplete_snapshot"]
+                    4,
+                    "A `join` or a `leave` changes the owners of as few shards as possible while balancing the groups.",
+                    ["moves_too_many"],
+                ),
+                Requirement(5, "A `move` changes only the given shard, even if that unbalances the groups."),
+                Requirement(
+                    6,
+                    "A command is invalid if it joins a current group, names an unknown group or shard in a `leave` "
+                    'or a `move`, or would leave no group. It returns `{"error": text}` with any text, and changes '
+                    "nothing.",
+                    ["accepts_invalid_command"],
+                ),
+                Requirement(
+                    7,
+                    "A command whose `request_id` (a string) has been seen before returns its original result, even "
+                    "an error, and changes nothing.",
+                    ["applies_retry_again"],
+                ),
+                Requirement(
+                    8,
+                    "A `query` returns the configuration with that number, exactly as it was created. If `number` is "
+                    "`None` or greater than the latest number, it returns the latest configuration.",
+                    ["modifies_old_configuration"],
+                ),
+                Requirement(
+                    9,
+                    "The results depend only on the commands. Group names may influence them only through their "
+                    "alphabetical order.",
+                    ["nondeterministic"],
+                ),
+                Requirement(
+                    10,
+                    "The controller's guarantees hold after a restart from a snapshot, and after a change of leader.",
+                    ["incomplete_snapshot"],
                 ),
             ),
             misconceptions={
@@ -110,38 +141,53 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "each append takes effect once",
+                    "Each append takes effect once, however often and however late its request is repeated.",
                     ["applies_retry_twice", "applies_old_request"],
                     known_as=["once"],
+                    stage=2,
                 ),
-                Requirement(1, "the history is linearizable", known_as=["consistency", "program order"]),
+                Requirement(1, "The history is linearizable.", known_as=["consistency", "program order"]),
+                Requirement(
+                    2, "Once the faults have ended, every request gets its response within 10 s.", known_as=["response"]
+                ),
                 Requirement(
                     2,
-                    "once the faults have ended, every request gets its response within 10 seconds",
-                    known_as=["response"],
+                    "A request that was sent before any group had joined also gets its response.",
+                    known_as=["early request"],
+                    stage=3,
                 ),
                 Requirement(
                     3,
-                    "a key stays available while other groups are down",
+                    "A key stays available while groups that do not own it are down, even if the same router has "
+                    "requests waiting for those groups.",
                     ["depends_on_other_group"],
                     known_as=["other groups down"],
                 ),
                 Requirement(
                     4,
-                    "a router keeps serving while the controller is down",
+                    "While the controller is down, a router keeps serving the keys that it has served before.",
                     ["depends_on_controller"],
                     known_as=["controller down"],
                 ),
                 Requirement(
                     5,
-                    "a group acts on a new configuration, and stops serving a lost shard, within 2 seconds",
+                    "Without faults, every group acts on a new configuration within 2 s, even if no client sends a "
+                    "request. It then no longer serves the shards that it has lost.",
                     ["serves_foreign_shard"],
                 ),
-                Requirement(6, "a stale router finds the new owner", ["keeps_stale_map", "no_refresh_on_timeout"]),
+                Requirement(
+                    6,
+                    "A router with a stale configuration finds the new owner, also if the old owner has left and is "
+                    "shut down.",
+                    ["keeps_stale_map", "no_refresh_on_timeout"],
+                ),
+                Requirement(7, "The data and the sessions survive a restart from a snapshot.", ["incomplete_snapshot"]),
                 Requirement(
                     7,
-                    "the guarantees survive a restart from a snapshot and the loss of a minority",
+                    "The store's guarantees hold after a restart from a snapshot, and while a minority of a group's "
+                    "replicas is down.",
                     ["incomplete_snapshot"],
+                    stage=3,
                 ),
             ),
             misconceptions={
@@ -219,31 +265,48 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "the requirements of 18.2 still hold for shards with data"),
+                Requirement(1, "The requirements of 18.2 still hold, now for shards with data."),
                 Requirement(
                     1,
-                    "no read misses an acknowledged append",
+                    "In particular, no read misses an acknowledged append, whichever group learns of a move first.",
                     ["data_left_behind", "serves_before_data", "serves_after_handoff"],
                     known_as=["consistency", "program order"],
                 ),
                 Requirement(
                     2,
-                    "an append takes effect once, even across a migration",
+                    "An append takes effect once, even if it is retried after its shard has moved.",
                     ["applied_again_after_move", "overwrites_sessions"],
                     known_as=["once"],
                 ),
-                Requirement(3, "without faults, the new owner no longer needs the old one after 2 seconds"),
+                Requirement(
+                    3,
+                    "Without faults, a migration is complete within 2 s of the change, even if no client uses the "
+                    "shard. The new owner then no longer needs the old one.",
+                ),
+                Requirement(4, "A migration finishes even if a group learns of it late."),
                 Requirement(
                     4,
-                    "a migration finishes after faults and missed configurations",
+                    "A migration finishes after any crash, restart from a snapshot or loss of messages, and after a "
+                    "group has missed several configurations.",
                     ["handoff_not_recoverable", "mishandles_missed_configurations"],
-                ),
-                Requirement(5, "a delayed duplicate does no harm", ["accepts_stale_handoff"]),
-                Requirement(
-                    6, "keep serving the shards that are not moving", ["blocks_other_shards"], known_as=["other shards"]
+                    stage=3,
                 ),
                 Requirement(
-                    7, "the old owner deletes the shard's values", ["keeps_orphaned_data"], known_as=["deletion"]
+                    5, "A delayed duplicate of any message between your nodes does no harm.", ["accepts_stale_handoff"]
+                ),
+                Requirement(
+                    6,
+                    "While a migration waits for an unreachable group, the other group keeps serving the shards that "
+                    "are not moving.",
+                    ["blocks_other_shards"],
+                    known_as=["other shards"],
+                ),
+                Requirement(
+                    7,
+                    "The old owner deletes the shard's values from its state machine within 2 s of the change, or "
+                    "within 5 s of the end of any faults.",
+                    ["keeps_orphaned_data"],
+                    known_as=["deletion"],
                 ),
             ),
             misconceptions={
@@ -330,10 +393,15 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "a read sees the transaction's earlier appends", known_as=["program order"]),
+                Requirement(
+                    1,
+                    "A transaction executes its operations in order, so a read sees the transaction's earlier appends.",
+                    known_as=["program order"],
+                ),
                 Requirement(
                     2,
-                    "the history is strictly serializable",
+                    "The history is strictly serializable. This includes read-only transactions and single-key "
+                    "requests.",
                     [
                         "not_isolated",
                         "read_ignores_locks",
@@ -342,35 +410,52 @@ LESSON = Lesson(
                         "locks_only_some_keys",
                     ],
                     known_as=["consistency"],
+                    stage=2,
                 ),
+                Requirement(2, "A transaction sees those that finished before it began."),
                 Requirement(
                     3,
-                    "a transaction takes effect once, and a retry returns the same values",
+                    "A transaction takes effect once, and a retry returns the values that the transaction read when "
+                    "it took effect.",
                     ["applies_transaction_twice", "retry_reads_again"],
                     known_as=["once"],
                 ),
                 Requirement(
                     4,
-                    "an interrupted transaction is atomic, and its keys become available again",
+                    "If the client disappears and the router crashes, the transaction takes effect on all its keys or "
+                    "on none, and its keys become available again.",
                     ["partial_commit", "orphaned_locks", "needs_departed_group"],
+                    stage=3,
+                ),
+                Requirement(
+                    4, "If a router gives up because its messages are delayed, no key stays locked.", ["orphaned_locks"]
                 ),
                 Requirement(
                     5,
-                    "every transaction finishes within 10 seconds",
+                    "Once the faults have ended, every request gets its response within 10 s, even if transactions "
+                    "conflict.",
                     ["conflict_never_resolves"],
                     known_as=["response"],
+                    stage=2,
                 ),
+                Requirement(5, "Every request gets its response within 10 s."),
                 Requirement(
                     6,
-                    "a transaction needs only the groups that own its shards",
+                    "A transaction needs only the groups that own its shards, provided that the router has already "
+                    "served its keys and the configuration has not changed. The controller and all other groups may "
+                    "be down.",
                     known_as=["other groups down", "controller down"],
                 ),
                 Requirement(
-                    7, "an unfinished transaction does not block requests for other shards", known_as=["other shards"]
+                    7,
+                    "An unfinished transaction does not block requests for other shards. You may lock whole shards "
+                    "instead of keys.",
+                    known_as=["other shards"],
                 ),
                 Requirement(
                     8,
-                    "the guarantees survive snapshots, migrations and delayed duplicates",
+                    "The transactions' guarantees hold when participants restart from snapshots, when shards move "
+                    "during a transaction, and when old messages are delivered again.",
                     ["locks_after_outcome", "forgets_prepared_transaction", "migration_drops_transaction"],
                 ),
             ),

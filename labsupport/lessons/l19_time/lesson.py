@@ -14,19 +14,31 @@ LESSON = Lesson(
             takes=("HybridClock",),
             checked_by="labsupport.lessons.l19_time.checks.hybrid_clock:HybridClockCheck",
             requirements=(
-                Requirement(1, "answer each request once, within 10 ms, with two non-negative integers"),
-                Requirement(2, "each timestamp is greater than the node's previous one", ["follows_clock_backward"]),
-                Requirement(3, "each timestamp is greater than its request's `after`", ["no_merge_on_receipt"]),
+                Requirement(
+                    1,
+                    "Answer each request once, within 10 ms, with `ctx.reply(message, Stamped([millis, counter]))`. "
+                    "Both parts are non-negative integers.",
+                ),
+                Requirement(2, "Each timestamp is greater than the node's previous one.", ["follows_clock_backward"]),
+                Requirement(3, "Each timestamp is greater than its request's `after`.", ["no_merge_on_receipt"]),
                 Requirement(
                     4,
-                    "`millis` lies between the node's reading and the highest reading of any clock",
+                    "`millis` is at least the node's physical reading, and at most the highest reading that any "
+                    "node's clock has shown so far.",
                     ["behind_physical_time", "ahead_of_physical_time"],
                 ),
-                Requirement(5, "the counter is 0 whenever `millis` advances", ["counter_not_reset"]),
-                Requirement(6, "timestamps increase across a restart", ["regresses_after_restart"]),
+                Requirement(
+                    5,
+                    "The counter is 0 whenever `millis` is greater than in both the node's previous timestamp and "
+                    "`after`.",
+                    ["counter_not_reset"],
+                ),
+                Requirement(6, "A node's timestamps keep increasing across a restart.", ["regresses_after_restart"]),
                 Requirement(
                     7,
-                    "reject a request, with the code 22, exactly if `after` is over 500 ms ahead",
+                    "If the `millis` of `after` is more than 500 above the node's physical reading, reply with "
+                    '`Error(22, "too far in the future")` instead, and do not adopt that value. Reject no other '
+                    "request.",
                     ["accepts_far_future"],
                 ),
             ),
@@ -75,15 +87,25 @@ LESSON = Lesson(
             takes=("CausalBroadcast",),
             checked_by="labsupport.lessons.l19_time.checks.broadcast:BroadcastCheck",
             requirements=(
-                Requirement(1, "the origin sends the text to each peer within 50 ms"),
-                Requirement(2, "the origin delivers its own post within 50 ms", ["own_post_not_delivered"]),
-                Requirement(3, "deliver only published texts, each at most once", ["delivers_twice"]),
                 Requirement(
-                    4, "deliver a post only after its predecessors", ["skips_origins_order", "skips_other_origins"]
+                    1, "Within 50 ms of a `Publish`, the origin sends each peer a message that contains the text."
+                ),
+                Requirement(
+                    2,
+                    "The origin also delivers its own post within those 50 ms, even if it is isolated.",
+                    ["own_post_not_delivered"],
+                ),
+                Requirement(3, "A node delivers only published texts, and each at most once.", ["delivers_twice"]),
+                Requirement(
+                    4,
+                    "A node delivers a post only after all the predecessors of that post.",
+                    ["skips_origins_order", "skips_other_origins"],
                 ),
                 Requirement(
                     5,
-                    "deliver a received post within 50 ms once its predecessors are delivered",
+                    "Once the origin's message has arrived at a node and that node has delivered the post's "
+                    "predecessors, it delivers the post within 50 ms. It must not wait for a concurrent post or for "
+                    "any further message.",
                     ["left_in_queue", "waits_for_concurrent_post"],
                 ),
             ),
@@ -125,13 +147,44 @@ LESSON = Lesson(
             takes=("Gateway",),
             checked_by="labsupport.lessons.l19_time.checks.sessions:SessionsCheck",
             requirements=(
-                Requirement(1, "answer each request once, with what a replica has returned or confirmed"),
-                Requirement(2, "a list contains the session's own comments", ["misses_own_write"]),
-                Requirement(3, "a list contains the comments that the session has read", ["read_goes_backward"]),
-                Requirement(4, "insert only at a replica with the session's earlier writes", ["write_overtakes_write"]),
-                Requirement(5, "insert only at a replica with the session's earlier reads", ["write_overtakes_read"]),
-                Requirement(6, "reply within 2 seconds once a replica is recent enough", ["replica_not_tried"]),
-                Requirement(7, "a token has at most 300 characters", ["token_too_large"]),
+                Requirement(
+                    1,
+                    "Answer `ListComments` with `CommentList`, which holds the comments that one replica returned for "
+                    "the topic during this request. Answer `AddComment` with `CommentAdded` after a replica has "
+                    "confirmed the comment. Use `ctx.reply`, once per request.",
+                ),
+                Requirement(
+                    2,
+                    "*Read-your-writes:* a list contains every comment that the session has added to that topic.",
+                    ["misses_own_write"],
+                ),
+                Requirement(
+                    3,
+                    "*Monotonic reads:* a list contains every comment that the session has read in that topic.",
+                    ["read_goes_backward"],
+                ),
+                Requirement(
+                    4,
+                    "*Monotonic writes:* send an `Insert` only to a replica that has every comment which the session "
+                    "added earlier, in any topic.",
+                    ["write_overtakes_write"],
+                ),
+                Requirement(
+                    5,
+                    "*Writes-follow-reads:* send an `Insert` only to a replica that has every comment which the "
+                    "session read earlier, in any topic.",
+                    ["write_overtakes_read"],
+                ),
+                Requirement(
+                    6,
+                    "Reply within 2 seconds once a reachable replica is *recent enough*, which means that its version "
+                    "dominates the versions of the responses that served this session's earlier requests. Until then, "
+                    "keep trying, and do not reply with an error.",
+                    ["replica_not_tried"],
+                ),
+                Requirement(
+                    7, "A token has at most 300 characters as JSON, however long the session is.", ["token_too_large"]
+                ),
             ),
             misconceptions={
                 "misses_own_write": "Your gateway returned a list without a comment that the same session had "
@@ -174,15 +227,35 @@ LESSON = Lesson(
             checked_by="labsupport.lessons.l19_time.checks.snapshot:SnapshotCheck",
             requirements=(
                 Requirement(
-                    1, "send one transfer immediately for each `Pay`, also during a snapshot", ["pauses_payments"]
+                    1,
+                    "On `Pay`, a branch immediately sends one `Transfer(amount)` to the branch `to`, also during a "
+                    "snapshot.",
+                    ["pauses_payments"],
                 ),
-                Requirement(2, "report each requested snapshot exactly once", ["reports_twice"]),
-                Requirement(3, "send all reports within 2 seconds"),
-                Requirement(4, "`balance` is the branch's balance at some moment after the request"),
-                Requirement(5, "the reported balances form a consistent cut", ["inconsistent_cut"]),
+                Requirement(
+                    2,
+                    'For each requested ID, every branch calls `ctx.send("office", Report(snapshot_id, balance, '
+                    "in_flight))` exactly once.",
+                    ["reports_twice"],
+                ),
+                Requirement(
+                    3,
+                    "All reports are sent within 2 seconds of the request or, if a channel stalls, of the end of the "
+                    "last stall.",
+                ),
+                Requirement(
+                    4, "`balance` is the branch's balance at some moment after the office first requested that ID."
+                ),
+                Requirement(
+                    5,
+                    "The moments of the reported balances form a consistent cut: no balance includes an incoming "
+                    "transfer that was sent after its sender's moment.",
+                    ["inconsistent_cut"],
+                ),
                 Requirement(
                     6,
-                    "`in_flight` lists exactly the transfers that cross the cut",
+                    "`in_flight[peer]` lists, in order, exactly the amounts that `peer` sent to this branch before "
+                    "the peer's moment, and that arrived after this branch's moment.",
                     ["omits_channel_state", "counts_transfer_twice"],
                 ),
             ),
@@ -249,24 +322,53 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "answer each write once, with an integer timestamp"),
                 Requirement(
-                    1, "a timestamp is at least the true time of the write's arrival", ["timestamp_in_the_past"]
+                    1,
+                    "Answer each `CommitWrite` once, with `ctx.reply(message, WriteCommitted(timestamp))`. The "
+                    "timestamp is an integer, and at least the true time at which the write first arrived.",
                 ),
                 Requirement(
-                    2, "reply only after the true time has passed the timestamp", ["no_commit_wait", "wait_too_short"]
+                    1,
+                    "The timestamp is an integer, and at least the true time at which the write first arrived.",
+                    ["timestamp_in_the_past"],
                 ),
                 Requirement(
-                    3, "each write to a key has one timestamp of its own", ["timestamp_reused", "retry_commits_again"]
+                    2,
+                    "Send `WriteCommitted` only after the true time has passed the timestamp.",
+                    ["no_commit_wait", "wait_too_short"],
+                ),
+                Requirement(
+                    3,
+                    "Different writes to one key get different timestamps. A repeated write gets the same timestamp "
+                    "in every reply.",
+                    ["timestamp_reused", "retry_commits_again"],
                 ),
                 Requirement(
                     4,
-                    "answer each read once, with the latest write at or below its timestamp",
-                    ["reads_newer_version", "reads_past_waiting_write", "read_before_safe_time"],
+                    "Answer each `ReadAt` once, with `ctx.reply(message, ValueAt(value))`. The value is that of the "
+                    "key's write with the greatest timestamp at or below the read's, or `None`.",
+                    ["reads_newer_version"],
+                    known_as=["read reply"],
                 ),
-                Requirement(5, "return a value only after its timestamp has passed", ["visible_during_wait"]),
-                Requirement(6, "wait at most 4E + 30 ms", ["waits_too_long"]),
-                Requirement(7, "the guarantees also hold across restarts", ["forgets_write"]),
+                Requirement(
+                    4,
+                    "A read's value accounts for *all* writes of the run, including those that are still waiting or "
+                    "that arrive later.",
+                    ["reads_past_waiting_write", "read_before_safe_time"],
+                    stage=2,
+                ),
+                Requirement(
+                    5,
+                    "A read returns a value only after the true time has passed that value's timestamp.",
+                    ["visible_during_wait"],
+                ),
+                Requirement(
+                    6,
+                    "Answer a write within 4*E* + 30 ms. Answer a read within 30 ms, or by 4*E* + 30 ms after its "
+                    "timestamp if that is later.",
+                    ["waits_too_long"],
+                ),
+                Requirement(7, "All guarantees except the time limits also hold across restarts.", ["forgets_write"]),
             ),
             misconceptions={
                 "timestamp_in_the_past": "Your shard chose a timestamp below the true time at which the write "

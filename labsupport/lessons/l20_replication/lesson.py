@@ -16,24 +16,42 @@ LESSON = Lesson(
             requirements=(
                 Requirement(
                     1,
-                    "every request gets the current view at once, and the first server that pings is the first primary",
+                    "Answer every `ViewPing` and `GetView` immediately with `ctx.reply` and the current view. It is "
+                    "`View(0, None, None, {})` at first. The first server that pings becomes the first primary.",
                 ),
                 Requirement(
-                    2, "a changed view has a higher number, and its members are different servers that are alive"
+                    2,
+                    "Each changed view has a higher number. Its members are different servers, and are alive when you "
+                    "create it.",
                 ),
                 Requirement(
                     3,
-                    "a primary was a member of the previous view, in the same incarnation",
+                    "The primary of each later view was the primary or the backup of the previous view, in the same "
+                    "incarnation.",
                     ["promotes_uninitialized"],
                 ),
                 Requirement(
-                    4, "only the backup of an acknowledged view is promoted", ["promotes_before_acknowledgement"]
+                    4,
+                    "Promote the backup only if the view is acknowledged: at some time, its primary has sent a ping "
+                    "with the incarnation that the view names and with `acked` equal to the view's number.",
+                    ["promotes_before_acknowledgement"],
                 ),
                 Requirement(
-                    5, "the view changes only to replace a failed member or to add a backup", ["replaces_live_server"]
+                    5,
+                    "Change the view only as the table of changes says. Never replace a member that is alive.",
+                    ["replaces_live_server"],
                 ),
-                Requirement(6, "each change is made within 0.5 seconds"),
-                Requirement(7, "a member that restarts has failed", ["misses_restart"]),
+                Requirement(
+                    6,
+                    "Make each change of the table within 0.5 seconds after it has become possible. This includes "
+                    "replacing the backup of a view that is not acknowledged.",
+                ),
+                Requirement(
+                    7,
+                    "A member that restarts has failed, even if it misses no ping. Its new incarnation is a spare, "
+                    "and can become the backup of a new view.",
+                    ["misses_restart"],
+                ),
             ),
             misconceptions={
                 "promotes_before_acknowledgement": (
@@ -121,25 +139,54 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "a server pings with the number of its starts as the incarnation"),
-                Requirement(2, "the results are linearizable", ["replies_before_backup"]),
+                Requirement(
+                    1,
+                    'Every server pings `"views"` every 0.1 seconds, with the number of its starts as the '
+                    "incarnation. The given code does this.",
+                ),
+                Requirement(2, "The results are linearizable.", ["replies_before_backup"]),
+                Requirement(
+                    2,
+                    "A failover loses no append that a client has seen, and does not change the order of appends.",
+                    ["replies_before_backup"],
+                    stage=2,
+                ),
                 Requirement(
                     3,
-                    "a deposed primary, a backup or a spare never returns a stale value",
+                    "A deposed primary, a backup or a spare never returns a stale value.",
                     ["accepts_old_view", "reads_locally"],
                 ),
                 Requirement(
                     4,
-                    "each append takes effect once",
-                    ["applies_twice", "transfers_without_sessions"],
+                    "Each append takes effect once, even if it is retried.",
+                    ["applies_twice"],
                     known_as=["exactly once"],
                 ),
                 Requirement(
-                    5, "acknowledge a view only when its backup has the whole state", ["acknowledges_before_transfer"]
+                    4,
+                    "A server that joined later also recognizes a retried append.",
+                    ["transfers_without_sessions"],
+                    stage=2,
                 ),
-                Requirement(6, "a restarted server does not act in its earlier role", ["serves_after_restart"]),
-                Requirement(7, "late duplicates do no harm", ["duplicate_rolls_back"]),
-                Requirement(8, "connected servers make progress within 3 seconds", known_as=["progress"]),
+                Requirement(
+                    5,
+                    "A primary acknowledges a view only when the view's backup, if there is one, has the whole state.",
+                    ["acknowledges_before_transfer"],
+                ),
+                Requirement(
+                    6,
+                    "A restarted server does not act in a role that a view gave to its earlier incarnation.",
+                    ["serves_after_restart"],
+                ),
+                Requirement(
+                    7, "Late duplicates of views, commands and your own messages do no harm.", ["duplicate_rolls_back"]
+                ),
+                Requirement(
+                    8,
+                    "Once the view's members and the view service are running and connected, the primary acknowledges "
+                    "the view within 3 seconds, and a retrying client has its result within 3 seconds.",
+                    known_as=["progress"],
+                ),
             ),
             misconceptions={
                 "applies_twice": (
@@ -248,21 +295,47 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "updates travel along the chain"),
-                Requirement(2, "the tail answers gets from its own state"),
-                Requirement(3, "the results are linearizable", ["replies_before_tail", "reads_before_tail"]),
-                Requirement(4, "all servers apply the appends in the same order", ["applies_out_of_order"]),
+                Requirement(
+                    1, "Updates travel along the chain: a server sends nothing to the servers beyond its successor."
+                ),
+                Requirement(2, "The tail answers gets from its own state, even while it cannot reach any other node."),
+                Requirement(
+                    3,
+                    "The results are linearizable. In particular, no result contains an append that the tail has not "
+                    "applied.",
+                    ["replies_before_tail", "reads_before_tail"],
+                ),
+                Requirement(
+                    4,
+                    "All servers apply the appends in the same order, so that the results stay linearizable after any "
+                    "server crashes.",
+                    ["applies_out_of_order"],
+                ),
                 Requirement(
                     5,
-                    "each append takes effect once",
-                    ["applies_twice", "transfers_without_sessions"],
+                    "Each append takes effect once, even if it is retried.",
+                    ["applies_twice"],
                     known_as=["exactly once"],
                 ),
-                Requirement(6, "a new tail answers only when it has every committed append", ["new_tail_serves_early"]),
-                Requirement(7, "late duplicates do no harm"),
                 Requirement(
-                    8, "connected servers make progress within 3 seconds", ["no_resend"], known_as=["progress"]
+                    5,
+                    "A server that joined later also recognizes a retried append.",
+                    ["transfers_without_sessions"],
+                    stage=3,
                 ),
+                Requirement(
+                    6, "A new tail answers only when it has every committed append.", ["new_tail_serves_early"]
+                ),
+                Requirement(7, "Late duplicates of configurations, commands and your own messages do no harm."),
+                Requirement(
+                    8,
+                    "Once the crashed servers are removed and the network delivers all messages in order again, a "
+                    "retrying client has its result within 3 seconds.",
+                    ["no_resend"],
+                    known_as=["progress"],
+                    stage=2,
+                ),
+                Requirement(8, "Without faults, a client has its result within 3 seconds."),
             ),
             misconceptions={
                 "applies_twice": (
@@ -365,23 +438,55 @@ LESSON = Lesson(
                 ),
             },
             requirements=(
-                Requirement(1, "the results are linearizable", ["never_expires", "writes_during_lease"]),
+                Requirement(
+                    1,
+                    "The results are linearizable. In particular, once an append has returned, no cache returns an "
+                    "older value for a later get.",
+                    ["never_expires", "writes_during_lease"],
+                ),
                 Requirement(
                     2,
-                    "the results stay linearizable when messages are delayed or duplicated",
+                    "The results stay linearizable when fills, invalidations and acknowledgements are delayed, "
+                    "reordered or duplicated, and when a cache pauses or restarts.",
                     ["stale_fill", "times_lease_from_receipt", "accepts_old_acknowledgement"],
                 ),
                 Requirement(
-                    3,
-                    "the results are linearizable although the clocks differ",
-                    ["compares_clocks", "ignores_drift"],
+                    3, "The results stay linearizable when the clocks show different times.", ["compares_clocks"]
                 ),
-                Requirement(4, "a restarted origin keeps its data and honors its earlier leases", ["forgets_leases"]),
-                Requirement(5, "each append takes effect once", ["applies_twice"], known_as=["exactly once"]),
-                Requirement(6, "in a calm system, a cache answers most gets immediately"),
-                Requirement(7, "in a calm system, a command has its result within 0.25 seconds"),
                 Requirement(
-                    8, "a retried command has its result within 3 seconds", ["starves_writes"], known_as=["progress"]
+                    3,
+                    "The results stay linearizable for all clocks within the given bounds.",
+                    ["ignores_drift"],
+                    stage=4,
+                ),
+                Requirement(4, "A restarted origin keeps its data and honors its earlier leases.", ["forgets_leases"]),
+                Requirement(
+                    5,
+                    "Each append takes effect once, even if it is retried after a restart.",
+                    ["applies_twice"],
+                    known_as=["exactly once"],
+                ),
+                Requirement(
+                    6,
+                    "In a *calm* system, one without recent faults, a cache that gets a request for an unchanged key "
+                    "every 50 ms answers at least 80% of them immediately, even while other keys are written.",
+                ),
+                Requirement(
+                    7,
+                    "In a calm system, a command that runs alone has its result within 0.25 seconds. An append "
+                    "therefore cannot wait for the lease of a reachable cache to expire.",
+                ),
+                Requirement(
+                    8,
+                    "While the origin is running, a retried append has its result within 3 seconds. The same limit "
+                    "applies to a get at a cache that is connected to the origin.",
+                    known_as=["progress"],
+                ),
+                Requirement(
+                    8,
+                    "An append meets its limit even if a cache keeps requesting the key.",
+                    ["starves_writes"],
+                    stage=3,
                 ),
             ),
             misconceptions={

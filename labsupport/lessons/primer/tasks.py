@@ -13,8 +13,10 @@ PRIMER = Lesson(
             takes=("SharedCounter",),
             checked_by="labsupport.lessons.primer.checks.threads:Counting",
             requirements=(
-                Requirement(1, "`increment` adds one, even if other threads call it at the same time"),
-                Requirement(2, "other threads can use the counter after an exception"),
+                Requirement(
+                    1, "`increment` adds one to the stored count, even if other threads call it at the same time."
+                ),
+                Requirement(2, "After an exception, other threads can still use the counter."),
             ),
             misconceptions={
                 "read_and_write_interleave": (
@@ -41,9 +43,13 @@ PRIMER = Lesson(
             takes=("watched",),
             checked_by="labsupport.lessons.primer.checks.generators:Wrapping",
             requirements=(
-                Requirement(1, "yield each item before you take the next one"),
-                Requirement(2, "call `on_end()` once, when the stream ends"),
-                Requirement(3, "let an exception from `items` reach the consumer"),
+                Requirement(1, "Yield each item before you take the next one from `items`."),
+                Requirement(
+                    2,
+                    "Call `on_end()` once, when `items` is exhausted, when it raises an exception, or when the "
+                    "consumer closes your generator partway.",
+                ),
+                Requirement(3, "Let an exception from `items` reach the consumer."),
             ),
             misconceptions={
                 "ends_before_it_starts": (
@@ -72,9 +78,9 @@ PRIMER = Lesson(
             takes=("wait_for_result",),
             checked_by="labsupport.lessons.primer.checks.callbacks:Waiting",
             requirements=(
-                Requirement(1, "return the value, or raise the error"),
-                Requirement(2, "raise `TimeoutError` if the callback is not called in time"),
-                Requirement(3, "never return the late outcome of an earlier call"),
+                Requirement(1, "Return `value` if `error` is `None`, and otherwise raise `error`."),
+                Requirement(2, "Raise `TimeoutError` if the callback is not called within `timeout_s` seconds."),
+                Requirement(3, "Never return the late outcome of an earlier call."),
             ),
             misconceptions={
                 "does_not_wait": (
@@ -102,9 +108,9 @@ PRIMER = Lesson(
             takes=("with_heartbeats",),
             checked_by="labsupport.lessons.primer.checks.coroutines:Canceling",
             requirements=(
-                Requirement(1, "run the heartbeats in the background while the job runs"),
-                Requirement(2, "return the job's result, or let its exception reach the caller"),
-                Requirement(3, "cancel the heartbeats when the job ends"),
+                Requirement(1, "Run `send_heartbeats()` in the background while `job()` runs."),
+                Requirement(2, "Return the job's result, or let its exception reach the caller."),
+                Requirement(3, "Cancel the heartbeats when the job ends, even if it fails or is itself canceled."),
             ),
             misconceptions={
                 "not_in_the_background": (

@@ -375,7 +375,7 @@ class Gate(GuardStage):
             )
             self.must_be_recorded(idle_call)  # A late record would otherwise be attributed to the next call.
 
-    @situation("a bidirectional stream that stays open", requirement=3)
+    @situation("a bidirectional stream that stays open", requirement="streaming")
     def open_bidirectional_stream(self) -> None:
         chat = self.call_with_authorization("Chat", "Ada")
         answered = self.happens(lambda: chat.replies)
@@ -521,7 +521,7 @@ class Gate(GuardStage):
             expected="no token",
             got=errors[:1],
             at=next((call.ending for call in self.calls if self.token in call.details), None),
-            requirement=6,
+            requirement="token in error",
         )
         self.must(
             not lines,
@@ -542,7 +542,7 @@ class Gate(GuardStage):
             self.story()
             call = self.call_with_authorization(method, "goes on")
             has_replies = functools.partial(getattr, call, "replies")
-            self.until(has_replies, what=f"the first response from {method}", requirement=3)
+            self.until(has_replies, what=f"the first response from {method}", requirement="streaming")
             self.cancel_call(call)
             misconceptions = dict.fromkeys(ALL_RECORDED_STATUSES, "misses_callers_who_leave")
             self.must_be_recorded(call, misconceptions=misconceptions)

@@ -325,7 +325,7 @@ class ReplicatedLog(Trial):
                 expected="one message for each offset",
                 show=self.during(first, operation),
                 about=[first, operation],
-                requirement=6,
+                requirement="acknowledged offset",
             )
         self.must_be_consistent(history, misconception=if_missing, final_from=FINAL_READ_S * SECOND)
 

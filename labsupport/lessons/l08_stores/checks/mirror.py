@@ -163,7 +163,7 @@ class MirrorCheck(Stage):
         self.end_outage()
         self.must_catch_up(after="all keys were deleted during an outage of several seconds")
         self.write("pears", "")
-        self.must_catch_up(after="stock/pears was set to the empty string", requirement=3)
+        self.must_catch_up(after="stock/pears was set to the empty string", requirement="empty value")
 
         def has_early_result() -> object:
             really_pauses = early_mirror.has_started and early_mirror.usable_s > LONG_OUTAGE_S

@@ -370,7 +370,7 @@ class LeaseLeaderCheck(Stage):
             misconception={"keeps_the_place": ann.returned[-1]["at"] < self.work_times[-1] + TTL_S / 2},
             sentence="work() returned None, but ann waited for her lease to expire instead of giving it up",
             at=" from lead()",
-            requirement=7,
+            requirement="resigns",
         )
 
     def must_campaign_again(self, ann: Child) -> None:
@@ -385,7 +385,7 @@ class LeaseLeaderCheck(Stage):
             expected=f"{FEW_SCHEDULES + 1} calls to work(), and no key 'leader' of hers",
             got=f"{len(self.work_times)} calls",
             at=" from lead()",
-            requirement=7,
+            requirement="resigns" if len(self.work_times) == FEW_SCHEDULES + 1 else 7,
         )
 
     def must_succeed_bob(self, ann: Child, held: Stop | None = None) -> None:

@@ -403,7 +403,7 @@ class ElectionQueueCheck(Stage):
             misconception="",
             sentence="hal called work() again after it had returned False",
             at="hal -> check: work()",
-            requirement=7,
+            requirement="stops working",
         )
         self.must(
             not self.znodes(),

@@ -259,7 +259,7 @@ class Conversation(Observer):
             f"and its log ends at index {own_end[1]} in term {own_end[0]}",
             got=f"vote_granted={not is_due} for a log that ends at index {request.last_log_index} "
             f"in term {request.last_log_term}",
-            requirement="vote",
+            requirement="one vote" if request.term == self.term and is_up_to_date else "vote",
         )
         if is_due:
             self.voted_for = sender

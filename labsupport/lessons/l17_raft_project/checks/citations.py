@@ -37,7 +37,7 @@ REQUIREMENTS = {
     Rule.SAVE_FIRST: "durable log",
     Rule.KEEP_ACKNOWLEDGED: "kept entries",
     Rule.COMMIT_QUORUM: "commit",
-    Rule.COMMIT_OWN_TERM: "commit",
+    Rule.COMMIT_OWN_TERM: "earlier term",
     Rule.LEADER_COMPLETENESS: "complete leader",
     Rule.MEMBERS_ONLY: "outsider",
     Rule.ONE_CHANGE: "one change",
@@ -86,7 +86,7 @@ def requirement_of(broken: BrokenInvariant, rule: Rule, world: ScriptedWorld, *,
         (has_restarted and compacts, AFTER_RESTART_WITH_SNAPSHOTS),
         (has_restarted, AFTER_RESTART),
         ("install_snapshot" in received, AFTER_INSTALLATION),
-        (has_changes and rule is not Rule.COMMIT_OWN_TERM, AFTER_CHANGE),
+        (has_changes, AFTER_CHANGE),
     ):
         if applies and name in restatements:
             return restatements[name]

@@ -102,7 +102,9 @@ class Milestone(ScriptedTrial):
         broken.requirement = requirement_of(broken, rule, self.world, compacts=self._compacts)
         if rule in PROPERTIES and self.run is not None:
             exercise = self.run.exercise
-            cited = exercise.requirement_broken_by(broken.misconception) or exercise.cite(broken.requirement)
+            stage = exercise._staircase.number_of(self.title)
+            diagnosed = exercise.requirement_broken_by(broken.misconception, stage)
+            cited = diagnosed or exercise.cite(broken.requirement, stage)
             broken.requirement = f"{PROPERTIES[rule]}: {cited}"
         broken.nodes = sorted(set(broken.nodes))
         self.world.stop(rule.name, sentence=broken.sentence)

@@ -28,7 +28,7 @@ class RoutingCheck(StoreTrial):
             store.execute(self.append(key), router="r2")
         store.verify()
 
-    @situation("a request arrives before any group has joined", requirement=2)
+    @situation("a request arrives before any group has joined", requirement="early request")
     def request_before_first_join(self) -> None:
         store = self.create(["g1"])
         store.start(self.append(key_in(0)))

@@ -139,12 +139,12 @@ class TrueTimeMonitor(RequestMonitor):
         write.acknowledged_ms = min(write.acknowledged_ms, self.now_ms)
 
     def _record_read(self, key: str, timestamp: int, reply: Packet) -> None:
-        (value,) = read_fields(reply, "value_at", value=object, requirement=4)
+        (value,) = read_fields(reply, "value_at", value=object, requirement="read reply")
         shard = reply.sender
         sources = [one for one in self.writes.values() if (one.fields["key"], one.fields["value"]) == (key, value)]
         if value is not None and not sources:
             raise BrokenInvariant(
-                f"{shard} returned {value!r}, which no client wrote to {key!r}", nodes=[shard], requirement=4
+                f"{shard} returned {value!r}, which no client wrote to {key!r}", nodes=[shard], requirement="read reply"
             )
         self._reads.append(Read(shard, key, timestamp, sources, self.now_ms, self.started_s(shard) * 1000))
 
