@@ -38,8 +38,9 @@ def demands_of(exercise: Exercise) -> str:
 
 
 def bullets_of(exercise: Exercise) -> list[tuple[int, str]]:
-    """Return the stage and the text of each bullet. Without stages, the stage is 0."""
-    groups = re.split(r"^\*\*Stage \d+: ", demands_of(exercise), flags=re.M)
+    """Return the stage and the text of each bullet, without its italics. Without stages, the stage is 0."""
+    plain = re.sub(r"(?<!\*)\*([\w :-]+)\*", r"\1", demands_of(exercise))
+    groups = re.split(r"^\*\*Stage \d+: ", plain, flags=re.M)
     return [(stage, text) for stage, group in enumerate(groups) for text in re.findall(r"^- (.+)", group, re.M)]
 
 

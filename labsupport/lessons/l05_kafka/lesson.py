@@ -292,7 +292,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     5,
-                    "Acknowledged commits, like messages, survive restarts and the permanent loss of `n1`.",
+                    "Both acknowledged commits and messages survive restarts and the permanent loss of `n1`.",
                     ["forgets_at_restart", "acks_before_the_copy"],
                     stage=6,
                 ),

@@ -197,7 +197,7 @@ LESSON = Lesson(
                     "`is_up_to_date` returns True exactly when the candidate's log is at least as up to date as this "
                     "server's whole log, including its uncommitted entries.",
                     ["longer_is_newer", "only_terms_count"],
-                    known_as=["vote"],
+                    known_as=["vote", "one vote"],
                 ),
                 Requirement(
                     2,
@@ -358,7 +358,7 @@ LESSON = Lesson(
                     "`set_term_and_vote` updates both attributes and saves them atomically before it returns, under "
                     "any keys except `log` and `snapshot`.",
                     ["saves_one_by_one"],
-                    known_as=["term", "vote", "response", "new term"],
+                    known_as=["term", "vote", "one vote", "response", "new term"],
                 ),
                 Requirement(
                     3,

@@ -365,7 +365,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     7,
-                    "Every order ends either *completed* (reserved, paid and shipped) or *canceled* (no reservation, "
+                    "Every order ends either completed (reserved, paid and shipped) or canceled (no reservation, "
                     "no payment and not shipped). Compensations may run in any order.",
                     [
                         "skips_compensation",

@@ -17,7 +17,7 @@ LESSON = Lesson(
                 Requirement(
                     1,
                     "A response is either the `Price` that the database returned for that item, or an `Error`. A "
-                    "request *succeeds* if its price reaches the user by the deadline.",
+                    "request succeeds if its price reaches the user by the deadline.",
                 ),
                 Requirement(
                     2, "At 30 requests per second and the normal capacity, at least 95% of the requests succeed."
@@ -132,7 +132,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     5,
-                    "In an *outage*, every query fails. From two seconds after its start until its end, send at most "
+                    "In an outage, every query fails. From two seconds after its start until its end, send at most "
                     "five queries in any one second.",
                     ["no_circuit_breaker", "breaker_ignores_timeouts", "unlimited_probes"],
                 ),

@@ -155,29 +155,29 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     2,
-                    "*Read-your-writes:* a list contains every comment that the session has added to that topic.",
+                    "Read-your-writes: a list contains every comment that the session has added to that topic.",
                     ["misses_own_write"],
                 ),
                 Requirement(
                     3,
-                    "*Monotonic reads:* a list contains every comment that the session has read in that topic.",
+                    "Monotonic reads: a list contains every comment that the session has read in that topic.",
                     ["read_goes_backward"],
                 ),
                 Requirement(
                     4,
-                    "*Monotonic writes:* send an `Insert` only to a replica that has every comment which the session "
+                    "Monotonic writes: send an `Insert` only to a replica that has every comment which the session "
                     "added earlier, in any topic.",
                     ["write_overtakes_write"],
                 ),
                 Requirement(
                     5,
-                    "*Writes-follow-reads:* send an `Insert` only to a replica that has every comment which the "
+                    "Writes-follow-reads: send an `Insert` only to a replica that has every comment which the "
                     "session read earlier, in any topic.",
                     ["write_overtakes_read"],
                 ),
                 Requirement(
                     6,
-                    "Reply within 2 seconds once a reachable replica is *recent enough*, which means that its version "
+                    "Reply within 2 seconds once a reachable replica is recent enough, which means that its version "
                     "dominates the versions of the responses that served this session's earlier requests. Until then, "
                     "keep trying, and do not reply with an error.",
                     ["replica_not_tried"],
@@ -352,7 +352,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     4,
-                    "A read's value accounts for *all* writes of the run, including those that are still waiting or "
+                    "A read's value accounts for all writes of the run, including those that are still waiting or "
                     "that arrive later.",
                     ["reads_past_waiting_write", "read_before_safe_time"],
                     stage=2,
@@ -364,7 +364,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     6,
-                    "Answer a write within 4*E* + 30 ms. Answer a read within 30 ms, or by 4*E* + 30 ms after its "
+                    "Answer a write within 4E + 30 ms. Answer a read within 30 ms, or by 4E + 30 ms after its "
                     "timestamp if that is later.",
                     ["waits_too_long"],
                 ),

@@ -468,7 +468,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     6,
-                    "In a *calm* system, one without recent faults, a cache that gets a request for an unchanged key "
+                    "In a calm system, one without recent faults, a cache that gets a request for an unchanged key "
                     "every 50 ms answers at least 80% of them immediately, even while other keys are written.",
                 ),
                 Requirement(
