@@ -160,6 +160,7 @@ def test_no_message_of_a_check_has_a_placeholder_without_being_an_f_string():
         if isinstance(call, ast.Call)
         for argument in (*call.args, *(keyword.value for keyword in call.keywords))
         if isinstance(argument, ast.Constant) and re.search(r"\{(?:[A-Za-z_][\w.]*|'.*\))\}", str(argument.value))
+        if '`f"' not in str(argument.value)  # A statement can show an f-string as code.
     ]
     assert unfilled == []
 

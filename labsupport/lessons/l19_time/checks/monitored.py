@@ -22,6 +22,7 @@ from labsupport.checks.trial import Nodes, names_of
 from labsupport.node.faults import NO_FAULT
 from labsupport.node.letters import letter
 from labsupport.node.trace import brief
+from labsupport.node.verdict import Cited
 from labsupport.sim.evidence import Deadline
 from labsupport.sim.scripted import BrokenInvariant, Observer, Packet, ScriptedWorld, StandIn
 from labsupport.sim.swarm import some_of
@@ -48,7 +49,7 @@ def describe(packet: Packet) -> str:
     return brief({"type": packet.type, **packet.fields})
 
 
-def read_fields(packet: Packet, wire_type: str, *, requirement: int, **types: type) -> list[Any]:
+def read_fields(packet: Packet, wire_type: str, *, requirement: Cited, **types: type) -> list[Any]:
     """Return the named fields of a learner's message, after checking its type and theirs."""
     fields = packet.fields
     fits = all(name in fields and kind in (object, type(fields[name])) for name, kind in types.items())
