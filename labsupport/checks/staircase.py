@@ -13,7 +13,7 @@ from typing import Any, Literal
 
 from labsupport.node.verdict import CLEARED, Outcome, StageResult
 
-# The stages of one kind divide its weight equally.
+# The stages of one kind divide its weight in the ratio of their own.
 WEIGHTS = {"basics": 15, "idea": 65, "hardening": 20}
 
 
@@ -27,18 +27,22 @@ class StagePlan(Sequence[str]):
             ratio 15 : 65 : 20.
         cases: The titles of its test cases, in the order in which they run. One stage may omit them, and then has all
             cases that no other stage lists.
-        requirements: The numbers that the statement lists under this stage.
+        requirements: The numbers of the requirements that the statement lists under this stage.
         hint: What to add for this stage, in a sentence or two.
+        weight: Its share relative to the other stages of its kind. Raise it for the exercise's central rule.
     """
 
     kind: Literal["basics", "idea", "hardening"]
     cases: Sequence[str] = ()
     requirements: Sequence[int] = ()
     hint: str = ""
+    weight: int = 1
 
     def __post_init__(self) -> None:
         if self.kind not in WEIGHTS:
             raise ValueError(f"a stage's kind is one of {', '.join(WEIGHTS)}, not {self.kind!r}")
+        if not isinstance(self.weight, int) or self.weight < 1:
+            raise ValueError(f"a stage's weight is a positive integer, not {self.weight!r}")
         if isinstance(self.cases, str):
             raise TypeError(f"a stage takes a list of titles, so write [{self.cases!r}]")
 
@@ -75,6 +79,10 @@ class Staircase:
         """Return the number of a test case's stage, counted from 1. Without stages, it is 0."""
         return self._place(case)[0]
 
+    def first_open(self, cases: Iterable[tuple[str, str]]) -> int:
+        """Return the first stage with a case that is not cleared, or else the last, given each case's result."""
+        return min((self.number_of(case) for case, state in cases if state not in CLEARED), default=len(self.plans))
+
     def ordered(self, cases: Iterable[str]) -> list[str]:
         """Return the titles of test cases in the order in which they run."""
         return sorted(cases, key=self._place)
@@ -93,11 +101,10 @@ class Staircase:
         elif outcome is Outcome.NOT_STARTED or not cases:
             current = 1
         else:
-            open_stages = [self.number_of(case) for case, state in cases if state not in CLEARED]
-            current = min(open_stages, default=len(self.plans))
-        counts = Counter(plan.kind for plan in self.plans)
+            current = self.first_open(cases)
+        counts = Counter(plan.kind for plan in self.plans for _ in range(plan.weight))
         total = sum(WEIGHTS[kind] for kind in counts)
         return tuple(
-            StageResult(title, number < current, WEIGHTS[plan.kind] / total / counts[plan.kind])
+            StageResult(title, number < current, WEIGHTS[plan.kind] / total / counts[plan.kind] * plan.weight)
             for number, (title, plan) in enumerate(zip(self.titles, self.plans, strict=False), 1)
         )
