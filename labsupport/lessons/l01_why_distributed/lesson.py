@@ -151,13 +151,13 @@ LESSON = Lesson(
                     requirements=[2, 5],
                     hint="When a heartbeat arrives from a suspected peer, remove that peer from the set and report it.",
                 ),
-                "Adapt the timeout": StagePlan(
+                "Tolerate a bad link": StagePlan(
                     "idea",
                     ["one node has a bad link, and a different node crashes"],
                     requirements=[6],
                     hint="Double a peer's timeout whenever you restore that peer.",
                 ),
-                "Cap the timeout": StagePlan(
+                "Still detect crashes": StagePlan(
                     "hardening",
                     [
                         "a node restarts and later crashes permanently",
@@ -384,14 +384,14 @@ LESSON = Lesson(
                     hint="In `add_values`, send a `Gossip` to each neighbor. In `on_gossip`, pass the received values "
                     "to `add_values`.",
                 ),
-                "Resend lost gossip": StagePlan(
+                "Survive lost gossip": StagePlan(
                     "idea",
                     ["the first gossip with the value 20 is lost"],
                     requirements=[5],
                     hint="Set a timer of about 0.3 seconds in `on_start`. In `on_timer`, send your values to each "
                     "neighbor, and set the timer again.",
                 ),
-                "Stop when acknowledged": StagePlan(
+                "Stop sending": StagePlan(
                     "idea",
                     [
                         "two nodes run without faults",

@@ -498,7 +498,7 @@ LESSON = Lesson(
                         "a delayed duplicate of an older deposit",
                     ],
                     requirements=[3, 4, 5],
-                    hint="Store each client's number and response in `self.latest`. Apply a higher number, repeat "
+                    hint="Store each client's number and response in a dictionary. Apply a higher number, repeat "
                     "the response for an equal one, and abort for a lower one.",
                 ),
                 "Survive a race": StagePlan(

@@ -375,7 +375,7 @@ LESSON = Lesson(
                         "append and save the record only if its offset is the log's next one, but always reply."
                     ),
                 ),
-                "Retry replication": StagePlan(
+                "Survive lost messages": StagePlan(
                     "idea",
                     [
                         "n2 restarts before it takes over the messages",
@@ -390,7 +390,7 @@ LESSON = Lesson(
                         "record again without advancing the high watermark."
                     ),
                 ),
-                "Hide unreplicated records": StagePlan(
+                "Lose no polled record": StagePlan(
                     "idea",
                     ["n1 is partitioned from n2, restarts and then fails"],
                     requirements=[6],

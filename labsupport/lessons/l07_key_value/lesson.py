@@ -184,7 +184,7 @@ LESSON = Lesson(
                     "version and value into `self.entries` in `on_store`. In `on_read`, reply with the value "
                     "that `query_newest` finds.",
                 ),
-                "Use versions": StagePlan(
+                "Overwrite a key": StagePlan(
                     "idea",
                     requirements=[4],
                     hint="Begin a write with `query_newest`, and add one to the counter that it finds. A replica "

@@ -27,14 +27,14 @@ LESSON = Lesson(
                     requirements=[3],
                     hint="Pass `ttl_ms` as the `px` option of the command that sets the lock.",
                 ),
-                "Check ownership": StagePlan(
+                "Survive a pause": StagePlan(
                     "idea",
                     ["a former lock holder resumes while another process holds the lock"],
                     requirements=[4],
                     hint="Store a UUID in the lock. Move the write and the release into one script, which first "
                     "compares the lock with that UUID.",
                 ),
-                "Start over": StagePlan(
+                "Lose no change": StagePlan(
                     "idea",
                     [
                         "the lock expires and another process acquires it",
@@ -80,8 +80,7 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     5,
-                    "After losing the lock, wait for it and start over. When `update` returns, its change must be in "
-                    "the document exactly once.",
+                    "Even if it loses the lock, `update` must return with its change in the document exactly once.",
                     ["forgets_a_refused_change"],
                 ),
             ),

@@ -21,5 +21,5 @@ class Detector(Node):
     def on_heartbeat(self, message, sender, ctx):
         """Record that the sender is running."""
         self.last_heartbeat_at[sender] = ctx.now()
-        # Stage 3: Restore the sender if you suspect it.
-        # Stages 4 and 5: Raise its timeout when you restore it.
+        # Stage 3: A suspicion ends when the peer's heartbeats resume.
+        # Stages 4 and 5: A bad link causes few false suspicions, but a crash is still detected.

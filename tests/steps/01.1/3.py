@@ -24,4 +24,4 @@ class Detector(Node):
         if sender in self.suspected:
             self.suspected.remove(sender)
             ctx.note("restore", peer=sender)
-        # Stages 4 and 5: Raise its timeout when you restore it.
+        # Stages 4 and 5: A bad link causes few false suspicions, but a crash is still detected.

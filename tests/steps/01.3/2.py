@@ -1,8 +1,8 @@
 class Broadcaster(Node):
-    """Deliver every value to every node, using acknowledgements and retries."""
+    """Deliver every value to every node, despite lost messages and crashes."""
 
     def on_start(self, ctx):
-        self.values = []  # Stage 4: Load both lists from disk.
+        self.values = []  # Stage 4: This method also runs after a crash.
         self.neighbors = []
         ctx.set_timer("retry", 0.3)
         # These are the values that each peer is known to have. A restart empties the sets.
@@ -10,7 +10,7 @@ class Broadcaster(Node):
 
     def on_topology(self, message, sender, ctx):
         self.neighbors = message.topology[ctx.me]
-        # Stage 4: Save the neighbors.
+        # Stage 4: The client does not send the topology again after a restart.
         ctx.reply(message, TopologyOk())
 
     def on_broadcast(self, message, sender, ctx):
@@ -25,21 +25,21 @@ class Broadcaster(Node):
         if not new_values:
             return
         self.values.extend(new_values)
-        # Stage 4: Save the values.
+        # Stage 4: An acknowledged value survives a crash.
         for neighbor in self.neighbors:
             ctx.send(neighbor, Gossip(self.values))
 
     def on_gossip(self, message, sender, ctx):
         self.add_values(message.values, sender, ctx)
-        # Stage 3: Acknowledge them.
+        # Stage 3: The sender cannot know yet that its gossip has arrived.
 
     def on_timer(self, name, ctx):
-        """Resend the values that a neighbor may lack."""
-        # Stage 3: Leave out acknowledged values, and send nothing if none remain.
+        """Make up for lost gossip."""
+        # Stage 3: The messages stop once every node has every value.
         for neighbor in self.neighbors:
             ctx.send(neighbor, Gossip(self.values))
         ctx.set_timer("retry", 0.3)
 
     def on_gossip_ok(self, message, sender, ctx):
-        """Record that the sender has these values."""
-        # Stage 3: Update `self.acknowledged`.
+        """Handle a peer's response to a Gossip."""
+        # Stage 3: This peer does not need these values again.

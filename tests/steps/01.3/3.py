@@ -1,8 +1,8 @@
 class Broadcaster(Node):
-    """Deliver every value to every node, using acknowledgements and retries."""
+    """Deliver every value to every node, despite lost messages and crashes."""
 
     def on_start(self, ctx):
-        self.values = []  # Stage 4: Load both lists from disk.
+        self.values = []  # Stage 4: This method also runs after a crash.
         self.neighbors = []
         ctx.set_timer("retry", 0.3)
         # These are the values that each peer is known to have. A restart empties the sets.
@@ -10,7 +10,7 @@ class Broadcaster(Node):
 
     def on_topology(self, message, sender, ctx):
         self.neighbors = message.topology[ctx.me]
-        # Stage 4: Save the neighbors.
+        # Stage 4: The client does not send the topology again after a restart.
         ctx.reply(message, TopologyOk())
 
     def on_broadcast(self, message, sender, ctx):
@@ -25,7 +25,7 @@ class Broadcaster(Node):
         if not new_values:
             return
         self.values.extend(new_values)
-        # Stage 4: Save the values.
+        # Stage 4: An acknowledged value survives a crash.
         for neighbor in self.neighbors:
             ctx.send(neighbor, Gossip(self.values))
 
@@ -34,7 +34,7 @@ class Broadcaster(Node):
         ctx.send(sender, GossipOk(message.values))
 
     def on_timer(self, name, ctx):
-        """Resend the values that a neighbor may lack."""
+        """Make up for lost gossip."""
         for neighbor in self.neighbors:
             pending = set(self.values) - self.acknowledged[neighbor]
             if pending:
@@ -42,5 +42,5 @@ class Broadcaster(Node):
         ctx.set_timer("retry", 0.3)
 
     def on_gossip_ok(self, message, sender, ctx):
-        """Record that the sender has these values."""
+        """Handle a peer's response to a Gossip."""
         self.acknowledged[sender].update(message.values)

@@ -1,5 +1,5 @@
 class Broadcaster(Node):
-    """Deliver every value to every node, using acknowledgements and retries."""
+    """Deliver every value to every node, despite lost messages and crashes."""
 
     def on_start(self, ctx):
         self.values = ctx.load("values", [])
@@ -34,7 +34,7 @@ class Broadcaster(Node):
         ctx.send(sender, GossipOk(message.values))
 
     def on_timer(self, name, ctx):
-        """Resend the values that a neighbor may lack."""
+        """Make up for lost gossip."""
         for neighbor in self.neighbors:
             pending = set(self.values) - self.acknowledged[neighbor]
             if pending:
@@ -42,5 +42,5 @@ class Broadcaster(Node):
         ctx.set_timer("retry", 0.3)
 
     def on_gossip_ok(self, message, sender, ctx):
-        """Record that the sender has these values."""
+        """Handle a peer's response to a Gossip."""
         self.acknowledged[sender].update(message.values)

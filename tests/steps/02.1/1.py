@@ -8,20 +8,20 @@ class Greeter(greeter_pb2_grpc.GreeterServicer):
 
     def greetings(self, request, context):
         """Yield one string per language. All four methods can use this generator."""
-        # Stage 4: Abort if the name is empty.
+        # Stage 4: An empty name is an error.
         for language in request.languages:
-            # Stage 5: Return if the call is no longer active.
-            word = self.phrase(language)  # Stage 4: Abort if this raises KeyError.
+            # Stage 5: A canceled call causes no further lookup.
+            word = self.phrase(language)  # Stage 4: The language may be unknown.
             yield f"{word}, {request.name}!"
 
     def SayHello(self, request, context):
         return HelloResponse(message=" ".join(self.greetings(request, context)))
 
     def SayHelloInEach(self, request, context):
-        raise NotImplementedError("Stage 2: Yield one response per language.")
+        raise NotImplementedError("Stage 2: Send one response per language.")
 
     def SayHelloToAll(self, request_iterator, context):
-        raise NotImplementedError("Stage 3: Return one response for all requests.")
+        raise NotImplementedError("Stage 3: Send one response for all requests.")
 
     def Chat(self, request_iterator, context):
-        raise NotImplementedError("Stage 3: Yield one response per request.")
+        raise NotImplementedError("Stage 3: Send one response per request.")

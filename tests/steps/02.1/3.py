@@ -8,10 +8,10 @@ class Greeter(greeter_pb2_grpc.GreeterServicer):
 
     def greetings(self, request, context):
         """Yield one string per language. All four methods can use this generator."""
-        # Stage 4: Abort if the name is empty.
+        # Stage 4: An empty name is an error.
         for language in request.languages:
-            # Stage 5: Return if the call is no longer active.
-            word = self.phrase(language)  # Stage 4: Abort if this raises KeyError.
+            # Stage 5: A canceled call causes no further lookup.
+            word = self.phrase(language)  # Stage 4: The language may be unknown.
             yield f"{word}, {request.name}!"
 
     def SayHello(self, request, context):

@@ -11,7 +11,7 @@ class Greeter(greeter_pb2_grpc.GreeterServicer):
         if not request.name:
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, "name must not be empty")
         for language in request.languages:
-            # Stage 5: Return if the call is no longer active.
+            # Stage 5: A canceled call causes no further lookup.
             try:
                 word = self.phrase(language)
             except KeyError:

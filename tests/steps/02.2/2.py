@@ -15,8 +15,8 @@ class Guard(grpc.ServerInterceptor):
             context.abort(grpc.StatusCode.UNAUTHENTICATED, "missing or invalid token")
 
     def report(self, details, context, code):
-        # Stage 3: Prefer context.code() if it is set.
-        # Stage 5: Use CANCELLED if the call is no longer active.
+        # Stage 3: The recorded code is the one that the client receives.
+        # Stage 5: The client may have canceled the call.
         self.record(details.method, code)
         self.log(f"{details.method} {code.name}")
 
@@ -40,7 +40,7 @@ class Guard(grpc.ServerInterceptor):
 
         # If the client streams its requests, `request` is an iterator.
         def return_response(request, context):
-            # Stage 3: Also call it if the authentication or the method raises an exception.
+            # Stage 3: A rejected or failed call is reported too.
             self.authenticate(handler_call_details, context)
             response = method(request, context)
             self.report(handler_call_details, context, grpc.StatusCode.OK)

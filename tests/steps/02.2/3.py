@@ -17,7 +17,7 @@ class Guard(grpc.ServerInterceptor):
     def report(self, details, context, code):
         if context.code() is not None:
             code = context.code()
-        # Stage 5: Use CANCELLED if the call is no longer active.
+        # Stage 5: The client may have canceled the call.
         self.record(details.method, code)
         self.log(f"{details.method} {code.name}")
 

@@ -7,13 +7,12 @@ from greeter_pb2 import DepositReply, DepositRequest
 class Bank(greeter_pb2_grpc.BankServicer):
     def __init__(self, ledger):
         self.ledger = ledger
-        self.latest = {}  # Maps each client to the number and response of its latest deposit.
-        # Stage 3: Create a lock.
+        # Stages 2 and 3: Add the state that your bank needs.
 
     def Deposit(self, request, context):
-        """Apply a new deposit, or return the stored response for a duplicate."""
-        # Stage 6: Reject an invalid amount.
-        # Stage 2: Compare the request's number with its client's latest.
+        """Apply each deposit once, and respond with the balance after that deposit."""
+        # Stage 6: An invalid amount never reaches the ledger.
+        # Stages 2 and 3: A duplicate never reaches the ledger, whenever it arrives.
         balance = self.ledger.add(request.account, request.amount)
         return DepositReply(balance=balance)
 
@@ -25,5 +24,5 @@ class Teller:
 
     def deposit(self, account, amount, attempts=5, timeout_s=0.5):
         """Return ("done", balance), ("refused", None) or ("unknown", None)."""
-        # Stage 5: Catch grpc.RpcError, and retry the request.
+        # Stage 5: An attempt can fail before or after the bank has applied the deposit.
         raise NotImplementedError("Stage 4: Send a DepositRequest and return the outcome.")

@@ -11,8 +11,8 @@ class Bank(greeter_pb2_grpc.BankServicer):
         self.lock = threading.Lock()
 
     def Deposit(self, request, context):
-        """Apply a new deposit, or return the stored response for a duplicate."""
-        # Stage 6: Reject an invalid amount.
+        """Apply each deposit once, and respond with the balance after that deposit."""
+        # Stage 6: An invalid amount never reaches the ledger.
         with self.lock:
             latest_number, response = self.latest.get(request.client, (0, None))
             if request.number < latest_number:

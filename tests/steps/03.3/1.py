@@ -40,7 +40,7 @@ class Caller:
         """Call the named method once and return its result, connecting first if necessary."""
         if self.connection is None:
             # The factories have the methods getTransport(socket) and getProtocol(connection).
-            # Stage 3: Give the socket a timeout.
+            # Stage 3: No call waits longer than `self.timeout_s` for its reply.
             raise NotImplementedError("Stage 2: Open self.connection and create self.client.")
-        # Stage 4: Close the connection if this call fails.
+        # Stage 4: A failure of this call does not affect the next one.
         return getattr(self.client, method)(*arguments)  # getattr looks up a method by its name.

@@ -39,10 +39,10 @@ class Caller:
     def call(self, method, *arguments):
         """Call the named method once and return its result, connecting first if necessary."""
         if self.connection is None:
-            # Stage 3: Give the socket a timeout.
+            # Stage 3: No call waits longer than `self.timeout_s` for its reply.
             socket = TSocket.TSocket("127.0.0.1", self.port)
             self.connection = self.transport_factory.getTransport(socket)
             self.client = self.service.Client(self.protocol_factory.getProtocol(self.connection))
             self.connection.open()
-        # Stage 4: Close the connection if this call fails.
+        # Stage 4: A failure of this call does not affect the next one.
         return getattr(self.client, method)(*arguments)  # getattr looks up a method by its name.

@@ -44,5 +44,5 @@ class Caller:
             self.connection = self.transport_factory.getTransport(socket)
             self.client = self.service.Client(self.protocol_factory.getProtocol(self.connection))
             self.connection.open()
-        # Stage 4: Close the connection if this call fails.
+        # Stage 4: A failure of this call does not affect the next one.
         return getattr(self.client, method)(*arguments)  # getattr looks up a method by its name.

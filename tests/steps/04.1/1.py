@@ -1,7 +1,7 @@
 async def subscriber(nc, prefix, handle, ready, stop):
     """Handle all messages below `prefix` until `stop` is set."""
     subscription = await nc.subscribe(f"{prefix}.>", cb=handle)
-    # Stage 2: Wait until the server has registered the subscription.
+    # Stage 2: No message that is published after ready() is missed.
     ready()
     await stop.wait()
-    # Stage 3: Handle the remaining messages.
+    # Stage 3: No message that the server has already sent is lost.

@@ -5,4 +5,4 @@ async def subscriber(nc, prefix, handle, ready, stop):
     await nc.flush()
     ready()
     await stop.wait()
-    # Stage 3: Handle the remaining messages.
+    # Stage 3: No message that the server has already sent is lost.

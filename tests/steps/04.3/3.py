@@ -34,6 +34,6 @@ async def billing(nc, price, ack_wait_s):
 
     while True:
         message = await next_message(orders)
-        # Stage 4: Report progress for as long as bill() is running.
+        # Stage 4: A slow order is not redelivered while you are billing it.
         await bill(json.loads(message.data))
         await message.ack()

@@ -2,7 +2,7 @@ OFFSETS_LOG = "__consumer_offsets"  # Clients never use this key, so it is free 
 
 class Log(Node):
     def on_start(self, ctx):
-        """Load the saved state. This runs at the first start and after every restart."""
+        """Set up the node's state. This runs at the first start and after every restart."""
         # `self.logs` maps each key to a list of [offset, msg] records.
         self.logs = ctx.load("logs", {})
         # Starting from zero after a restart is safe if the follower ignores duplicates.
@@ -35,18 +35,18 @@ class Log(Node):
         # Clients contact n2 only after n1 has failed, so n2 has no follower to wait for.
         while ctx.me == "n1" and self.high_watermarks.get(key, 0) < len(records):
             offset = self.high_watermarks.get(key, 0)
-            raise NotImplementedError("Stage 3: Copy records[offset] to n2, and wait for the reply.")
+            raise NotImplementedError("Stage 3: Make sure that n2 has records[offset].")
             # Another handler may have advanced the high watermark while this one waited.
             self.high_watermarks[key] = max(offset + 1, self.high_watermarks.get(key, 0))
         return records
 
     def on_copy(self, request, sender, ctx):
         """On the follower, store `request.record` and reply with CopyOk."""
-        raise NotImplementedError("Stage 3: Save the record unless its offset is taken, and reply.")
+        raise NotImplementedError("Stage 3: Handle a record from n1.")
 
     async def on_commit_offsets(self, request, sender, ctx):
         """Store `request.offsets`, and reply with CommitOffsetsOk."""
-        raise NotImplementedError("Stage 6: Store the offsets as a record in OFFSETS_LOG.")
+        raise NotImplementedError("Stage 6: Commit the offsets.")
 
     async def on_list_committed_offsets(self, request, sender, ctx):
         """Reply with ListCommittedOffsetsOk for `request.keys`."""

@@ -2,7 +2,7 @@ OFFSETS_LOG = "__consumer_offsets"  # Clients never use this key, so it is free 
 
 class Log(Node):
     def on_start(self, ctx):
-        """Load the saved state. This runs at the first start and after every restart."""
+        """Set up the node's state. This runs at the first start and after every restart."""
         # `self.logs` maps each key to a list of [offset, msg] records.
         self.logs = ctx.load("logs", {})
         # Starting from zero after a restart is safe if the follower ignores duplicates.
@@ -55,7 +55,7 @@ class Log(Node):
 
     async def on_commit_offsets(self, request, sender, ctx):
         """Store `request.offsets`, and reply with CommitOffsetsOk."""
-        raise NotImplementedError("Stage 6: Store the offsets as a record in OFFSETS_LOG.")
+        raise NotImplementedError("Stage 6: Commit the offsets.")
 
     async def on_list_committed_offsets(self, request, sender, ctx):
         """Reply with ListCommittedOffsetsOk for `request.keys`."""

@@ -28,5 +28,5 @@ def publish_orders(rabbit_url, orders):
                         queued.append(body)
                     pending.pop(0)
         except pika.exceptions.AMQPConnectionError:
-            raise  # Stage 4: Keep trying instead, without flooding the broker.
+            raise  # Stage 4: A broken connection loses no order.
     return queued

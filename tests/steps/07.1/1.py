@@ -5,14 +5,12 @@ class Ring:
     def __init__(self, nodes):
         """Place the given nodes on the hash ring."""
         self.tokens = []  # Each item is a pair (token, node).
-        # Stage 3: Give each node many tokens.
         for node in nodes:
             self.tokens.append((stable_hash(node), node))
         self.tokens.sort()
 
     def owners(self, key, count):
         """Return the `count` distinct nodes that store the key, primary owner first."""
-        # Stage 2: Continue clockwise until you have `count` nodes.
         start = bisect.bisect_left(self.tokens, (stable_hash(key), ""))
         _, node = self.tokens[start % len(self.tokens)]
         return [node]

@@ -5,7 +5,6 @@ class Ring:
     def __init__(self, nodes):
         """Place the given nodes on the hash ring."""
         self.tokens = []  # Each item is a pair (token, node).
-        # Stage 3: Give each node many tokens.
         for node in nodes:
             self.tokens.append((stable_hash(node), node))
         self.tokens.sort()

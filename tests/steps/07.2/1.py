@@ -25,7 +25,7 @@ class Register(QuorumNode):
     """A replica that also coordinates the reads and writes that clients send to it."""
 
     def on_start(self, ctx):
-        self.entries = {}  # Stage 3: Load the entries from disk.
+        self.entries = {}
 
     def entry(self, key):
         """Return this replica's [version, value] for a key."""
@@ -41,19 +41,15 @@ class Register(QuorumNode):
         return max(responses, key=lambda response: response.version)
 
     async def on_write(self, message, sender, ctx):
-        # Stage 2: Choose a counter above the newest one.
-        # Stage 4: Choose a unique tie-breaker.
+        # This version is enough for stage 1, in which a key is written only once.
         version = [1, 0]
         await self.call_majority(Store(message.key, version, message.value), ctx)
         ctx.reply(message, WriteOk())
 
     def on_store(self, message, sender, ctx):
-        # Stage 2: Never go back to an older version.
-        # Stage 3: Save the entries.
         self.entries[message.key] = [message.version, message.value]
         ctx.reply(message, StoreOk())
 
     async def on_read(self, message, sender, ctx):
         newest = await self.query_newest(message.key, ctx)
-        # Stage 4: Write the value back before you reply.
         ctx.reply(message, ReadOk(newest.value))

@@ -41,7 +41,6 @@ class Register(QuorumNode):
         return max(responses, key=lambda response: response.version)
 
     async def on_write(self, message, sender, ctx):
-        # Stage 4: Choose a unique tie-breaker.
         newest = await self.query_newest(message.key, ctx)
         version = [newest.version[0] + 1, 0]
         await self.call_majority(Store(message.key, version, message.value), ctx)
@@ -56,5 +55,4 @@ class Register(QuorumNode):
 
     async def on_read(self, message, sender, ctx):
         newest = await self.query_newest(message.key, ctx)
-        # Stage 4: Write the value back before you reply.
         ctx.reply(message, ReadOk(newest.value))

@@ -10,4 +10,4 @@ def write(seen, writer, value):
 
 def merge(mine, theirs):
     """Return the versions from both lists that no newer version replaces."""
-    raise NotImplementedError("drop replaced versions and keep the siblings")
+    raise NotImplementedError("merge the two lists of versions")

@@ -11,12 +11,9 @@ class Counter(Node):
         # Both dictionaries map a node's name to its total.
         self.increments = {}
         self.decrements = {}
-        # Stage 4: Send the totals periodically.
 
     def on_add(self, message, sender, ctx):
         self.increments[ctx.me] = self.increments.get(ctx.me, 0) + message.delta
-        # Stage 2: Send the totals to the peers.
-        # Stage 3: Count negative deltas separately.
         ctx.reply(message, AddOk())
 
     def on_read(self, message, sender, ctx):
@@ -25,5 +22,4 @@ class Counter(Node):
 
     def on_totals(self, message, sender, ctx):
         """Merge a peer's totals into those of this node."""
-        # Stage 2: Merge the increments.
-        # Stage 3: Merge the decrements.
+        # Stage 2: Every node arrives at the same sum.

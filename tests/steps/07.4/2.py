@@ -11,11 +11,9 @@ class Counter(Node):
         # Both dictionaries map a node's name to its total.
         self.increments = {}
         self.decrements = {}
-        # Stage 4: Send the totals periodically.
 
     def on_add(self, message, sender, ctx):
         self.increments[ctx.me] = self.increments.get(ctx.me, 0) + message.delta
-        # Stage 3: Count negative deltas separately.
         for peer in ctx.peers:
             ctx.send(peer, Totals(self.increments, self.decrements))
         ctx.reply(message, AddOk())
@@ -27,7 +25,6 @@ class Counter(Node):
     def on_totals(self, message, sender, ctx):
         """Merge a peer's totals into those of this node."""
         self.merge(self.increments, message.increments)
-        # Stage 3: Merge the decrements.
 
     def merge(self, local_totals, received_totals):
         for node, total in received_totals.items():

@@ -11,7 +11,6 @@ class Counter(Node):
         # Both dictionaries map a node's name to its total.
         self.increments = {}
         self.decrements = {}
-        # Stage 4: Send the totals periodically.
 
     def on_add(self, message, sender, ctx):
         totals = self.increments if message.delta > 0 else self.decrements
