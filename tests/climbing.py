@@ -1,16 +1,13 @@
-"""Find the steps from an exercise's starter to its reference. ``python -m tests.climbing`` prints their sizes.
+"""Find the steps from an exercise's starter to its reference.
 
 The model-written file steps/12.1/2.py is the exercise cell of a learner who has just finished stage 2. The starter and
-the reference come from the solved notebook. For an exercise on real servers, credit.json names stored wrong answers:
-the lesson's `central` mistake, and those that lack only some `hardening`.
+the reference come from the solved notebook. Each staged exercise has a credit.json, which names stored wrong answers:
+the `central` mistake and, on real servers, those that lack only some `hardening`.
 """
 
 from __future__ import annotations
 
-import collections
-import itertools
 import json
-import statistics
 
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.lessons import catalogue
@@ -20,7 +17,7 @@ from tests.judging import TESTS, answer_in
 STEPS = TESTS / "steps"
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises]
 STAGED = [exercise for exercise in EXERCISES if exercise._staircase]
-WALKED = [exercise for exercise in STAGED if exercise.id < "15" or (STEPS / exercise.id).is_dir()]
+WALKED = [exercise for exercise in STAGED if exercise.id < "15" or (STEPS / exercise.id / "1.py").is_file()]
 
 
 def _notebook_and_cell(exercise):
@@ -44,16 +41,15 @@ def answer_with(exercise, source):
     return answer_in(json.dumps(notebook).encode(), exercise)
 
 
-def sizes(exercise):
-    """Return the number of new or changed lines of code in each step. Moving or indenting a line does not count."""
-    lines = [collections.Counter(map(str.strip, source.splitlines())) for source in steps(exercise)]
-    added = [after - before for before, after in itertools.pairwise(lines)]
-    return [sum(bool(line) and not line.startswith("#") for line in step.elements()) for step in added]
+def named_mistakes(exercise):
+    """Return the contents of an exercise's credit.json."""
+    return json.loads((STEPS / exercise.id / "credit.json").read_bytes())
 
 
-if __name__ == "__main__":
-    found = {exercise.id: sizes(exercise) for exercise in WALKED}
-    for name, counts in found.items():
-        print(name, *counts)
-    every = [count for counts in found.values() for count in counts]
-    print(f"{len(every)} steps in {len(found)} exercises: median {statistics.median(every):g}, largest {max(every)}")
+def wrong_answer(exercise, name):
+    return TESTS / "wrong_answers" / exercise.id / f"{name}.py"
+
+
+def central_mistake(exercise):
+    """Return the path of the stored answer that makes a staged exercise's central mistake."""
+    return wrong_answer(exercise, named_mistakes(exercise)["central"])

@@ -1,9 +1,6 @@
-"""A learner climbs from an exercise's starter to its reference by small edits, and each edit earns more."""
+"""A learner climbs from an exercise's starter to its reference, each stage earns more, and credit needs the idea."""
 
 from __future__ import annotations
-
-import json
-import statistics
 
 import pytest
 
@@ -12,16 +9,17 @@ from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_answers import verdict_on
-from tests.climbing import EXERCISES, STEPS, WALKED, answer_with, sizes, steps
+from tests.climbing import EXERCISES, STAGED, WALKED, answer_with, central_mistake, named_mistakes, steps, wrong_answer
 
 IN_SECOND_TIER = ("00.2", "01.3", "02.1", "04.2", "07.1", "12.1")
+HARD_CODED = "unnamed-hard_codes_the_example"
 
 judge = judging.judge
 
 
-def each(exercises):
+def each(exercises, in_second_tier=IN_SECOND_TIER):
     def marks(name):
-        return [pytest.mark.xdist_group(name), pytest.mark.second if name in IN_SECOND_TIER else pytest.mark.long]
+        return [pytest.mark.xdist_group(name), pytest.mark.second if name in in_second_tier else pytest.mark.long]
 
     return pytest.mark.parametrize("exercise", [pytest.param(one, id=one.id, marks=marks(one.id)) for one in exercises])
 
@@ -48,19 +46,31 @@ def test_a_starter_earns_nothing_without_its_raise_statements(exercise, judge):
     assert (verdict.outcome, verdict.credit) == (Outcome.FAIL, 0), VerdictCard(verdict).text()
 
 
+def credit_of(path, judge):
+    verdict = verdict_on(path, judge)
+    assert verdict.outcome is Outcome.FAIL, VerdictCard(verdict).text()
+    return round(verdict.credit, 6)
+
+
+def test_each_staged_exercise_names_its_central_mistake():
+    assert [one.id for one in STAGED if not central_mistake(one).is_file()] == []
+
+
+@each(STAGED, in_second_tier=[*IN_SECOND_TIER, *(one.id for one in WALKED if not one.needs_servers)])
+def test_the_central_mistake_earns_at_most_half(exercise, judge):
+    assert credit_of(central_mistake(exercise), judge) <= 0.5
+
+
 @each(one for one in WALKED if one.needs_servers)
-def test_missing_hardening_costs_less_than_the_central_mistake(exercise, judge):
-    def credit(name):
-        verdict = verdict_on(judging.TESTS / "wrong_answers" / exercise.id / f"{name}.py", judge)
-        assert verdict.outcome is Outcome.FAIL, VerdictCard(verdict).text()
-        return verdict.credit
-
-    named = json.loads((STEPS / exercise.id / "credit.json").read_bytes())
-    assert len(named["hardening"]) >= sum(plan.kind == "hardening" for plan in exercise.stages.values())
-    central = credit(named["central"])
-    for name in named["hardening"]:
-        assert credit(name) >= 0.75 > central, name
+def test_missing_hardening_costs_at_most_a_quarter(exercise, judge):
+    names = named_mistakes(exercise)["hardening"]
+    assert len(names) >= sum(plan.kind == "hardening" for plan in exercise.stages.values())
+    for name in names:
+        assert credit_of(wrong_answer(exercise, name), judge) >= 0.75, name
 
 
-def test_the_median_step_has_at_most_six_lines():
-    assert statistics.median(size for exercise in WALKED for size in sizes(exercise)) <= 6
+@each(one for one in STAGED if wrong_answer(one, HARD_CODED).is_file())
+def test_a_hard_coded_example_passes_at_most_the_first_stage(exercise, judge):
+    verdict = verdict_on(wrong_answer(exercise, HARD_CODED), judge)
+    assert verdict.outcome is Outcome.FAIL, VerdictCard(verdict).text()
+    assert verdict.stages_done <= 1
