@@ -140,6 +140,7 @@ LESSON = Lesson(
                     ["messages are delayed", "messages are lost and duplicated", "the network is down for 20 seconds"],
                     requirements=[4],
                     hint="Return from `on_pong` at once unless the pong has the number that you are waiting for.",
+                    weight=2,
                 ),
             },
             hints=(

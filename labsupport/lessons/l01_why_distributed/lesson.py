@@ -156,6 +156,7 @@ LESSON = Lesson(
                     ["one node has a bad link, and a different node crashes"],
                     requirements=[6],
                     hint="Double a peer's timeout whenever you restore that peer.",
+                    weight=2,
                 ),
                 "Still detect crashes": StagePlan(
                     "hardening",

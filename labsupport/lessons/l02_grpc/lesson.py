@@ -529,6 +529,7 @@ LESSON = Lesson(
                     requirements=[6, 7, 8],
                     hint="Send the same request in a loop, and catch `grpc.RpcError`. Only `INVALID_ARGUMENT` proves "
                     "that the deposit was not applied.",
+                    weight=3,
                 ),
                 "Protect the bank": StagePlan(
                     "hardening",

@@ -171,6 +171,7 @@ LESSON = Lesson(
                     requirements=[6, 7],
                     hint="Catch NoRespondersError and TimeoutError from nats.errors separately. Only the first proves "
                     "that no worker received the request.",
+                    weight=2,
                 ),
                 "Bad requests": StagePlan(
                     "hardening",

@@ -128,6 +128,7 @@ LESSON = Lesson(
                         "The client already retries. Set `enable.idempotence`, so that the broker can detect the "
                         "duplicate."
                     ),
+                    weight=2,
                 ),
             },
             hints=(
@@ -389,6 +390,7 @@ LESSON = Lesson(
                         "Give `ctx.rpc` a short timeout, such as 0.1 seconds. After a `TimeoutError`, send the same "
                         "record again without advancing the high watermark."
                     ),
+                    weight=2,
                 ),
                 "Lose no polled record": StagePlan(
                     "idea",

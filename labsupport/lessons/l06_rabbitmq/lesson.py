@@ -343,6 +343,7 @@ LESSON = Lesson(
                         "Find the position of each message's first arrival. Compare it with the positions of the "
                         "messages that have the same key and were sent later."
                     ),
+                    weight=2,
                 ),
             },
             hints=(

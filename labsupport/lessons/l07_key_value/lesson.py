@@ -208,6 +208,7 @@ LESSON = Lesson(
                     requirements=[3],
                     hint="Concurrent writes can choose the same counter, so use a random number as the second part of "
                     "each version. Before a read replies, store the version and the value that it found on a majority.",
+                    weight=4,
                 ),
             },
             hints=(
@@ -411,6 +412,7 @@ LESSON = Lesson(
                     requirements=[1, 2, 3],
                     hint="Send your totals from a repeating timer, so that a later message makes up for a lost one. "
                     "If you merge by taking the maximum, old messages do no harm.",
+                    weight=4,
                 ),
             },
             hints=(

@@ -244,6 +244,8 @@ class Broadcasts(Trial):
         self.broadcast_and_read(
             [(1.0, "n1")], 30.0, partition, nodes=2, values=[20], must_stop=False, if_missing="sends_once"
         )
+        # A random value follows, because a node could list the example's value without having received it.
+        self.broadcast_and_read([(1.0, "n1")], 30.0, partition, nodes=2, must_stop=False)
 
     # ------------------------------------------------------------------------------------------------------ helpers
 

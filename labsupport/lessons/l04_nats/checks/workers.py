@@ -185,6 +185,8 @@ class Jobs(NatsStage):
         self.client.echo()
         self._must_report_reply([1, 2, 3], reply={"sum": 6})
         self._must_report_reply([1, "two"], reply={"error": "not a number"})
+        numbers = self._random_numbers()
+        self._must_report_reply(numbers, reply={"sum": sum(numbers)})
 
     def _must_report_reply(self, numbers: list[Any], reply: dict[str, Any]) -> None:
         self.story("{")
