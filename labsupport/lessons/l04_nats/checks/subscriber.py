@@ -302,7 +302,7 @@ class Listening(NatsStage):
             not early,
             misconception=misconception,
             sentence="your subscriber called ready() before the server had received its SUB command",
-            expected="ready() after the PONG for a PING that followed the SUB",
+            expected="the server has the subscription before ready() is called",
             at=call_in(actor, early[0]) if early else None,
         )
         held.release()

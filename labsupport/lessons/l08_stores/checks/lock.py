@@ -303,8 +303,8 @@ class LockCheck(Stage):
         self.must(
             remaining_ms != -1,
             misconception="expires_in_a_second_step" if sets_ttl else "never_expires",
-            sentence="the lock has no time to live, so it stays locked forever if its holder is killed at this point",
-            expected="a time to live",
+            sentence="the lock stays locked forever if its holder is killed at this point",
+            expected="the lock expires",
             at=held.event if sets_ttl else ("-> Redis", "SET", "lock"),
         )
         self.must(
