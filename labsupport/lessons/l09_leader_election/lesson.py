@@ -156,7 +156,7 @@ LESSON = Lesson(
                     requirements=[3],
                     hint="Call `keep_alive` before each call to `work`, and stop working if it returns False.",
                 ),
-                "Fence the writes": StagePlan(
+                "Survive a pause": StagePlan(
                     "idea",
                     ["the leader is paused until its lease expires"],
                     requirements=[5],

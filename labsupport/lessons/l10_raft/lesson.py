@@ -229,9 +229,9 @@ LESSON = Lesson(
                 ),
                 Requirement(
                     6,
-                    "`advance_commit_index` finds the last entry that a majority of the cluster is known to store. If "
-                    "that entry is from the current term, the method raises `commit_index` to its index. The leader "
-                    "counts toward the majority, and the cluster has three to five servers.",
+                    "`advance_commit_index` raises `commit_index` as far as Raft's commit rule allows, so that no "
+                    "later leader can overwrite a committed entry. The leader counts toward the majority, and the "
+                    "cluster has three to five servers.",
                     ["counts_old_entries", "counts_what_it_sent", "two_copies_are_enough"],
                 ),
                 Requirement(7, "`commit_index` never decreases."),

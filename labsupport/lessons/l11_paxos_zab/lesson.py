@@ -143,7 +143,7 @@ LESSON = Lesson(
                     hint="Store the ballot and the value in `on_accept`, so that later promises report them. If any "
                     "promise reports a proposal, send the value of the one with the highest ballot.",
                 ),
-                "Retry": StagePlan(
+                "Outlast a partition": StagePlan(
                     "idea",
                     ["every message takes 20 ms", "a partitioned node receives a proposal"],
                     requirements=[6],
@@ -163,10 +163,10 @@ LESSON = Lesson(
                         "two proposers compete for the same acceptor",
                     ],
                     requirements=[1, 5],
-                    hint="Follow the lesson's `Acceptor` in both phases: refuse a ballot below `promised_ballot`, and "
-                    "otherwise raise `promised_ballot` to it.",
+                    hint="Follow the lesson's `Acceptor` in both phases: send Reject for a ballot below "
+                    "`promised_ballot`, and otherwise raise `promised_ballot` to it.",
                 ),
-                "Ignore stale responses": StagePlan(
+                "Survive stale responses": StagePlan(
                     "idea",
                     [
                         "a partitioned node receives a proposal, and every message is duplicated",

@@ -83,8 +83,8 @@ LESSON = Lesson(
                         "two workers process the same invoice concurrently",
                     ],
                     requirements=[3, 4],
-                    hint="Replace both writes with a store.eval of the Lua script add_once, which makes them only if "
-                    "HEXISTS does not find the invoice in the hash.",
+                    hint="Replace both writes with one Lua script, which you run with store.eval as in lesson 12. It "
+                    "makes them only if HEXISTS does not find the invoice in the hash.",
                 ),
                 "Survive a child crash": StagePlan(
                     "idea",
@@ -306,12 +306,11 @@ LESSON = Lesson(
                     "into fewer partitions.",
                 ),
                 Requirement(
-                    4, "Combine the counts within each partition before they are shuffled.", ["sends_every_word"]
+                    4, "Do not shuffle one record for each occurrence of a word.", ["sends_every_word"]
                 ),
                 Requirement(
                     5,
-                    "Do not send all pages of a common word to one task. Once the counts are complete, each partition "
-                    "should contribute only its best `k` pages per word.",
+                    "Do not send all pages of a common word to one task.",
                     ["one_process_gets_a_common_word"],
                 ),
                 Requirement(

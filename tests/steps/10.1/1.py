@@ -18,8 +18,6 @@ class Elections(WithoutElections):
         Respond with ctx.send(sender, RequestVoteResponse(term, vote_granted)).
         """
         self.observe_term(message.term, ctx)
-        # Stage 2: Deny a request with a stale term or an outdated log.
-        # Stage 5: Reset the election timer if you grant the vote.
         vote_granted = self.voted_for in (None, sender)
         if vote_granted:
             self.set_term_and_vote(self.current_term, sender, ctx)
@@ -27,12 +25,10 @@ class Elections(WithoutElections):
 
     def start_election(self, ctx):
         """Start an election. Called when the timer of a follower or candidate expires."""
-        # Stage 4: Start to collect the votes of this election.
         raise NotImplementedError("Stage 3: become a candidate in a new term")
         self.send_vote_requests(ctx)  # This sends a RequestVote to all other servers.
 
     def on_request_vote_response(self, message, sender, ctx):
         """Handle a response, which has the fields `term` and `vote_granted`."""
         self.observe_term(message.term, ctx)
-        # Stage 5: Count votes only as a candidate.
-        raise NotImplementedError("Stage 4: count the vote, and become leader with a majority")
+        raise NotImplementedError("Stage 4: count the vote")

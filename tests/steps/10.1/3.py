@@ -18,7 +18,6 @@ class Elections(WithoutElections):
         Respond with ctx.send(sender, RequestVoteResponse(term, vote_granted)).
         """
         self.observe_term(message.term, ctx)
-        # Stage 5: Reset the election timer if you grant the vote.
         is_current = message.term == self.current_term
         can_vote = self.voted_for in (None, sender)
         vote_granted = is_current and can_vote and self.is_up_to_date(message)
@@ -28,7 +27,6 @@ class Elections(WithoutElections):
 
     def start_election(self, ctx):
         """Start an election. Called when the timer of a follower or candidate expires."""
-        # Stage 4: Start to collect the votes of this election.
         self.role = "candidate"
         self.set_term_and_vote(self.current_term + 1, ctx.me, ctx)
         self.send_vote_requests(ctx)  # This sends a RequestVote to all other servers.
@@ -36,5 +34,4 @@ class Elections(WithoutElections):
     def on_request_vote_response(self, message, sender, ctx):
         """Handle a response, which has the fields `term` and `vote_granted`."""
         self.observe_term(message.term, ctx)
-        # Stage 5: Count votes only as a candidate.
-        raise NotImplementedError("Stage 4: count the vote, and become leader with a majority")
+        raise NotImplementedError("Stage 4: count the vote")

@@ -18,7 +18,6 @@ class Elections(WithoutElections):
         Respond with ctx.send(sender, RequestVoteResponse(term, vote_granted)).
         """
         self.observe_term(message.term, ctx)
-        # Stage 5: Reset the election timer if you grant the vote.
         is_current = message.term == self.current_term
         can_vote = self.voted_for in (None, sender)
         vote_granted = is_current and can_vote and self.is_up_to_date(message)
@@ -36,7 +35,6 @@ class Elections(WithoutElections):
     def on_request_vote_response(self, message, sender, ctx):
         """Handle a response, which has the fields `term` and `vote_granted`."""
         self.observe_term(message.term, ctx)
-        # Stage 5: Count votes only as a candidate.
         if message.term != self.current_term:
             return
         if message.vote_granted:

@@ -8,8 +8,7 @@ class Replication(WithoutReplication):
         `request` has the fields `prev_log_index`, `prev_log_term`, `entries` and
         `leader_commit`. Return the highest matching index, or None to reject the request.
         """
-        # Stage 2: Run the consistency check.
-        # Stage 2: Discard entries only from the first conflict on, and never lower commit_index.
+        # Stage 2: The log may differ from the leader's, and the request may be an old one.
         self.replace_entries_after(request.prev_log_index, request.entries, ctx)
         match_index = request.prev_log_index + len(request.entries)
         self.commit_index = min(request.leader_commit, match_index)
@@ -21,7 +20,7 @@ class Replication(WithoutReplication):
         `request` is a RequestVote with the fields `last_log_term` and `last_log_index`.
         """
         last_log_term = self.log.term_at(self.log.last_index)
-        raise NotImplementedError("Stage 3: compare the last entries of the two logs")
+        raise NotImplementedError("Stage 3: decide whether the candidate's log is up to date")
 
     def advance_commit_index(self, ctx):
         """Raise the leader's commit index. Called after each successful response."""

@@ -27,7 +27,7 @@ class Replication(WithoutReplication):
         `request` is a RequestVote with the fields `last_log_term` and `last_log_index`.
         """
         last_log_term = self.log.term_at(self.log.last_index)
-        raise NotImplementedError("Stage 3: compare the last entries of the two logs")
+        raise NotImplementedError("Stage 3: decide whether the candidate's log is up to date")
 
     def advance_commit_index(self, ctx):
         """Raise the leader's commit index. Called after each successful response."""

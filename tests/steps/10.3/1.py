@@ -11,7 +11,7 @@ class Persistence(WithoutPersistence):
 
     def load_state(self, ctx):
         """Load the persistent state. Called at the first start and after every crash."""
-        # Stage 2: Load self.log.
+        # Stage 2: self.log is as it was before the crash.
         self.current_term = ctx.load("term", 0)
         self.voted_for = ctx.load("vote", None)
 

@@ -4,7 +4,6 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutSnapshots
 class Snapshots(WithoutSnapshots):
     def take_snapshot(self, ctx):
         """Replace the applied entries with a snapshot. Called when there are 20 or more."""
-        # Stage 2: Save the snapshot too: its last index, that entry's term and the state.
         index = self.last_applied
         term = self.log.term_at(index)
         self.log = Log(self.log.entries_after(index), index, term)
@@ -15,7 +14,7 @@ class Snapshots(WithoutSnapshots):
 
         At this point, `self.log` holds the saved entries but numbers them from index 1.
         """
-        # Stage 2: Restore the log, the state, last_applied and commit_index.
+        # Stage 2: A restarted server continues from its last snapshot.
 
     def handle_install_snapshot(self, request, ctx):
         """Process an InstallSnapshot from the current leader.
@@ -24,5 +23,4 @@ class Snapshots(WithoutSnapshots):
         """
         index = request.last_included_index
         term = request.last_included_term
-        # Stage 4: Ignore a snapshot that is not ahead of this server.
         raise NotImplementedError("Stage 3: install and save the snapshot")

@@ -27,5 +27,4 @@ class Snapshots(WithoutSnapshots):
         """
         index = request.last_included_index
         term = request.last_included_term
-        # Stage 4: Ignore a snapshot that is not ahead of this server.
         raise NotImplementedError("Stage 3: install and save the snapshot")

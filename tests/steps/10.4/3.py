@@ -27,7 +27,6 @@ class Snapshots(WithoutSnapshots):
         """
         index = request.last_included_index
         term = request.last_included_term
-        # Stage 4: Ignore a snapshot that is not ahead of this server.
         remaining_entries = []
         if self.log.term_at(index) == term:
             remaining_entries = self.log.entries_after(index)

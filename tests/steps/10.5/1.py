@@ -8,7 +8,6 @@ class Clients(WithoutClients):
 
     def handle_client_request(self, request, command, ctx):
         """Start to process a client's request. Called only on the leader."""
-        # Stage 2: Remember the request.
         index = self.propose(command, ctx)
 
     def handle_applied_entry(self, index, term, result, ctx):
@@ -16,5 +15,4 @@ class Clients(WithoutClients):
 
         Called on every server, for every entry that the server applies.
         """
-        # Stage 3: Do not reply if another leader has replaced the client's entry.
         raise NotImplementedError("Stage 2: reply if a client is waiting for this entry")

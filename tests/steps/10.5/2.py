@@ -16,7 +16,6 @@ class Clients(WithoutClients):
 
         Called on every server, for every entry that the server applies.
         """
-        # Stage 3: Do not reply if another leader has replaced the client's entry.
         if index not in self.waiting:
             return
         request = self.waiting.pop(index)

@@ -1,12 +1,15 @@
 @message
 class Reject:
+    """Tell a proposer that an acceptor has refused its ballot."""
+
     promised_ballot: list
 
 
 class Paxos(Member):
+    """Agree on one value. After stage 1, you will also need to change supplied methods."""
+
     def on_start(self, ctx):
         """Initialize the acceptor and the proposer."""
-        # Stage 6: Load these three values from the disk.
         self.promised_ballot = [0, ""]
         self.accepted_proposal = []  # This becomes [ballot, value].
         self.highest_round = 0
@@ -28,15 +31,12 @@ class Paxos(Member):
         self.ballot = [self.highest_round, ctx.me]
         self.promises = {}  # This maps each acceptor to the proposal that it has reported.
         self.accepted_by = set()
-        # Stage 5: Note that this ballot's phase 2 has not begun.
-        # Stage 6: Save the round.
         # The random delay keeps dueling proposers from preempting each other forever.
         ctx.set_timer("retry", ctx.random.uniform(0.2, 0.8))
         self.broadcast(Prepare(self.ballot), ctx)
 
     def on_prepare(self, message, sender, ctx):
         """Acceptor: handle phase 1."""
-        # Stage 6: Save the promise.
         if message.ballot < self.promised_ballot:
             ctx.send(sender, Reject(self.promised_ballot))
             return
@@ -48,7 +48,6 @@ class Paxos(Member):
         if not self.waiting:
             return
         value = self.waiting[0].value
-        # Stage 5: Ignore promises for other ballots, and those that arrive in phase 2.
         self.promises[sender] = message.accepted
         if self.is_majority(self.promises, ctx):
             proposals = [proposal for proposal in self.promises.values() if proposal]
@@ -58,7 +57,6 @@ class Paxos(Member):
 
     def on_accept(self, message, sender, ctx):
         """Acceptor: handle phase 2."""
-        # Stage 6: Save the promise and the proposal.
         if message.ballot < self.promised_ballot:
             ctx.send(sender, Reject(self.promised_ballot))
             return
@@ -68,7 +66,6 @@ class Paxos(Member):
 
     def on_accepted(self, message, sender, ctx):
         """Learner: count the acceptances, and reply to the clients."""
-        # Stage 5: Ignore responses to other ballots.
         self.accepted_by.add(sender)
         if self.is_majority(self.accepted_by, ctx):
             self.chosen = message.value

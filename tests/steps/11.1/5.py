@@ -1,12 +1,15 @@
 @message
 class Reject:
+    """Tell a proposer that an acceptor has refused its ballot."""
+
     promised_ballot: list
 
 
 class Paxos(Member):
+    """Agree on one value. After stage 1, you will also need to change supplied methods."""
+
     def on_start(self, ctx):
         """Initialize the acceptor and the proposer."""
-        # Stage 6: Load these three values from the disk.
         self.promised_ballot = [0, ""]
         self.accepted_proposal = []  # This becomes [ballot, value].
         self.highest_round = 0
@@ -28,7 +31,6 @@ class Paxos(Member):
         self.ballot = [self.highest_round, ctx.me]
         self.promises = {}  # This maps each acceptor to the proposal that it has reported.
         self.accepted_by = set()
-        # Stage 6: Save the round.
         # The random delay keeps dueling proposers from preempting each other forever.
         ctx.set_timer("retry", ctx.random.uniform(0.2, 0.8))
         self.in_phase_2 = False
@@ -36,7 +38,6 @@ class Paxos(Member):
 
     def on_prepare(self, message, sender, ctx):
         """Acceptor: handle phase 1."""
-        # Stage 6: Save the promise.
         if message.ballot < self.promised_ballot:
             ctx.send(sender, Reject(self.promised_ballot))
             return
@@ -60,7 +61,6 @@ class Paxos(Member):
 
     def on_accept(self, message, sender, ctx):
         """Acceptor: handle phase 2."""
-        # Stage 6: Save the promise and the proposal.
         if message.ballot < self.promised_ballot:
             ctx.send(sender, Reject(self.promised_ballot))
             return

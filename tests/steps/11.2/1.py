@@ -32,7 +32,6 @@ class Zab(Broadcast):
         infos = await self.call_quorum(GetFollowerInfo(), ctx)
         highest_epoch = max(info.accepted_epoch for info in infos)
         epoch = max(highest_epoch, self.accepted_epoch) + 1
-        # Stage 2: Send the most recent log in NewLeader, and then commit it on every node.
         acks = await self.call_quorum(NewEpoch(epoch), ctx)
         await self.call_quorum(NewLeader(epoch, self.log), ctx)
         self.leader_epoch = epoch
@@ -43,15 +42,11 @@ class Zab(Broadcast):
 
     def on_new_epoch(self, message, sender, ctx):
         """Reply with an AckEpoch if this node can accept `message.epoch`."""
-        # Stage 3: Accept an epoch only if it is higher than the accepted one.
         self.accept_epoch(message.epoch, sender, ctx)
         ctx.reply(message, AckEpoch(self.current_epoch, self.log))
 
     def on_new_leader(self, message, sender, ctx):
         """Reply with an Ack if this node can adopt `message.log`."""
-        # Stage 2: Adopt the leader's log.
-        # Stage 3: Ignore the leader of any epoch but the accepted one.
-        # Stage 4: Save the current epoch and the log.
         self.current_epoch = message.epoch
         ctx.reply(message, Ack())
 

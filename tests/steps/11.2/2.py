@@ -47,14 +47,11 @@ class Zab(Broadcast):
 
     def on_new_epoch(self, message, sender, ctx):
         """Reply with an AckEpoch if this node can accept `message.epoch`."""
-        # Stage 3: Accept an epoch only if it is higher than the accepted one.
         self.accept_epoch(message.epoch, sender, ctx)
         ctx.reply(message, AckEpoch(self.current_epoch, self.log))
 
     def on_new_leader(self, message, sender, ctx):
         """Reply with an Ack if this node can adopt `message.log`."""
-        # Stage 3: Ignore the leader of any epoch but the accepted one.
-        # Stage 4: Save the current epoch and the log.
         self.current_epoch = message.epoch
         self.log = message.log
         ctx.reply(message, Ack())

@@ -53,7 +53,6 @@ class Zab(Broadcast):
 
     def on_new_leader(self, message, sender, ctx):
         """Reply with an Ack if this node can adopt `message.log`."""
-        # Stage 4: Save the current epoch and the log.
         if message.epoch == self.accepted_epoch:
             self.current_epoch = message.epoch
             self.log = message.log

@@ -10,7 +10,7 @@ def worker(rabbit_url, store_url, queue):
     store = redis.Redis.from_url(store_url)
     connection = pika.BlockingConnection(pika.URLParameters(rabbit_url))
     channel = connection.channel()
-    # Stage 5: Limit the prefetch count, and let SIGTERM set a flag.
+    # Stage 5: Other workers get their share of the jobs, and SIGTERM interrupts no job.
 
     add_once = """
         if redis.call('HSETNX', KEYS[1], ARGV[1], ARGV[2]) == 1 then
@@ -27,7 +27,7 @@ def worker(rabbit_url, store_url, queue):
     for method, _, body in channel.consume(queue, inactivity_timeout=0.2):
         if method is not None:
             process(method.delivery_tag, body)
-        # Stage 5: Leave the loop if the flag is set.
+        # Stage 5: The worker stops after SIGTERM.
 
     channel.cancel()
     connection.close()
