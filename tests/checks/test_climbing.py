@@ -12,6 +12,7 @@ from tests.checks.test_answers import verdict_on
 from tests.climbing import EXERCISES, STAGED, WALKED, answer_with, central_mistake, named_mistakes, steps, wrong_answer
 
 IN_SECOND_TIER = ("00.2", "01.3", "02.1", "04.2", "07.1", "12.1")
+CHEAP = (*IN_SECOND_TIER, *(one.id for one in WALKED if not one.needs_servers))
 HARD_CODED = "unnamed-hard_codes_the_example"
 
 judge = judging.judge
@@ -56,7 +57,7 @@ def test_each_staged_exercise_names_its_central_mistake():
     assert [one.id for one in STAGED if not central_mistake(one).is_file()] == []
 
 
-@each(STAGED, in_second_tier=[*IN_SECOND_TIER, *(one.id for one in WALKED if not one.needs_servers)])
+@each(STAGED, in_second_tier=CHEAP)
 def test_the_central_mistake_earns_at_most_half(exercise, judge):
     assert credit_of(central_mistake(exercise), judge) <= 0.5
 
@@ -69,7 +70,7 @@ def test_missing_hardening_costs_at_most_a_quarter(exercise, judge):
         assert credit_of(wrong_answer(exercise, name), judge) >= 0.75, name
 
 
-@each(one for one in STAGED if wrong_answer(one, HARD_CODED).is_file())
+@each((one for one in STAGED if wrong_answer(one, HARD_CODED).is_file()), in_second_tier=CHEAP)
 def test_a_hard_coded_example_passes_at_most_the_first_stage(exercise, judge):
     verdict = verdict_on(wrong_answer(exercise, HARD_CODED), judge)
     assert verdict.outcome is Outcome.FAIL, VerdictCard(verdict).text()

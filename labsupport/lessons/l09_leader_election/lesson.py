@@ -288,6 +288,7 @@ LESSON = Lesson(
                     requirements=[4],
                     hint="Begin your znode's name with a unique ID, and look for that ID in each listing. If "
                     "`exists` returns None, list the znodes again.",
+                    weight=2,
                 ),
                 "Resign reliably": StagePlan(
                     "hardening",

@@ -318,6 +318,7 @@ LESSON = Lesson(
                     requirements=[6],
                     hint="A majority of five is three, so a majority stores the third highest of five indexes. Commit "
                     "that index only if its entry is from the current term.",
+                    weight=4,
                 ),
             },
             hints=(

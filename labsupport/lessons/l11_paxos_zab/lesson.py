@@ -142,6 +142,7 @@ LESSON = Lesson(
                     requirements=[1],
                     hint="Store the ballot and the value in `on_accept`, so that later promises report them. If any "
                     "promise reports a proposal, send the value of the one with the highest ballot.",
+                    weight=2,
                 ),
                 "Outlast a partition": StagePlan(
                     "idea",
@@ -165,6 +166,7 @@ LESSON = Lesson(
                     requirements=[1, 5],
                     hint="Follow the lesson's `Acceptor` in both phases: send Reject for a ballot below "
                     "`promised_ballot`, and otherwise raise `promised_ballot` to it.",
+                    weight=3,
                 ),
                 "Survive stale responses": StagePlan(
                     "idea",

@@ -149,6 +149,7 @@ LESSON = Lesson(
                     requirements=[5, 6],
                     hint="Ignore responses from earlier terms, and truncate a log only at a conflict. Count replicas "
                     "only for entries of the current term.",
+                    weight=2,
                 ),
             },
             requirements=(

@@ -136,6 +136,7 @@ LESSON = Lesson(
                     requirements=[2, 3, 4, 5, 6, 7],
                     hint="Let each group adopt new configurations, and reject requests for the shards that it has "
                     "lost. Cache the router's configuration, and refresh it after a rejection or a timeout.",
+                    weight=2,
                 ),
             },
             requirements=(

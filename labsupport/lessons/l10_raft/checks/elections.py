@@ -305,10 +305,7 @@ class ElectionCheck(RaftTrial):
         self.run_script([(0.3 * index, "n2", RequestVote(5 + index, 0, 0)) for index in range(1, 11)])
         self.reject_if(
             self.sent("request_vote"),
-            sentence=(
-                "n1 started an election, although n2 requested its vote every 0.3 s and "
-                "each granted vote must reset the election timer"
-            ),
+            sentence="n1 started an election, although n2 requested its vote in a new term every 0.3 s",
             about=self.sent("request_vote")[:1],
         )
 

@@ -78,7 +78,9 @@ class PaxosCheck(DirectedTrial):
     def one_node_down(self) -> None:
         self.start_cluster()
         self.world.crash("n2")
-        self.propose("n1", misconception="waits_for_all")
+        # Most cases begin with the Example's value, so a constant reply would pass them.
+        self.must_get_reply(self.send_request("n1", "propose", value="green"), misconception="waits_for_all")
+        self.must_agree()
 
     @situation("a partitioned node receives a proposal", formerly="n1 is cut off, and is asked", requirement=6)
     def partitioned_proposer(self) -> None:

@@ -29,6 +29,7 @@ MAX_IGNORED_REQUESTS = (
     7  # An idle worker sends ten requests per second. More ignored ones than this mean it gets no Leave.
 )
 EXAMPLE = ["a rose is a rose", "is it a rose"]
+OTHER_TEXTS = ["a rose is a rose", "it is a rose it is"]
 WORDS = ["ant", "bee", "cod", "dog", "eel", "fox", "gnu", "hen"]
 EVIDENCE_LABELS = ("task", "done", "leave", "counted", "count")  # Verdicts omit the many Free messages.
 
@@ -168,7 +169,7 @@ class Coordinating(Trial):
         def missing() -> list[str]:
             return [f"the text {text!r}" for text in EXAMPLE if text not in self.started("map")]
 
-        self.run_example_until("map", missing)
+        self.run_until_started("map", EXAMPLE, missing)
 
     @situation("the example's reduce tasks are assigned", requirement="the partitions are reduced")
     def example_is_reduced(self) -> None:
@@ -177,10 +178,11 @@ class Coordinating(Trial):
             for data in self.started("reduce"):
                 with contextlib.suppress(TypeError):  # The worker reports malformed data itself.
                     totals += reduce_words(data).items()
-            wanted = Counter(" ".join(EXAMPLE).split())
+            wanted = Counter(" ".join(self.texts).split())
             return [f"all the counts of {word!r}" for word, count in wanted.items() if (word, count) not in totals]
 
-        self.run_example_until("reduce", missing)
+        for texts in (EXAMPLE, OTHER_TEXTS):
+            self.run_until_started("reduce", texts, missing)
 
     @situation("the example's words are counted", requirement=1)
     def example_is_counted(self) -> None:
@@ -197,14 +199,14 @@ class Coordinating(Trial):
 
     # -------------------------------------------------------------------------------------------- running a job
 
-    def run_example_until(self, step: str, missing: Callable[[], list[str]]) -> None:
-        """Run the example until the tasks of `step` have started, because the answer may not handle their results yet.
+    def run_until_started(self, step: str, texts: list[str], missing: Callable[[], list[str]]) -> None:
+        """Run a job until the tasks of `step` have started, because the answer may not handle their results yet.
 
         `missing` describes the inputs for which no task has started.
         """
-        self.texts = EXAMPLE
+        self.texts = texts
         nodes = {"coordinator": self.kind, "w1": ObservedWorker, "w2": ObservedWorker, "w3": ObservedWorker}
-        self.play(nodes, 0.0, clients={"client": client(EXAMPLE)})
+        self.play(nodes, 0.0, clients={"client": client(texts)})
         while missing() and self.world.now_s < MAX_JOB_S:
             self.go_on(self.world.now_s + Worker.takes_s / 2)
         self.must_not_reassign_early()
@@ -215,7 +217,7 @@ class Coordinating(Trial):
                     "sends_workers_away": self.messages("leave") and not self.messages("counted"),
                 },
                 sentence=f"no idle worker received a {step} task with {inputs[0]}",
-                expected=EXAMPLE if step == "map" else "one task per partition, such as [{'a': 2}, {'a': 1}]",
+                expected=texts if step == "map" else "one task per partition, such as [{'a': 2}, {'a': 1}]",
                 got=self.started(step) or f"no {step} task",
                 about=["coordinator", Deadline()],
                 requirement="",
