@@ -49,7 +49,7 @@ def test_a_starter_earns_nothing_without_its_raise_statements(exercise, judge):
 
 def credit_of(path, judge):
     verdict = verdict_on(path, judge)
-    assert verdict.outcome is Outcome.FAIL, VerdictCard(verdict).text()
+    assert judging.is_right(verdict, judging.misconception(path)), VerdictCard(verdict).text()
     return round(verdict.credit, 6)
 
 

@@ -139,7 +139,7 @@ class ElectionQueueCheck(Stage):
         self.must(
             requests <= MAX_REQUESTS_WHILE_WAITING + REQUESTS_PER_RECONNECTION * reconnections,
             misconception="",
-            sentence=f"dot sent {requests} requests to ZooKeeper while waiting for cid, instead of relying on a watch",
+            sentence=f"dot sent {requests} requests to ZooKeeper while waiting for cid",
             at="dot -> ZooKeeper",
             requirement=3,
         )
