@@ -305,9 +305,7 @@ LESSON = Lesson(
                     "Process the lines in their existing partitions. Do not collect them on the driver or merge them "
                     "into fewer partitions.",
                 ),
-                Requirement(
-                    4, "Do not shuffle one record for each occurrence of a word.", ["sends_every_word"]
-                ),
+                Requirement(4, "Do not shuffle one record for each occurrence of a word.", ["sends_every_word"]),
                 Requirement(
                     5,
                     "Do not send all pages of a common word to one task.",
