@@ -35,6 +35,12 @@ def test_an_exercise_includes_only_the_statements_that_it_needs():
     assert parts[0].source == grading_course.HELPERS
 
 
+@pytest.mark.parametrize("line", ["from pika.exceptions import *", "%run helpers.py"])
+def test_a_star_import_in_one_answer_leaves_the_other_exercises_untouched(line):
+    answers = assembled(grading_course.notebook({"99.2": f"{line}\n{RIGHT['99.2']}"}))
+    assert [name for name, answer in answers.items() if answer.parts or answer.problems] == ["99.2"]
+
+
 def test_a_slice_keeps_the_line_numbers_of_its_cell():
     sources = ["a = 1\nb = 2\n\n@a\ndef f():\n    return b", "c = f"]
     assert sliced({"f"}, sources) == [(0, sources[0])]

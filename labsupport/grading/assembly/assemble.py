@@ -259,9 +259,10 @@ class Pristine:
         touched = {name for statement in found for name in statement.binds | statement.changes}
         if touched & (set(exercise.takes) - self.given):
             return True
-        arguments = [one.arguments for one in submission.checkpoints(exercise)]
-        is_opaque = any(statement.binds_anything for statement in found)
-        return any(given and (given != exercise.takes or is_opaque) for given in arguments)
+        return any(
+            one.arguments and (one.arguments != exercise.takes or submission.may_import(exercise, one.position))
+            for one in submission.checkpoints(exercise)
+        )
 
 
 def _unanswered(exercise: Exercise, name: str, copies: Sequence[Cell], submission: Submission) -> Assembled:

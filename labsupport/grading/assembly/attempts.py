@@ -114,6 +114,18 @@ class Submission:
             if position.cell in self.submitted and (call.function, call.exercise) == ("check", exercise.id)
         ]
 
+    def may_import(self, exercise: Exercise, at: Position) -> bool:
+        """Return whether a star import or ``%run`` may have supplied the answer that is checked at a position.
+
+        One that precedes the starter code cannot, because the starter code then replaces what it defined.
+        """
+        bindings = [self.program.binding(name, at) for name in exercise.takes]
+        defined = max((one for one in bindings if one and one < at), default=self.program.start)
+        return any(
+            statement.binds_anything and defined <= position < at and not self.is_unchanged(self.cells[position.cell])
+            for position, statement in self.program.statements.items()
+        )
+
     def checked_file(self, exercise: Exercise) -> str:
         """Return the last file that the notebook checks for an exercise, or an empty string.
 
