@@ -194,24 +194,23 @@ class BankStage(GrpcStage):
             at=duplicate.ending,
         )
 
-    def send_late_duplicate(self, request: Any, first: Call | None, after: int) -> None:
-        """Send an older request after deposit `after`, and require that it is not applied.
+    def send_late_duplicate(self, request: Any, first: Call, after: int) -> None:
+        """Repeat an older request after deposit `after`, and require that it is not applied again.
 
         The bank may return an error or the response of the original call, `first`, but not that of another deposit.
         """
         call, entries = self.send(request)
-        delayed = "a duplicate of" if first else "the delayed"
-        prefix = f"{delayed} deposit {request.number} arrived after deposit {after} and"
+        prefix = f"a duplicate of deposit {request.number} arrived after deposit {after} and"
         self.must(
             not entries,
             misconception="late_duplicate_runs_again",
-            sentence=f"{prefix} was applied{' again' if first else ''}",
+            sentence=f"{prefix} was applied again",
             expected="no change to the ledger",
             got="another deposit",
             at=self.last_sent(about="add("),
             requirement=4,
         )
-        is_acceptable = call.status is not StatusCode.OK or (first and call.replies == first.replies)
+        is_acceptable = call.status is not StatusCode.OK or call.replies == first.replies
         self.must(
             is_acceptable,
             misconception="older_copy_gets_the_last_reply",
@@ -220,6 +219,26 @@ class BankStage(GrpcStage):
             got=call,
             at=call.ending,
         )
+
+    def send_overtaken_deposit(self, request: Any, after: int) -> None:
+        """Send a deposit for the first time after deposit `after`. The bank may reject it, or apply it once."""
+        call, entries = self.send(request)
+        if call.status is StatusCode.OK:
+            is_applied = entries == [(request.account, request.amount)]
+            is_truthful = is_applied and call.replies[0].balance == self.balances[request.account]
+        else:
+            is_truthful = not entries
+        self.must(
+            is_truthful,
+            misconception="",
+            sentence=f"deposit {request.number} first arrived after deposit {after}, and received the wrong response",
+            expected="an error status and no change to the ledger, or one deposit and the new balance",
+            got=f"{entries}, {call}",
+            at=call.ending,
+            requirement=4,
+        )
+        if entries:
+            self.send_late_duplicate(request, call, after)
 
     @situation("the example without faults: deposits of 10 and 5", requirement=2)
     def example(self) -> None:
@@ -444,8 +463,6 @@ class BankStage(GrpcStage):
             expected="constant memory per client",
             got=f"{bytes_per_deposit:.0f} more bytes per deposit",
         )
-        # A client's numbers continue across its accounts, so this request is old although its account has not seen it.
-        self.send_late_duplicate(self.request(old.client, 2, old.account), None, after=last_number)
         accounts = self.inputs.several("accounts", ACCOUNTS)
         clients = {name: self.requests_of(name, accounts) for name in SIMILAR_CLIENTS}
         for name in self.inputs.interleaved("clients", *([name] * ROUND_STEPS for name in clients)):
@@ -465,7 +482,7 @@ class BankStage(GrpcStage):
         latest = numbered(random.choice([11, 12]))
         last = self.deposit(latest)
         yield
-        self.send_late_duplicate(numbered(latest.number - 1), None, after=latest.number)
+        self.send_overtaken_deposit(numbered(latest.number - 1), after=latest.number)
         self.send_late_duplicate(old, first, after=latest.number)
         yield
         for _ in range(2):

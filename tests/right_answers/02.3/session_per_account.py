@@ -1,4 +1,4 @@
-"""Keeps the latest number for each client and account, so an older request for another account is applied."""
+"""Keeps the latest number for each client and account, so an overtaken deposit can be applied, but only once."""
 
 import collections
 import dataclasses
