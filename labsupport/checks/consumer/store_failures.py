@@ -11,7 +11,7 @@ from labsupport.observe.wiretap import WireEvent
 
 # The store stays full for this many rejections or seconds, which outlasts a usual limit on retries.
 MANY_REJECTIONS = 12
-MAX_OUTAGE_S = 3.0
+MAX_OUTAGE_S = 8.0
 
 
 class StoreFailureCases(CrashCases):

@@ -17,8 +17,8 @@ from labsupport.services.probes import nats as wire_nats
 
 # A check postpones a message's redelivery by this many seconds, so that it does not happen in the current test case.
 LONG_DELAY_S = 60
-SLOW_JOB_ACK_WAITS = 1.2  # A slow job lasts for this many ack waits.
-MAX_OUTLASTED_S = 2.0  # A backlog outlasts the ack wait that the consumer has chosen, up to this length.
+SLOW_JOB_ACK_WAITS = 3.5  # A slow job lasts for this many ack waits, because a consumer may extend only the first.
+MAX_OUTLASTED_S = 10.0  # A slow job also outlasts a longer ack wait that the consumer has chosen, up to this length.
 NOT_OVERWRITTEN = "no update is overwritten"  # This is cited like the phrases in `consumer.base`.
 
 
@@ -84,6 +84,9 @@ class StreamConsumer(Consumer):
             Whether the consumer extended the ack wait in time, so that no redelivery should have happened.
         """
         slow_s = SLOW_JOB_ACK_WAITS * ack_wait_s
+        if ack_wait_s < self._ack_wait_s() <= MAX_OUTLASTED_S:
+            ack_wait_s = self._ack_wait_s()
+            slow_s = max(slow_s, ack_wait_s + 1)
         self.wire.show(f"check: the processing of {job} takes longer than the ack wait of {ack_wait_s:g} s")
         slow_job_over = time.monotonic() + slow_s
         extended = False

@@ -5,6 +5,9 @@ The partitioner and `acks` are described at https://kafka.apache.org/documentati
 
 from __future__ import annotations
 
+import re
+import sys
+import traceback
 from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
@@ -13,6 +16,7 @@ from labsupport.checks.kafka import QUICK_PRODUCER_START, LogRecord, Topic
 from labsupport.checks.rpc import LEARNER, RpcStage, obey
 from labsupport.checks.run import production_case, situation
 from labsupport.observe.child.peer import Peer
+from labsupport.observe.child.reporting import user_frames
 from labsupport.observe.wiretap import ANSWER, JOINS, one_line
 from labsupport.observe.wiretap.kafka import count_records
 
@@ -26,6 +30,8 @@ UNUSUAL_TEXTS = ("", "+10 € für Zoë", " two\nlines ")
 SMALL_BUFFER = {"queue.buffering.max.messages": 10}
 EARLY_RETURN_S = 0.5  # A function that does not wait for the broker returns within this time.
 RETRY_WINDOW_S = 2.5  # A producer with a one-second timeout retries within this time.
+LONG_DELAY_S = 13.0  # With this further delay, a response outlasts the usual timeouts for `flush`.
+UNLIMITED_WAIT = re.compile(r"^[^#]*\.(flush|commit_transaction)\(\)")
 
 T = TypeVar("T")
 
@@ -47,7 +53,14 @@ def run_sender(given: Any, tell: Any, check: Peer, options: dict[str, Any], topi
         first, *others = events
         return send_events([first, [first[0], "x" * (CLIENT_LIMIT_BYTES + 1)], *others])
 
-    obey(tell, check, send_events, hashed, configure, send_with_huge_event)
+    obey(tell, check, send_events, hashed, configure, send_with_huge_event, waits_without_limit)
+
+
+def waits_without_limit() -> bool:
+    """In the child process, return whether the learner's code is only waiting in calls that have no timeout."""
+    stacks = [user_frames(traceback.extract_stack(frame)) for frame in sys._current_frames().values()]
+    lines = [stack[-1].source for stack in stacks if stack]
+    return bool(lines) and all(map(UNLIMITED_WAIT.search, lines))
 
 
 class Sending(RpcStage):
@@ -132,7 +145,14 @@ class Sending(RpcStage):
             at=request.event,
         )
         returned_early = self.within(EARLY_RETURN_S, result.done)
-        self.within(RETRY_WINDOW_S, result.done)
+        if not self.within(RETRY_WINDOW_S, result.done):
+            is_patient = self.peer.ask("waits_without_limit")
+            self.within(
+                LONG_DELAY_S,
+                lambda: result.done() or (is_patient.done() and not is_patient.exception() and is_patient.result()),
+            )
+        # A producer that retries on a new connection gets another response, and may then return.
+        returned_early = returned_early or (result.done() and self._count_responses() <= 1)
         response.release()
         reported = self.value_of(result, "send_events")
         self.must(

@@ -18,6 +18,7 @@ FULL_QUEUE = "archive"  # This queue has reached its length limit.
 FULL_QUEUE_KEY = "done"  # This is the binding key of the full queue.
 MAX_ATTEMPTS = 10  # Publishing one order more often than this counts as an endless retry.
 DOWNTIME_S = 3.0  # The broker stays down for at least this long.
+SKIPPED_DOWNTIME_S = 20.0  # Skipped pauses make the downtime this much longer, which outlasts a usual limit on retries.
 
 
 def run_publisher(given: Any, tell: Tell, rabbit_url: str, orders: list[list[str]]) -> None:
@@ -182,6 +183,9 @@ class Orders(QueueStage):
                 if stop.reached:
                     self.wire.note(f"check: breaks the connection while {order} is in flight")
                     with self.queues.down() if order == last else contextlib.nullcontext():
+                        if order == last:
+                            self.wire.show(f"check: skips the next {SKIPPED_DOWNTIME_S:g} s of the publisher's sleep")
+                            child.skip_sleeps(SKIPPED_DOWNTIME_S)
                         stop.cut()
                         if order == last:
                             self.within(DOWNTIME_S, lambda: child.has_ended)
