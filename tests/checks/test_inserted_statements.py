@@ -177,7 +177,7 @@ def test_a_print_and_a_raise_are_shown_and_the_exception_leads_unless_the_code_c
         assert f"{process}, line {line - 2} prints: inserted {line - 2}" in text, text
         assert re.search(rf"{re.escape(process)}, line {line} raises (and catches )?{ERROR}", text), text
         if not is_caught:
-            assert verdict.summary.startswith(f"First fix line {line} of your cell: `raise ZeroDivisionError"), text
+            assert verdict.summary.startswith(f"Look at line {line} of your cell: `raise ZeroDivisionError"), text
     assert "Traceback" not in text and "\tat " not in text and "in <module>" not in text, text
 
 

@@ -309,7 +309,7 @@ def test_an_exception_that_a_library_catches_leads_the_verdict(judge, where, has
         {SWALLOWERS[where]}
     """
     verdict = judge(body, has_lines=has_lines)
-    assert verdict.summary.startswith('First fix line 5 of work.py: `return {}["amount"]`\nThis line raised `KeyError')
+    assert verdict.summary.startswith('Look at line 5 of work.py: `return {}["amount"]`\nThis line raised `KeyError')
     raised = [line for line in verdict.evidence if "raises" in line]
     assert raised == ["worker, line 5 raises KeyError: 'amount'" + text.FAILURE]
 
@@ -390,7 +390,7 @@ def test_an_exhausted_iterator_is_blamed_even_after_a_long_loop(judge):
         concurrent.futures.wait([concurrent.futures.ThreadPoolExecutor().submit(first)])
     """
     verdict = judge(body)
-    assert verdict.summary.startswith("First fix line 8 of work.py: `return next(iter([]))`")
+    assert verdict.summary.startswith("Look at line 8 of work.py: `return next(iter([]))`")
     assert "[worker runs too many lines, so the later ones are not recorded]" in verdict.evidence
 
 

@@ -56,4 +56,4 @@ def test_the_card_names_the_line_of_the_mistake_and_no_other(line, explanation, 
     summary = slips.explain(EXERCISE, run_check(EXERCISE, answer, seed=1), answer).summary
     assert "result is wrong" in summary and explanation in summary
     assert ("line 7" in summary) == bool(explanation), summary
-    assert summary.startswith("First fix") == ("bytes" in explanation)  # A caught exception may be intended.
+    assert summary.startswith("Look at") == ("bytes" in explanation)  # A caught exception may be intended.

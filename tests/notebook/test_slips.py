@@ -1,6 +1,7 @@
-"""A Python slip is explained as one. It never changes an outcome, or displaces the diagnosis of a stored answer."""
+"""A Python slip is explained as one. It never changes an outcome, and a guess never displaces a diagnosis."""
 
 import ast
+import dataclasses
 import json
 import re
 import runpy
@@ -11,14 +12,14 @@ from pathlib import Path
 import pytest
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import cells, slips
-from labsupport.notebook.slips import names
 from labsupport.notebook.slips.code import Code, parse
-from labsupport.notebook.slips.vocabulary import Vocabulary
 from tests.judging import answer_files, exercises_of, misconception
 from tests.lessons.edited_solution import full_source
+from tests.notebook.test_recorded_slips import EXERCISE, HEADER
 
 SLIPS = [
     pytest.param(*line.lstrip("*").split(" | "), marks=() if line[0] == "*" else pytest.mark.long)
@@ -57,23 +58,14 @@ def test_a_slip_in_a_reference_solution_is_explained(exercise, old, new, pattern
     verdict = cells.check_file(exercise, tmp_path / "mine.py").verdict
     explanation = f"{verdict.summary}\n{verdict.got}"
     assert not verdict and re.search(pattern, explanation), explanation
-    assert not verdict.misconception, explanation
 
 
 @pytest.mark.long
-def test_no_right_or_diagnosed_answer_has_a_certain_slip():
+def test_no_diagnosed_answer_has_a_certain_slip():
     for path in answer_files():
-        if misconception(path) != "":
+        if misconception(path):
             found = slips.in_source(exercises_of(path)[0], Code({path.name: full_source(path)}))
             assert not [slip for slip in found if slip.is_certain], path
-
-
-@pytest.mark.parametrize("prefix", ["18.2", pytest.param("", marks=pytest.mark.long)])
-def test_no_reference_solution_has_a_slip(prefix):
-    for exercise in (one for lesson in catalogue.lessons() for one in lesson.exercises if one.id.startswith(prefix)):
-        solution = catalogue.solution_of(exercise)
-        code = Code({"reference.py": solution}, namespace=re.findall(r"\w+", solution))
-        assert not slips.in_source(exercise, code), exercise.id
 
 
 @pytest.mark.parametrize("outcome", Outcome)
@@ -84,8 +76,7 @@ def test_only_the_explanation_changes(outcome, body):
     explained = slips.explain(catalogue.find("00.1"), verdict, answer)
     assert (explained.outcome, explained.evidence) == (outcome, verdict.evidence)
     assert "observed" in explained.summary.lower()
-    if "+" not in body:
-        assert bool(explained.misconception) == (body != "x == 1" or outcome is Outcome.PASS)
+    assert explained.misconception == verdict.misconception
 
 
 @pytest.mark.parametrize(("base", "is_blamed"), [("object", False), ("FirstTry", True), ("helper()", True)])
@@ -101,24 +92,13 @@ def test_a_slip_counts_only_in_code_that_the_answer_reaches(base, is_blamed, tmp
         assert any(slip.line == 3 for slip in slips.in_source(catalogue.find("00.1"), code)) == is_blamed
 
 
-@pytest.mark.parametrize(
-    ("line", "certainties"),
-    [
-        ("invalidations = self.invalidations[key]", []),
-        ("invalidations = self.invalidations.pop(key, None)", []),
-        ("lease = leases[key]", []),
-        ("invalidations = len(self.invalidations)", [False]),
-        ("invalidations = key.invalidations", [False]),
-        ("lease = key.lease", [False]),
-        ("self.invalidation = key", [False]),
-        ("invalidations = self.invalidations | {key: 1}", [True]),
-        ("laeses = leases + [key]", [True]),
-    ],
-)
-def test_a_harmless_unused_variable_is_not_a_certain_slip(line, certainties):
-    source = f"class Origin:\n  def write(self, key, leases):\n    {line}\n    return self.invalidations, leases"
-    found = slips.in_source(catalogue.find("00.1"), Code({"mine.py": source}))
-    assert [slip.is_certain for slip in found] == certainties
+@pytest.mark.parametrize(("line", "is_replaced"), [("jsn.loads(body)", True), ("json.loads('[]').get('id')", False)])
+def test_only_an_exception_that_no_input_explains_replaces_the_diagnosis(line, is_replaced, tmp_path):
+    (tmp_path / "mine.py").write_text(f"{HEADER}    {line}\n")
+    answer = Answer.from_file(EXERCISE.takes, tmp_path / "mine.py")
+    verdict = dataclasses.replace(run_check(EXERCISE, answer, seed=1), misconception="dies_of_poison")
+    explained = slips.explain(EXERCISE, verdict, answer)
+    assert "line 7" in explained.summary and (not explained.misconception) == is_replaced
 
 
 def test_a_function_that_is_unused_because_of_a_typo_is_suggested():
@@ -139,9 +119,3 @@ def test_slips_and_stale_cells_in_a_notebook():
     assert "First fix line 3 of your cell: `ctx.reply`" in edited and "note:" not in edited
     assert "has not changed since the last check" in unchanged
     assert "did not finish" in broken
-
-
-def test_a_fragment_of_a_formatted_string_in_the_lesson_is_not_suggested():
-    vocabulary = Vocabulary.of(catalogue.find("05.2"))
-    assert "-workers" in vocabulary.known
-    assert list(names.strings(Code({"cell": 'settings = {"group.id": "workers"}'}), vocabulary)) == []

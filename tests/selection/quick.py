@@ -25,6 +25,7 @@ PATTERNS = (
     "grading/test_spreadsheets.py",
     "grading/test_submissions.py",
     "node/test_*.py",
+    "notebook/test_right_code.py",
     "releases/test_adapters.py",
     "releases/test_moved_modules.py",
     "releases/test_progress_record.py",

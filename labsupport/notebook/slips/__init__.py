@@ -4,14 +4,18 @@ A check sees only behavior, and a missing ``await`` behaves like a missing call.
 `explain` reads the learner's source (`code`), the lesson's spelling of names (`vocabulary`) and the exceptions that the
 code raised. The rules in `exceptions`, `names`, `recorded`, `statements` and `values` know no particular exercise.
 
-A *certain* slip is a defect whatever the learner intended. It replaces the diagnosis, which returns with the next check
-if it still applies. An exception that caused a failure on real servers comes before the diagnosis, and any other slip
-is only shown beside it. None changes the outcome. The grader does not use this package, because it must not parse a
-submission outside its sandbox.
+Most answers are unfinished, so a rule needs a line that is wrong as it stands. An unused variable, or a timer that is
+not set yet, proves nothing. The rules that only read the source never blame a line of the starter.
+
+Only a defect that Python reported during the run, such as a NameError, replaces the check's diagnosis. Any other slip
+may be unrelated to the failure. It comes before the diagnosis if it is *certain* or raised the exception that ended the
+case, and otherwise after it. None changes the outcome. The grader does not use this package, because it must not parse
+a submission outside its sandbox.
 """
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 
 from labsupport.checks.answer import Answer
@@ -36,7 +40,9 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     if verdict.misconception and dict(verdict.situations).keys() & set(production_cases(exercise)):
         return verdict
     code = code or Code.of_files(answer)
-    slips = [*recorded.find(code, verdict), *exceptions.find(code, verdict, answer), *in_source(exercise, code)]
+    in_run = [*recorded.find(code, verdict), *exceptions.find(code, verdict, answer)]
+    replaces_diagnosis = any(slip.is_certain for slip in in_run)
+    slips = [*in_run, *in_source(exercise, code)]
     certain = [slip for slip in slips if slip.is_certain]
     causes = [slip for slip in slips if slip.is_cause]
     slips = certain or causes or (slips if verdict.outcome is Outcome.FAIL else [])
@@ -60,8 +66,8 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     return dataclasses.replace(
         verdict,
         summary="\n".join([*lines, f"The check's result: {observed}"] if comes_first else [observed, *lines]),
-        misconception="" if certain else verdict.misconception,
-        requirement="" if certain else verdict.requirement,
+        misconception="" if replaces_diagnosis else verdict.misconception,
+        requirement="" if replaces_diagnosis else verdict.requirement,
         expected=expected,
         got=got,
         record=_opened_at(record, slips[0]) if record and (certain or causes) and not has_lead else record,
@@ -78,10 +84,13 @@ def _opened_at(record: CaseRecord, slip: Slip) -> CaseRecord:
 
 
 def in_source(exercise: Exercise, code: Code) -> list[Slip]:
-    """Return the slips that show without running the code."""
+    """Return the slips in the learner's own lines that show without running the code."""
     vocabulary = Vocabulary.of(exercise)
     rules = (*names.RULES, *statements.RULES, *values.RULES)
     try:
-        return [slip for rule in rules for slip in rule(code, vocabulary)]
+        slips = [slip for rule in rules for slip in rule(code, vocabulary)]
     except RecursionError:  # Python can compile a longer expression than `ast.unparse` can print.
         return []
+    lines = [line for source in code.sources.values() for line in source.splitlines()]
+    written = collections.Counter(lines) - collections.Counter(vocabulary.supplied)
+    return [slip for slip in slips if slip.source in written]

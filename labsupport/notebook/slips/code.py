@@ -29,7 +29,7 @@ class Slip:
 
     Attributes:
         is_certain: Whether it is a defect whatever the learner intended.
-        is_cause: Whether it has made this check fail, although a misconception may be behind it.
+        is_cause: Whether it has made this check fail. The line may still be right, and only lack error handling.
     """
 
     file: str
@@ -44,7 +44,7 @@ class Slip:
         return f"line {self.line} of {display_name(self.file)}"
 
     def __str__(self) -> str:
-        opening = "First fix" if self.is_certain or self.is_cause else "Look at"
+        opening = "First fix" if self.is_certain else "Look at"
         return f"{opening} {self.place}: `{cut(self.source.strip(), MAX_QUOTED_CHARS)}`\n{self.text}"
 
 

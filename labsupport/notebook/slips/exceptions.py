@@ -23,6 +23,11 @@ DEFECT = re.compile(
     r"NameError|ImportError|ModuleNotFoundError|AttributeError: (?!'NoneType')|ValueError: Protocol message"
     r"|TypeError: .*(positional|keyword|takes |not callable|await|coroutine|concat|bytes|encod|'method'|function)"
 )
+# A malformed message, which a check may send on purpose, raises these on a line that is right for valid ones.
+WRONG_JSON_TYPE = re.compile(
+    r"'(list|str|int|float|bool)' object has no attribute '(get|keys|items)'"
+    r"|concatenate \w+ \(not .int|int\(\) argument"
+)
 LANGUAGE_ERRORS = {"AttributeError", "IndexError", "KeyError", "TypeError", "UnboundLocalError", "ValueError"}
 TRACEBACK = re.compile(r"^Traceback \(most recent call last\):\n((?:  .*\n)+)(?:\w+\.)*(\w+):? ?(.*)", re.M)
 FRAME = re.compile(r'File "(.*)", line (\d+), in (.*)\n    (.*)')
@@ -51,7 +56,7 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
     for failure in [*reported, *escaped]:
         frames = [frame for frame in failure.frames if failure in escaped or os.path.basename(frame.file) in own_files]
         error = cut(" ".join(failure.lines[-1].split()), MAX_MESSAGE_CHARS)
-        is_defect = bool(DEFECT.match(error)) and not error.endswith(set_elsewhere)
+        is_defect = bool(DEFECT.match(error)) and not (error.endswith(set_elsewhere) or WRONG_JSON_TYPE.search(error))
         # Any other exception may be the correct response to an earlier test case.
         is_relevant = failure.kind in evidence or failure.kind in ("TypeError", "UnboundLocalError")
         if verdict.misconception and failure.kind not in LANGUAGE_ERRORS:

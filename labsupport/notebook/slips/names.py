@@ -5,12 +5,10 @@ from __future__ import annotations
 import ast
 import builtins
 import collections
-import difflib
 import re
 from collections.abc import Iterator
 
-from labsupport.notebook.slips.code import Code, Slip, is_own, name_of
-from labsupport.notebook.slips.statements import BUILTIN_METHODS
+from labsupport.notebook.slips.code import Code, Function, Slip, is_own, name_of
 from labsupport.notebook.slips.vocabulary import Vocabulary, message_fields, misspelling_of
 
 HOOKS = {"__init__", "on_start", "on_timer"}
@@ -24,13 +22,15 @@ def methods(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
     handlers = {"on" + re.sub("([A-Z])", r"_\1", name).lower() for name in messages}
     expected = HOOKS | handlers | (vocabulary.required - set(messages))
     variables = {node.id for node in code.all(ast.Name)}
+    members = {node.attr for node in code.all(ast.Attribute) if is_own(node)}
     for function in code.functions:
         name = function.name
         parameters = [parameter.arg for parameter in function.args.args]
         owner = code.parent(function)
-        if isinstance(owner, ast.ClassDef) and not (function.decorator_list or function.args.posonlyargs):
+        lacks_self = "self" not in parameters and not (function.decorator_list or function.args.posonlyargs)
+        if isinstance(owner, ast.ClassDef) and lacks_self:
             counts = [len(call.args + call.keywords) for call in code.calls(name) if is_own(call.func)]
-            if "self" not in parameters and len(parameters) in counts and not function.args.vararg:
+            if len(parameters) in counts and not function.args.vararg:
                 yield code.slip(function, f"`{name}` is a method, so its first parameter must be `self`.")
         if parameters[:1] != ["self"] or function.decorator_list:
             continue
@@ -38,17 +38,20 @@ def methods(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
             if name not in variables and not isinstance(owner, ast.If):
                 yield code.slip(function, f"`{name}` is not a method of your class. Indent it like the other methods.")
             continue
-        siblings = [other for other in code.functions if code.parent(other) is owner]
+        siblings = [other for other in owner.body if isinstance(other, Function)]
         if any(other.name == name and other.lineno < function.lineno for other in siblings):
             yield code.slip(function, f"This second `{name}` replaces the first one. Rename it, or merge the two.")
         if name in HOOKS | handlers or (name in used and name not in ("start", "timer")):
             continue
-        if any(is_own(node) and node.attr == name for node in code.all(ast.Attribute)):
+        if name in members:
             continue
-        absent = expected - {other.name for other in siblings}
-        meant = "" if name in expected or name.startswith("on_") else misspelling_of(name, absent)
+        absent = expected - {other.name for other in code.functions}
+        is_familiar = name in expected | vocabulary.attributes or name.startswith("on_")
+        meant = "" if is_familiar else misspelling_of(name, absent)
         if "ctx" in parameters and "_" not in meant:
-            meant = f"on_{name}" if f"on_{name}" in absent else misspelling_of(name, absent & (HOOKS | handlers))
+            # A helper such as `prepare(self, ctx)` may be written before its caller and before `on_prepare`.
+            fitting = absent & (handlers if "sender" in parameters else HOOKS)
+            meant = f"on_{name}" if f"on_{name}" in fitting else misspelling_of(name, fitting)
         if meant:
             is_answer = bool(owner.bases) or owner.name in vocabulary.required or meant in HOOKS
             yield code.slip(
@@ -67,20 +70,20 @@ def _first_arguments(code: Code, method: str) -> dict[str, ast.Call]:
 
 
 def saved_keys(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
-    """Find a value that is saved under one name and loaded under another."""
+    """Find a value that is saved and loaded under two spellings of a name."""
     saved = {keyword.arg or "": keyword for call in code.calls("save") for keyword in call.keywords}
     loaded = _first_arguments(code, "load")
     if "" in saved or "" in loaded:
         return
     never_saved = sorted(loaded.keys() - saved.keys())
     for key in sorted(saved.keys() - loaded.keys()):
-        if other := misspelling_of(key, loaded) or "".join(never_saved[:1]):
+        if other := misspelling_of(key, loaded):
             text = f'Your code loads `"{other}"`, but saves `{key}`, which it never loads. Use the same name for both.'
             yield code.slip(loaded[other] if other in never_saved else saved[key], text)
 
 
 def timers(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
-    """Find a timer that is set under one name, and canceled or recognized under another."""
+    """Find a timer that is set under one spelling of its name, and canceled or recognized under another."""
     started = _first_arguments(code, "set_timer")
     used: dict[str, ast.AST] = {**_first_arguments(code, "cancel_timer")}
     for node, text in code.strings:
@@ -93,17 +96,16 @@ def timers(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
         return
     never_set = sorted(used.keys() - started.keys())
     for name in never_set:
-        similar = misspelling_of(name, started)
-        if other := similar or min(started.keys() - used.keys(), default=""):
+        if other := misspelling_of(name, started):
             text = f'Your code sets no timer `"{name}"`, but it sets `"{other}"`. Use one name for each timer.'
-            yield code.slip(used[name], text, is_certain=bool(similar) or len(started) == len(used) == 1)
+            yield code.slip(used[name], text)
     for name in sorted(started.keys() - used.keys()):
         if other := misspelling_of(name, started.keys() & used.keys()):
             yield code.slip(started[name], f'This timer is called `"{other}"` elsewhere. Use one name for each timer.')
 
 
 def notes(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
-    """Find a required note that has another name or other keyword arguments."""
+    """Find a required note that has a misspelled name or other keyword arguments."""
     written = _first_arguments(code, "note")
     for name, fields in vocabulary.notes.items():
         wanted = ", ".join([f'"{name}"', *(f"{field}=..." for field in fields)])
@@ -114,20 +116,17 @@ def notes(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
                 is_wrong = None not in keywords and not keywords.issuperset(fields)
             else:
                 is_wrong = not {name, ""} & written.keys() and other not in vocabulary.notes
-            if is_wrong and (is_similar or keywords == set(fields)):
+            if is_wrong and is_similar:
                 text = f"The check does not recognize this note. It looks for `ctx.note({wanted})`."
-                yield code.slip(call, text, is_certain=is_similar)
+                yield code.slip(call, text)
 
 
 def strings(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
-    """Find a string that is spelled almost like one in the statement, or like a key elsewhere in the code."""
+    """Find a string that is spelled almost like one in the statement."""
     counts = collections.Counter(text for _, text in code.strings)
     identifiers = {*map(name_of, code.nodes), *(keyword.arg for keyword in code.all(ast.keyword))}
     identifiers.update(getattr(node, "name", "") for node in code.nodes)
     wanted = {text for text in vocabulary.literals if text not in identifiers or text in vocabulary.known | {*counts}}
-    keys = {
-        text for node, text in code.strings if isinstance(code.parent(node), ast.Dict | ast.Subscript | ast.Compare)
-    }
     for node, text in code.strings:
         parent = code.parent(node)
         callee = name_of(getattr(parent, "func", None))
@@ -137,85 +136,47 @@ def strings(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
             continue
         is_new = text not in vocabulary.known | vocabulary.required
         if meant := misspelling_of(text, wanted):
-            # "charged" is probably a word of its own if the code also has "charge".
-            is_other_word = text.startswith(meant) or meant.startswith(text) or counts[text] > 1
+            is_other_word = text.startswith(meant) or meant.startswith(text)  # An example is "charged" for "charge".
             is_present = meant in counts or (meant in identifiers and not isinstance(parent, ast.Subscript | ast.Dict))
-            is_certain = is_new and text not in identifiers and not (is_present and is_other_word)
-            is_key = isinstance(parent, ast.Subscript) or node in getattr(parent, "keys", ())
-            if is_certain or (counts[text] == 1 and (meant not in counts or is_key)):
-                yield code.slip(node, f'Did you mean `"{meant}"`, as in the exercise, and not `"{text}"`?', is_certain)
-        elif counts[text] == 1 and is_new and text not in ("None", "True", "False"):
-            meant = misspelling_of(text, keys | {*filter(WHOLE_NAME.fullmatch, vocabulary.known)})
-            if meant and not (isinstance(parent, ast.Tuple) and meant.startswith(text)):
-                advice = f'This line has `"{text}"`, but `"{meant}"` is used elsewhere. Is one of them a typo?'
-                yield code.slip(node, advice, is_certain=False)
+            if is_new and text not in identifiers and not is_other_word and not (is_present and counts[text] > 1):
+                yield code.slip(node, f'Did you mean `"{meant}"`, as in the exercise, and not `"{text}"`?')
 
 
 def lost_assignments(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
-    """Find an assignment that misses its variable, because of a typo or a missing ``self.`` or ``nonlocal``.
-
-    An unfinished answer often has a harmless unused variable, so a similar name alone does not make a slip certain.
-    """
-    attributes = code.all(ast.Attribute)
-    read = {node.attr for node in attributes if not isinstance(code.parent(node), ast.Assign) or _is_read(node)}
-    own = {node.attr for node in attributes if is_own(node)} - {function.name for function in code.functions}
+    """Find an assignment that misses its variable, because of a typo or a missing ``self.`` or ``nonlocal``."""
+    own = [node for node in code.all(ast.Attribute) if is_own(node)]
+    read = {node.attr for node in own if _is_read(node)}
+    never_set = read - {node.attr for node in own if not _is_read(node)} - {one.name for one in code.functions}
     for assignment in code.all(ast.Assign):
         target = assignment.targets[0]
         name = name_of(target)
+        value = assignment.value
         function = code.function_of(assignment)
         if function is None or not name.strip("_") or isinstance(code.parent(assignment), ast.ClassDef):
             continue
-        if is_own(target) and name not in read and (meant := misspelling_of(name, own & read)):
-            is_other_word = name.removesuffix("s") == meant.removesuffix("s")
-            text = f"Nothing reads `self.{name}`. You probably meant `self.{meant}`."
-            yield code.slip(target, text, is_certain=not is_other_word or _updates(assignment, f"self.{meant}"))
-        elif is_own(target) and name not in read | vocabulary.attributes | vocabulary.required:
-            for meant in difflib.get_close_matches(name, own & read | vocabulary.required, n=1, cutoff=0.8):
-                yield code.slip(target, f"Your code never reads `self.{name}`. Did you mean `self.{meant}`?", False)
-        if not isinstance(target, ast.Name):
+        if is_own(target) and name not in read:
+            # Another ending makes another word, as in `promises` and `promised`.
+            if meant := misspelling_of(name, (other for other in read if other[-2:] == name[-2:])):
+                yield code.slip(target, f"Nothing reads `self.{name}`. You probably meant `self.{meant}`.")
+        elif not isinstance(target, ast.Name):
             continue
-        inside = list(ast.walk(function))
-        used = {node.id for node in inside if isinstance(node, ast.Name) and _is_read(node)}
-        used.update(*(node.names for node in inside if isinstance(node, ast.Global | ast.Nonlocal)))
-        updates_own = _updates(assignment, f"self.{name}")
-        is_stored = any(is_own(node) and name_of(node) == name and not _is_read(node) for node in inside)
-        outer = code.function_of(function)
-        if _looks_up(assignment, f"self.{name}"):
-            continue
-        if name in own and (name not in used or (updates_own and not is_stored)):
-            text = f"This assigns a local variable, so `self.{name}` does not change. Write `self.{name} = ...`."
-            is_never_set = all(_is_read(node) for node in attributes if node.attr == name)
-            is_setup = function.name in ("__init__", "on_start") and is_never_set
-            if name not in used and not is_stored and (updates_own or is_setup):
-                yield code.slip(target, text)
-            else:
-                yield code.slip(target, f"This assigns a local variable. Did you mean `self.{name}`?", False)
-        elif name in used:
-            continue
-        elif outer and any(node.id == name and code.function_of(node) is outer for node in code.all(ast.Name, outer)):
-            text = f"This creates a new `{name}` inside `{function.name}`. To set the outer one, add `nonlocal {name}`."
-            yield code.slip(target, text, is_certain=isinstance(assignment.value, ast.Constant))
-        elif meant := misspelling_of(name, used - {name_of(node) for node in code.all(ast.Name) if node.id.istitle()}):
-            if not _looks_up(assignment, meant):
-                text = f"Nothing reads `{name}`. Did you mean `{meant}`?"
-                yield code.slip(target, text, is_certain=_updates(assignment, meant))
-        else:
-            yield code.slip(target, f"`{name}` is assigned, but never used or returned.", is_certain=False)
+        elif name in never_set and function.name in ("__init__", "on_start") and not _uses(function, name):
+            if not any(node.attr == name for node in code.all(ast.Attribute, value)):
+                yield code.slip(target, f"This assigns a local variable. Write `self.{name} = ...`.")
+        elif isinstance(value, ast.Constant) and (outer := code.function_of(function)) and not _uses(function, name):
+            variables = {node.id for node in code.all(ast.Name, outer) if code.function_of(node) is outer}
+            if name in variables:
+                text = f"This creates a new `{name}` inside `{function.name}`."
+                yield code.slip(target, f"{text} To set the outer one, add `nonlocal {name}`.")
 
 
-def _updates(assignment: ast.Assign, variable: str) -> bool:
-    """Return whether the assigned value has the form ``variable + 1``, with any operator."""
-    return isinstance(assignment.value, ast.BinOp) and ast.unparse(assignment.value.left) == variable
-
-
-def _looks_up(assignment: ast.Assign, variable: str) -> bool:
-    """Return whether the assigned value is `variable` or one of its items, and so not a new value for it."""
-    match assignment.value:
-        case ast.Subscript(slice=ast.Slice()):
-            return False
-        case ast.Subscript(value=owner) | ast.Call(func=ast.Attribute(value=owner, attr="get" | "pop" | "setdefault")):
-            return ast.unparse(owner) == variable
-    return ast.unparse(assignment.value) == variable
+def _uses(function: Function, name: str) -> bool:
+    """Return whether a function reads a variable, or declares it as global or nonlocal."""
+    return any(
+        (isinstance(node, ast.Name) and node.id == name and _is_read(node))
+        or (isinstance(node, ast.Global | ast.Nonlocal) and name in node.names)
+        for node in ast.walk(function)
+    )
 
 
 def _is_read(node: ast.AST) -> bool:
@@ -239,27 +200,6 @@ def undefined(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
             yield code.slip(node, f"`{node.id}` is not defined. {advice}")
 
 
-def hidden_typos(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
-    """Find an unfamiliar attribute in a ``try`` block whose handler would swallow the AttributeError."""
-    known = vocabulary.attributes | vocabulary.required | BUILTIN_METHODS | {one.name for one in code.functions}
-    known.update(node.attr for node in code.all(ast.Attribute) if not _is_read(node))
-    for block in code.all(ast.Try):
-        if any(one.type is None or name_of(one.type) in ("Exception", "BaseException") for one in block.handlers):
-            for node in (node for statement in block.body for node in code.all(ast.Attribute, statement)):
-                if node.attr not in known and (meant := misspelling_of(node.attr, known)):
-                    text = f"`{node.attr}` may be a typo for `{meant}`. Your `except` clause would hide the error."
-                    yield code.slip(node, text, is_certain=False)
-
-
-def unused_loop_variables(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
-    """Find a loop over a collection that never looks at the items."""
-    for loop in code.all(ast.For):
-        name = name_of(loop.target)
-        uses = sum(node.id == name for node in code.all(ast.Name, loop))
-        if uses == 1 and name[0] != "_" and name_of(getattr(loop.iter, "func", None)) not in ("range", "count"):
-            yield code.slip(loop, f"The loop never uses `{name}`. Does it use another variable instead?", False)
-
-
 def swapped_arguments(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
     """Find an argument that is named like another parameter."""
     signatures = vocabulary.fields | message_fields(code)
@@ -279,15 +219,4 @@ def swapped_arguments(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
                 yield code.slip(call, text, is_certain=False)
 
 
-RULES = (
-    methods,
-    saved_keys,
-    timers,
-    notes,
-    strings,
-    lost_assignments,
-    undefined,
-    hidden_typos,
-    unused_loop_variables,
-    swapped_arguments,
-)
+RULES = (methods, saved_keys, timers, notes, strings, lost_assignments, undefined, swapped_arguments)

@@ -11,7 +11,7 @@ from labsupport.notebook.slips.code import Code, Slip, is_own, name_of
 from labsupport.notebook.slips.vocabulary import Vocabulary, message_fields
 
 BUILTIN_METHODS = {name for kind in (dict, list, set, str) for name in dir(kind)}
-PURE_FUNCTIONS = {"sorted", "reversed", "min", "max", "abs"}
+PURE_FUNCTIONS = {"sorted", "reversed", "min", "max", "abs", "len"}
 PURE_METHODS = {"union", "difference", "intersection", "strip", "lower", "upper", "encode", "decode", "dumps"}
 IN_PLACE_METHODS = {"sort", "reverse", "append", "extend", "discard"}
 # These functions take no arguments, so their parentheses are easy to forget.
@@ -64,7 +64,8 @@ def without_effect(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
             continue
         # Code may evaluate an expression only to find out whether it raises an exception.
         parent = code.parent(statement)
-        is_probe = isinstance(parent, ast.Try) and bool(parent.handlers) and statement is parent.body[-1]
+        if isinstance(parent, ast.Try) and parent.handlers and statement is parent.body[-1]:
+            continue
         text = ""
         match statement.value:
             case ast.Compare(ops=[ast.Eq()]):
@@ -73,7 +74,8 @@ def without_effect(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
                 value = ast.unparse(statement)
                 text = f"This line does nothing. To call it, write `{value}()`. To return it, add `return`."
             case ast.BinOp() | ast.Tuple() | ast.Dict() | ast.Compare() | ast.JoinedStr() | ast.BoolOp():
-                if isinstance(statement.value, ast.BinOp | ast.Dict) or not code.all(ast.Call, statement):
+                callees = {name_of(call.func) for call in code.all(ast.Call, statement)}
+                if isinstance(statement.value, ast.BinOp | ast.Dict) or callees <= PURE_FUNCTIONS:
                     text = "This value is computed and then dropped. Assign it (with `=` or `+=`), or return it."
             case ast.Call(func=callee):
                 name = name_of(callee)
@@ -86,7 +88,7 @@ def without_effect(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
                 elif is_class and name[:1].isupper() and (name in classes or name.endswith("Ok")):
                     text = f"The result of `{name}(...)` is dropped. Is a `return`, a `raise` or a send missing?"
         if text:
-            yield code.slip(statement, text, is_certain=not is_probe)
+            yield code.slip(statement, text)
 
 
 def not_called(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
@@ -172,7 +174,7 @@ def unformatted_strings(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
 
 
 def control_flow(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
-    """Find a line at the wrong indentation, and a function whose missing result is used."""
+    """Find a line at the wrong indentation."""
     for node in code.nodes:
         block = getattr(node, "body", None)
         for first, second in itertools.pairwise(block) if isinstance(block, list) else ():
@@ -181,30 +183,19 @@ def control_flow(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
                 if "NotImplementedError" not in ast.unparse(first) + ast.unparse(second):
                     yield code.slip(second, text)
             elif isinstance(first, ast.For) and not code.all(ast.Break, first):
-                variables = {name.id for name in code.all(ast.Name, first.target)}
-                variables -= {name_of(target) for one in code.all(ast.Assign, node) for target in one.targets}
-                variables -= {name.id for name in code.all(ast.Name, second) if isinstance(name.ctx, ast.Store)}
-                variables -= {parameter.arg for parameter in code.all(ast.arg, second)}
-                if stale := variables & {name.id for name in code.all(ast.Name, second)}:
-                    text = f"This line is outside the loop, so it sees only the last `{min(stale)}`. Indent it."
+                receiver = name_of(first.target)
+                if isinstance(second, ast.Expr) and ast.unparse(second).startswith(f"ctx.send({receiver},"):
+                    text = f"This line is outside the loop, so it sees only the last `{receiver}`. Indent it."
                     yield code.slip(second, text)
     for loop in code.all(ast.For):
-        if isinstance(loop.body[-1], ast.Return | ast.Break) and loop.body[1:] and not code.all(ast.Continue, loop):
-            text = "This line ends the loop in its first iteration. Check its indentation."
-            yield code.slip(loop.body[-1], text, is_certain=isinstance(loop.body[-1], ast.Return))
-    for function in code.functions:
-        exits = [node for node in ast.walk(function) if isinstance(node, ast.Return | ast.Yield | ast.YieldFrom)]
-        is_unique = sum(other.name == function.name for other in code.functions) == 1
-        if any(node.value for node in exits) or function.decorator_list or not is_unique:
-            continue
-        for call in code.calls(function.name):
-            user = code.parent(call)
-            if isinstance(function, ast.AsyncFunctionDef):
-                user = code.parent(user) if isinstance(user, ast.Await) else None
-            is_used = isinstance(user, ast.Assign | ast.If | ast.For | ast.keyword | ast.Compare | ast.UnaryOp)
-            is_same = is_own(call.func) or isinstance(call.func, ast.Name)
-            if is_used and is_same and not isinstance(function.body[-1], ast.Raise):
-                yield code.slip(call, f"This uses the result of `{function.name}`, which has no `return` with a value.")
+        # A retry loop also ends in `return` until its error handling is written, but it collects nothing.
+        last = loop.body[-1]
+        if isinstance(last, ast.Return) and last.value and not code.all(ast.Continue, loop):
+            result = ast.unparse(last.value)
+            if any(
+                ast.unparse(call.func) in (f"{result}.append", f"{result}.add") for call in code.all(ast.Call, loop)
+            ):
+                yield code.slip(last, "This line ends the loop in its first iteration. Check its indentation.")
 
 
 RULES = (not_awaited, without_effect, not_called, misleading_syntax, unformatted_strings, control_flow)

@@ -65,9 +65,8 @@ def quotes(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
             yield code.slip(name, text, is_certain=name.id in texts)
     for node, text in code.strings:
         parent = code.parent(node)
-        is_written = isinstance(parent, ast.Subscript) and isinstance(parent.ctx, ast.Store)
         is_receiver = isinstance(parent, ast.Call) and ast.unparse(parent.func) == "ctx.send"
-        if (is_written or is_receiver) and text in variables and texts.count(text) == 1:
+        if is_receiver and text in variables & NODE_NAMES and texts.count(text) == 1:
             advice = f'This uses the string `"{text}"`. If you meant the variable `{text}`, remove the quotes.'
             yield code.slip(node, advice, is_certain=False)
 

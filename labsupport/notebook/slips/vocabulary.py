@@ -10,10 +10,10 @@ import json
 import re
 from collections.abc import Iterable
 
-from labsupport.checks.exercise import Exercise
+from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.lessons import catalogue
 from labsupport.notebook.slips.code import Code, name_of
-from labsupport.publish import conversion
+from labsupport.publish import conversion, starters
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,6 +29,7 @@ class Vocabulary:
         called: The methods that the lesson calls without arguments, as "object.method", or "method" in the statement.
         notes: The keyword arguments of each note that the statement requires.
         fields: The fields of each message class, in order.
+        supplied: The lines of the exercise's starter code.
     """
 
     required: set[str]
@@ -39,6 +40,7 @@ class Vocabulary:
     called: set[str]
     notes: dict[str, list[str]]
     fields: dict[str, list[str]]
+    supplied: list[str]
 
     @staticmethod
     def of(exercise: Exercise) -> Vocabulary:
@@ -47,7 +49,9 @@ class Vocabulary:
 
 @functools.cache
 def _read(exercise_id: str) -> Vocabulary:
-    cells = _cells(exercise_id)
+    course = (*catalogue.complete_lessons(), *catalogue.UNGRADED)
+    lesson = next((one for one in course if exercise_id in (e.id for e in one.exercises)), None)
+    cells = _cells(lesson) if lesson else []
     heading = re.compile(rf"^#+ \w+ {re.escape(exercise_id)}\b", re.M)
     texts = [text for kind, text in cells if kind == "markdown"]
     # A code cell can separate the heading from the requirements, which end with the call for a hint.
@@ -76,16 +80,15 @@ def _read(exercise_id: str) -> Vocabulary:
         called={*re.findall(r"(\w+\.\w+)\(\)", everything), *({*re.findall(r"(\w+)\(\)", quoted)} - values)},
         notes={name: re.findall(r"(\w+)=", rest) for name, rest in notes},
         fields=fields,
+        supplied=starters.of_lesson(lesson).get(exercise_id, "").splitlines() if lesson and cells else [],
     )
 
 
-def _cells(exercise_id: str) -> list[tuple[str, str]]:
+def _cells(lesson: Lesson) -> list[tuple[str, str]]:
     """Return the type and the text of the lesson's cells. They are the unedited ones, if the course has them."""
-    course = (*catalogue.complete_lessons(), catalogue.PRIMER)
-    lessons = [one for one in course if exercise_id in (e.id for e in one.exercises)]
     try:
-        path = catalogue.notebook_folder(lessons[0]) / f"{lessons[0].notebook}.ipynb"
-        cells = json.loads(conversion.unedited(lessons[0]) or path.read_bytes())["cells"]
+        path = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
+        cells = json.loads(conversion.unedited(lesson) or path.read_bytes())["cells"]
         given = [cell for cell in cells if "exercise" not in cell["metadata"].get("tags", [])]
         return [(cell["cell_type"], "".join(cell["source"])) for cell in given]
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
