@@ -12,6 +12,7 @@ from typing import Any
 
 from labsupport.compat.old_names import old_name
 from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.view.citations import label_and_text
 from labsupport.view.looks import BLUE, GREY, NO_MATH, OLIVE, ORANGE
 from labsupport.view.player import sources
 from labsupport.view.spacetime.picture import SpaceTime
@@ -170,9 +171,8 @@ class VerdictCard(Card):
         verdict = self.verdict
         lines = [("", as_sentence(verdict.summary))]
         if verdict.requirement:
-            numbered = re.fullmatch(r"(.+) \(item (\d+(?: of \S+)?)\)", verdict.requirement)
-            label = f"requirement {numbered[2]}" if numbered else "requirement"
-            lines.append((label, as_sentence(numbered[1] if numbered else verdict.requirement)))
+            label, text = label_and_text(verdict.exercise, verdict.requirement)
+            lines.append((label, as_sentence(text)))
         # Show "expected" and "got" unless they only repeat the summary, as they do after an exception or a timeout.
         is_repetition = not verdict.got and " " in verdict.expected and verdict.expected in verdict.summary
         if verdict.got != verdict.summary and not is_repetition:
@@ -264,7 +264,7 @@ class VerdictCard(Card):
         if self.verdict.outcome is Outcome.NOT_STARTED:
             more = f"For more hints, run `{self.hint_call}`."
             return _folded(f"Hint 1 of {len(self.hints)}", f"<p>{prose(self.hints[0])}</p><p>{prose(more)}</p>")
-        way_on = "<p>If you are still stuck, you can continue with the lesson and return to this exercise later.</p>"
+        way_on = "<p>If you are still stuck, you can read on, and try again later.</p>"
         if self.solution:
             way_on += _folded("Show the reference solution", f"{_PRE}{escape(self.solution)}</pre>")
         elif self.after_hints:
