@@ -194,7 +194,7 @@ def test_a_process_is_not_shown_with_the_lines_that_an_earlier_one_ran(judge, na
 def test_the_viewer_opens_at_the_line_that_a_slip_names(judge):
     verdict = judge("token = 'a'\nis_mine = b'a' == token\nreturn is_mine")
     run = RunViewer.of(verdict).run
-    assert verdict.summary.startswith("First fix line 4") and run.steps[run.opening].line == 4
+    assert verdict.summary.startswith("Look at line 4") and run.steps[run.opening].line == 4
 
 
 @pytest.mark.parametrize("passes", [True, False])

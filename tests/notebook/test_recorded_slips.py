@@ -40,6 +40,7 @@ def caught(statement):
     ("line", "explanation"),
     [
         ("return body == token", "`body` is bytes and `token` is a string"),
+        ("is_mine = body == token\n    token == 1", "`body` is bytes"),  # Line 8 must not hide the observed cause.
         ("return 'stop' != job['body']", "`job['body']` is bytes"),
         ("return store.get('lock') == f'{token}'", "`store.get('lock')` is bytes"),
         (caught("json.loads(str(body))"), "always raised `JSONDecodeError"),

@@ -24,7 +24,8 @@ def exercise_cells(notebooks):
     for path in notebooks:
         for cell in json.loads(path.read_bytes())["cells"]:
             if "exercise" in cell["metadata"].get("tags", ()):
-                yield ".".join(cell["id"].upper().split("-")[1:3]), cell
+                lesson, _, number = cell["id"].upper().removeprefix("X-").partition("-")
+                yield f"{lesson}.{number or 1}", cell  # The milestones of a project share a cell.
 
 
 def assert_no_slips(answers):

@@ -44,8 +44,8 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     replaces_diagnosis = any(slip.is_certain for slip in in_run)
     slips = [*in_run, *in_source(exercise, code)]
     certain = [slip for slip in slips if slip.is_certain]
-    causes = [slip for slip in slips if slip.is_cause]
-    slips = certain or causes or (slips if verdict.outcome is Outcome.FAIL else [])
+    causes = [slip for slip in slips if slip.is_cause and not replaces_diagnosis]
+    slips = [*causes, *certain] or (slips if verdict.outcome is Outcome.FAIL else [])
     lines = list({slip.place: str(slip) for slip in slips}.values())[:MAX_SLIPS]
     if not certain and not verdict.misconception and verdict.outcome is Outcome.FAIL:
         lines += exceptions.clues(code, verdict)

@@ -11,7 +11,7 @@ from labsupport.notebook.slips.code import Code, Slip, is_own, name_of
 from labsupport.notebook.slips.vocabulary import Vocabulary, message_fields
 
 BUILTIN_METHODS = {name for kind in (dict, list, set, str) for name in dir(kind)}
-PURE_FUNCTIONS = {"sorted", "reversed", "min", "max", "abs", "len"}
+PURE_FUNCTIONS = {"sorted", "reversed", "min", "max", "abs"}
 PURE_METHODS = {"union", "difference", "intersection", "strip", "lower", "upper", "encode", "decode", "dumps"}
 IN_PLACE_METHODS = {"sort", "reverse", "append", "extend", "discard"}
 # These functions take no arguments, so their parentheses are easy to forget.
@@ -75,7 +75,7 @@ def without_effect(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
                 text = f"This line does nothing. To call it, write `{value}()`. To return it, add `return`."
             case ast.BinOp() | ast.Tuple() | ast.Dict() | ast.Compare() | ast.JoinedStr() | ast.BoolOp():
                 callees = {name_of(call.func) for call in code.all(ast.Call, statement)}
-                if isinstance(statement.value, ast.BinOp | ast.Dict) or callees <= PURE_FUNCTIONS:
+                if isinstance(statement.value, ast.BinOp | ast.Dict) or callees <= {"len"}:
                     text = "This value is computed and then dropped. Assign it (with `=` or `+=`), or return it."
             case ast.Call(func=callee):
                 name = name_of(callee)
