@@ -239,3 +239,15 @@ def test_a_reader_follows_a_practice_problem_from_the_book_and_answers_it(open_p
     expect(card).to_contain_text("✓ Correct.")
     expect(card).to_contain_text("Your answer omits n3")
     expect(card.locator("svg")).to_be_visible()
+
+
+@pytest.mark.long
+def test_the_tour_shows_its_recordings_without_an_error(open_page):
+    page = open_page("lab/lab/index.html?path=tour/2_remote_procedure_calls.ipynb")
+    page.context.set_default_timeout(START_TIMEOUT_MS)
+    notebook = LiteNotebook(page)
+    notebook.run_all()
+    assert notebook.errors() == []
+    shown = text_of(output for cell in notebook.cells() for output in cell.get("outputs", ()))
+    assert "Recording." in shown
+    assert "Not run." not in shown

@@ -29,7 +29,7 @@ def code_cells(path):
     return [cell for cell in nbformat.read(path, 4).cells if cell.cell_type == "code"]
 
 
-@pytest.mark.parametrize("lesson", catalogue.lessons(), ids=lambda lesson: lesson.number)
+@pytest.mark.parametrize("lesson", [*catalogue.TOUR, *catalogue.lessons()], ids=lambda lesson: lesson.number)
 def test_every_cell_of_an_unsolved_lesson_runs_or_is_replaced(in_browser, lesson):
     cells = code_cells(given.path(f"lessons/{lesson.notebook}.ipynb"))
     result = in_browser("run_cells", [cell.source for cell in cells])
