@@ -38,7 +38,8 @@ def bare_pyodide(browser, folder, cache):
     """
     runtime.write(folder, cache)
     notebooks = [
-        (lesson, nbformat.read(given.path(f"lessons/{lesson.notebook}.ipynb"), 4)) for lesson in catalogue.lessons()
+        (lesson, nbformat.read(given.path(f"lessons/{lesson.notebook}.ipynb"), 4))
+        for lesson in (*catalogue.TOUR, *catalogue.lessons())
     ]
     course_wheel.write(folder, notebooks)
     runtime.write_lock(folder)
