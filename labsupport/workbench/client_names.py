@@ -12,6 +12,7 @@ import re
 import sys
 import threading
 import traceback
+from collections.abc import Container
 from types import FrameType
 from typing import Any
 
@@ -47,7 +48,7 @@ def client_name(namespace: dict[str, Any]) -> str | None:
         return None
     # Earlier frames are the kernel's, or those of the code that called the watched code.
     frames = list(itertools.dropwhile(lambda frame: frame.f_globals is not namespace, frames))
-    known = variables(namespace, frames[0].f_code.co_filename if frames else "")
+    known = variables(namespace, set(namespace) - _loop_variables(frames))
     names = [known.get(id(owner)) for owner in map(_owner, frames) if owner is not None]
     # The clients in one list are one program's connections, whichever function happens to use each of them first.
     names = [name if name.isidentifier() else DEFAULT_NAME for name in names if name]
@@ -56,17 +57,21 @@ def client_name(namespace: dict[str, Any]) -> str | None:
     return next((name for name in names if name and _is_informative(name)), DEFAULT_NAME)
 
 
-def variables(namespace: dict[str, Any], file: str) -> dict[int, str]:
+def variables(namespace: dict[str, Any], preferred: Container[str] = ()) -> dict[int, str]:
     """Return an expression such as "ann" or "servers[0]" for each of a notebook's objects, by the object's ID.
 
-    The variable of a loop in `file` is the last choice, because it holds several objects in turn.
+    A place in a list wins over any variable that is not `preferred`, because a loop may have left that one behind.
     """
     public = {name: value for name, value in list(namespace.items()) if not name.startswith("_") and name != "Out"}
-    loops = [node.target for node in _nodes(file) if isinstance(node, ast.For)]
-    looping = {node.id for target in loops for node in ast.walk(target) if isinstance(node, ast.Name)}
     result = {id(value): name for name, value in public.items()}
     result |= {id(item): f"{name}[{key!r}]" for name, value in public.items() for key, item in members(value).items()}
-    return result | {id(value): name for name, value in public.items() if name not in looping}
+    return result | {id(value): name for name, value in public.items() if name in preferred}
+
+
+def _loop_variables(frames: list[FrameType]) -> set[str]:
+    nodes = _nodes(frames[0].f_code.co_filename) if frames else []
+    targets = [node.target for node in nodes if isinstance(node, ast.For)]
+    return {node.id for target in targets for node in ast.walk(target) if isinstance(node, ast.Name)}
 
 
 def members(value: Any) -> dict[object, object]:

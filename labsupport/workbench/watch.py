@@ -69,10 +69,9 @@ class Watch:
         self._namespace = caller.f_globals
         self._tap = tap = kernel_tap()
         self._router = lanes.LaneRouter(tap, self._namespace)
-        self._file = caller.f_code.co_filename
         self._earlier = spawned()
         self._started: list[Process] = []
-        words = set(re.findall(r"\w+", "".join(linecache.getlines(self._file))))
+        words = set(re.findall(r"\w+", "".join(linecache.getlines(caller.f_code.co_filename))))
         self._older = OlderConnections(self._namespace, words)
         self._grpc = GrpcWatch()
         self._began = time.monotonic()
@@ -123,7 +122,7 @@ class Watch:
         children = [child for process in processes for child in process._call.answer.children]
         tap.shown = Messages(0)
         calls = self._grpc.events(children, [process.name for process in processes if process._is_paused])
-        messages = lanes.with_distinct_servers(seen, tap, variables(self._namespace, self._file))
+        messages = lanes.with_distinct_servers(seen, tap, variables(self._namespace))
         messages = self._titled(sorted([*messages, *calls], key=lambda event: event.at), children)
         list.extend(tap.shown, messages)
         record = record_of("The cell's messages", tap, children, self._began)
