@@ -69,7 +69,8 @@ class OlderConnections:
         self, original: Callable[..., Any], connection: socket.socket, *arguments: Any, **options: Any
     ) -> Any:
         with contextlib.suppress(OSError):  # The original reports a closed socket.
-            server = connection.family == socket.AF_INET and self._unused.pop(connection.getsockname()[1], None)
+            port = connection.getsockname()[1] if connection.family == socket.AF_INET else 0
+            server = self._unused.pop(port, None)
             if server and client_name(self._namespace):
                 self._used.add(server.title)
         return original(connection, *arguments, **options)

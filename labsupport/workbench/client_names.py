@@ -53,7 +53,9 @@ def client_name(namespace: dict[str, Any]) -> str | None:
     # The clients in one list are one program's connections, whichever function happens to use each of them first.
     names = [name if name.isidentifier() else DEFAULT_NAME for name in names if name]
     for frame in filter(_is_learners, frames):
-        names += [frame.f_code.co_name, _assigned_name(frame)]
+        assigned = _assigned_name(frame)
+        is_telling = assigned and len(assigned) > 2 and assigned != DEFAULT_NAME  # "printer" is, and "nc" is not.
+        names += [assigned if is_telling else None, frame.f_code.co_name, assigned]
     return next((name for name in names if name and _is_informative(name)), DEFAULT_NAME)
 
 

@@ -122,6 +122,7 @@ def test_the_diagram_shows_what_both_ends_did(serve, tmp_path, seed):
             expected += [sent, f"Bank -> client: {code} ({'busy' if fault == 'busy' else 'from the bank'})"]
     assert [line for line in watch.messages if line != "Bank: too late to reply"] == expected
     assert watch.messages.count("Bank: too late to reply") == faults.count("slow")
+    assert "raises" not in repr(watch)
     assert watch.notes == []
 
 

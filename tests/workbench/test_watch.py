@@ -1,10 +1,13 @@
 """Watching shows what unchanged clients exchange, says what it cannot show, and changes no result."""
 
+import asyncio
 import random
 import runpy
 import socket
 import time
+from concurrent import futures
 
+import nats
 import pytest
 import redis
 
@@ -36,6 +39,20 @@ async with await nats.connect(server.url) as billing, await nats.connect(server.
                 'shop -> NATS: PUB orders.new "order 1"',
                 'NATS -> billing: MSG orders.new "order 1"',
             ]
+
+
+def test_a_lane_is_named_after_a_telling_variable_or_else_its_function(nats_server):
+    async def announce():
+        async with await nats.connect(nats_server.url) as printer:
+            await printer.publish("cards", b"Ada")
+            await printer.flush()
+        async with await nats.connect(nats_server.url) as nc:
+            await nc.publish("cards", b"")
+            await nc.flush()
+
+    with watch_messages() as watch, futures.ThreadPoolExecutor() as pool:
+        pool.submit(asyncio.run, announce()).result()
+    assert watch.messages == ['printer -> NATS: PUB cards "Ada"', 'announce -> NATS: PUB cards ""']
 
 
 def test_a_process_from_an_earlier_cell_is_seen_but_not_its_past(server):

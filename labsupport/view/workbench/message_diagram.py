@@ -73,7 +73,9 @@ class MessageDiagram(WorkbenchCard):
 
 def _is_drawn(event: CaseEvent) -> bool:
     if event.raised:
-        return event.raised.has_escaped
+        # gRPC's `abort` leaves a handler with an exception, but its status has an arrow.
+        is_abort = event.text == "raises Exception" and event.place and "abort" in event.place.code
+        return event.raised.has_escaped and not is_abort
     return not event.is_routine and event.kind in (*MESSAGES, *MARKERS, EventKind.LOCAL, EventKind.NOTE, EventKind.FOLD)
 
 

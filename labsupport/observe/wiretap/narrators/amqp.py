@@ -118,7 +118,8 @@ class AmqpNarrator(Narrator):
 def _brief(name: str, values: dict[str, Any], message: Message, sent: bool) -> list[str]:
     """Return a message's destination, its payload and its other values. An acknowledgement has no payload."""
     if name in ("basic.ack", "basic.nack") and not sent:
-        return ["(publisher confirm)", *settings(values if "multiple" in values or name == "basic.nack" else {})]
+        is_first = values == {"delivery_tag": 1}  # Later confirms need their tags, or they would count as repetitions.
+        return ["(publisher confirm)", *settings({} if is_first else values)]
     if not message.header:
         return settings(values)
     exchange = settings({"exchange": values["exchange"]} if values.get("exchange") else {})
