@@ -87,10 +87,12 @@ def grpc_lane(process: str | None, server: int, service: str) -> str:
 def titles(messages: Iterable[WireEvent]) -> dict[str, str]:
     """Return the title of each lane.
 
-    Lanes with one name get numbers if they talk to each other or to the same party, and are otherwise drawn as one.
+    Lanes with one name are drawn as one, unless they are servers, or talk to each other or to the same party.
     """
     contacts: dict[str, set[str]] = collections.defaultdict(set)
+    servers = set()
     for message in messages:
+        servers.add(message.peer)
         ends = list(filter(None, (message.who, message.peer)))
         for lane in ends:
             contacts[lane].update(ends)
@@ -101,6 +103,7 @@ def titles(messages: Iterable[WireEvent]) -> dict[str, str]:
             namesakes[lane.partition(SEPARATOR)[0]].append(lane)
     for name, lanes in namesakes.items():
         is_ambiguous = name in result or any(contacts[a] & contacts[b] for a, b in itertools.combinations(lanes, 2))
+        is_ambiguous |= len(servers.intersection(lanes)) > 1
         numbered = (title for number in itertools.count(1) if (title := f"{name} {number}") not in contacts)
         result |= {lane: next(numbered) if is_ambiguous else name for lane in lanes}
     return result

@@ -189,3 +189,28 @@ def test_a_request_to_an_unobserved_server_is_neither_lost_nor_delivered():
         "client -> Bank: Pay('bob') (not seen to arrive)",
         "client: DEADLINE_EXCEEDED",
     ]
+
+
+def test_a_call_that_cannot_start_has_no_arrow(serve):
+    with grpc.insecure_channel(serve(lambda request, context: "paid")) as channel:
+        pay = pay_on(channel)
+        pay("ann")
+        with watch_messages() as watch:
+            with pytest.raises(grpc.RpcError):
+                pay("bob", timeout=-1)
+            channel.close()
+            with pytest.raises(ValueError, match="closed"):
+                pay("cy")
+    assert watch.messages == [
+        "client: Pay('bob') fails with DEADLINE_EXCEEDED",
+        "client: Pay('cy') fails with ValueError",
+    ]
+
+
+@pytest.mark.parametrize("serve", ["in the kernel"], indirect=True)
+def test_two_servers_with_separate_clients_have_a_lane_each(serve):
+    addresses = {name: serve(lambda request, context: "paid") for name in ("ann", "bob")}
+    with watch_messages() as watch:
+        for name, address in addresses.items():
+            spawn(lambda address: pay_on(grpc.insecure_channel(address))("cy"), address, name=name).wait()
+    assert watch.messages[::2] == ["ann -> Bank 1: Pay('cy')", "bob -> Bank 2: Pay('cy')"]

@@ -93,7 +93,14 @@ def _invoke(report: Report, original: Callable[..., Any], method: Any, *argument
         positional[METADATA_POSITION] = (*(positional[METADATA_POSITION] or ()), tag)
     else:
         options["metadata"] = (*(options.get("metadata") or ()), tag)
-    return original(observed, *positional, **options)
+    timeout_s = positional[1] if len(positional) > 1 else options.get("timeout")
+    if isinstance(timeout_s, int | float) and timeout_s <= 0:
+        call.note("unsent", grpc.StatusCode.DEADLINE_EXCEEDED.name)
+    try:
+        return original(observed, *positional, **options)
+    except (TypeError, ValueError) as error:  # The channel is closed, or an argument is invalid.
+        call.note("unsent", type(error).__name__)
+        raise
 
 
 def _handle_event(original: Callable[..., Any], event: Any, state: Any, deserializer: Any) -> Any:

@@ -117,9 +117,11 @@ def _seen_by_client(client: _End, server: str, is_server_observed: bool) -> Iter
     requests = client.all("request")
     replies = client.all("response") + client.all("status") * (client.code in SERVER_CODES)
     has_reacted = bool(replies) or client.code == "OK"
-    if client.status and not (has_reacted or client.begin.is_connected or client.status.is_connected):
+    is_unconnected = client.status and not (client.begin.is_connected or client.status.is_connected)
+    failures = client.all("unsent") or (client.all("status") if is_unconnected else [])
+    if failures and not has_reacted:
         call = requests[0].text if requests else method_of(client.begin.text)
-        yield _local(client.lane, client.ended_at, f"{call} fails with {client.code}")
+        yield _local(client.lane, failures[0].at, f"{call} fails with {_label(failures[0].text)}")
         return
     for request in requests:
         if has_reacted:  # A server can reply before it has read the rest of a stream.

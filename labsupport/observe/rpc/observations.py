@@ -12,7 +12,7 @@ from labsupport.node.text import cut
 
 CALL_ID_KEY = "labsupport-call"
 MAX_TEXT_LENGTH = 160
-# "unsent" means that a handler has produced its result after the call had ended.
+# "unsent" means that a handler has produced its result after the call had ended, or that a client could not start it.
 Step = Literal["listen", "begin", "request", "response", "status", "unsent"]
 
 
