@@ -80,9 +80,10 @@ def _continue_at(visits: Sequence[record.Entry], passed: set[str]) -> str:
         return ""
     latest = _stop_of(visits[-1])
     ended = {_stop_of(entry) for entry in visits if entry["kind"] == END}
+    if visits[-1]["kind"] == END:
+        return route[route.index(latest) + 1]
     # After Run All, a reader solves the task without running the last cell again.
-    has_left = visits[-1]["kind"] == END or latest in passed & ended
-    return route[route.index(latest) + 1] if has_left else latest
+    return next(stop for stop in route[route.index(latest) :] if stop not in passed & ended)
 
 
 def _has_begun_lessons(entries: Sequence[record.Entry]) -> bool:

@@ -122,6 +122,14 @@ def test_a_reader_who_solves_each_task_after_run_all_finishes_the_tour(lessons):
     assert shown.text().endswith(ROUTE[-1].title)
 
 
+def test_checking_a_finished_stop_again_does_not_move_the_reader_back(lessons):
+    for index in range(5):
+        record.add("check", exercise=TASKS[index].id, outcome="pass")
+        last_cell(lessons / PAGES[index])
+    record.add("check", exercise="T.1", outcome="pass")
+    assert opened(lessons) == PAGES[5]
+
+
 def test_a_kernel_that_does_not_know_its_notebook_takes_the_stop_from_its_check(lessons):
     record.add("check", exercise="T.3", outcome="not started")
     assert targets(labsupport.progress().html(), lessons / "tour")[-1] == lessons / PAGES[3]
