@@ -68,6 +68,8 @@ def stop_processes() -> None:
     """Kill all processes, and remove their files."""
     while _processes:
         _, process = _processes.popitem()
+        if process.running:
+            process._ending = "stopped"  # Its card must not look like that of an experiment's crash.
         process._life.child.close()
         process._refresh()
 
@@ -133,6 +135,11 @@ class Process:
             self._life.child.terminate()
             self.resume()
         return self.wait(timeout_s)
+
+    def stop(self) -> None:
+        """End a process that is no longer needed, as with Ctrl-C."""
+        self._stop("stopped")
+        self._refresh()
 
     def kill(self) -> None:
         """Crash the process with SIGKILL, so that none of its code runs any more."""

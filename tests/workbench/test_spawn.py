@@ -13,6 +13,7 @@ import redis
 
 from labsupport import LearnerError, spawn
 from labsupport.processes import platforms
+from labsupport.workbench.process import stop_processes
 from tests.kernels import lab_variables, started_kernel
 from tests.lessons.kernel import opened
 from tests.waiting import LIMIT_S, until
@@ -127,3 +128,12 @@ def test_testbook_can_run_a_cell_with_a_process_twice(tmp_path):
     with opened(tmp_path / "twice.ipynb", tmp_path) as book:
         book.execute_cell([0, 0])
     assert [output.data["text/plain"] for output in book.nb.cells[0].outputs] == ["Process sleep: running"]
+
+
+def test_only_a_killed_process_looks_crashed():
+    killed, stopped, left = (spawn(time.sleep, 600, name=name) for name in ("killed", "stopped", "left"))
+    killed.kill()
+    stopped.stop()
+    assert not stopped.running
+    stop_processes()
+    assert [repr(one).partition(": ")[2] for one in (killed, stopped, left)] == ["ended by SIGKILL", *["stopped"] * 2]

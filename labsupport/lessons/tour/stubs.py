@@ -1,10 +1,14 @@
-"""Generate the gRPC modules that the tour's cells generate, so that a saved answer can import them under pytest."""
+"""Generate the gRPC modules that the tour's cells generate, for its checks and for saved answers under pytest."""
 
 from __future__ import annotations
 
+import functools
+
 from labsupport import locations
+from labsupport.errors import SetupError
 
 
+@functools.cache
 def generated(proto: str) -> list[str]:
     """Compile a file of lessons/idl, and return the directory of its modules."""
     from grpc_tools import protoc  # Every process that looks up an exercise imports this module.
@@ -13,5 +17,10 @@ def generated(proto: str) -> list[str]:
 
     directory = orphans.private_directory("idl")
     outputs = f"--python_out={directory}", f"--grpc_python_out={directory}"
-    protoc.main(["protoc", f"-I{locations.course_file('idl')}", *outputs, proto])
+    if protoc.main(["protoc", f"-I{locations.course_file('idl')}", *outputs, proto]):
+        raise SetupError(
+            f"idl/{proto} cannot be compiled",
+            cause="the file is missing or has been modified",
+            do="restore the original file, because the tour depends on it",
+        )
     return [str(directory)]

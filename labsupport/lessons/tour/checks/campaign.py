@@ -69,6 +69,8 @@ class Campaigning(StoreStage):
         self.reach("ann's write is delayed", lambda: held.reached or ann.has_ended, by=ann)
         bobs = Round(*self.campaign("bob").result())
         held.release()
+        if bobs.has_won and bobs.leader is None:
+            self.run.unknown("bob's lease ran out during the test; the machine may be too busy, so run the check again")
         anns = Round(*ann.result())
         self.must(
             not (anns.has_won and bobs.has_won),

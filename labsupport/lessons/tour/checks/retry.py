@@ -16,8 +16,8 @@ import grpc
 
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
-from labsupport.lessons.l02_grpc.idl import idl
 from labsupport.lessons.tour.checks import CUSTOMERS
+from labsupport.lessons.tour.stubs import generated
 
 MAX_CALLS = 3
 MAX_TIMEOUT_S = 1.0
@@ -38,8 +38,8 @@ class CallLog(grpc.UnaryUnaryClientInterceptor):
 
 def call(given: Any, tell: Any, customer: str, failures: int, is_silent: bool) -> tuple[str, list[Any]]:
     """Return the outcome of `greet`, and its calls."""
-    messages = importlib.import_module("greeter_pb2")
-    services = importlib.import_module("greeter_pb2_grpc")
+    messages = importlib.import_module("hello_pb2")
+    services = importlib.import_module("hello_pb2_grpc")
     received = itertools.count(1)
     is_over = threading.Event()
 
@@ -91,7 +91,7 @@ class Retrying(Stage):
     def require_retries(self, failures: int, is_silent: bool = False) -> None:
         customer = self.run.random.choice(CUSTOMERS)
         outcome, self.calls = self.launch(
-            "client", call, path=[idl().directory], customer=customer, failures=failures, is_silent=is_silent
+            "client", call, path=generated("hello.proto"), customer=customer, failures=failures, is_silent=is_silent
         ).result()
         self.must(self.calls, misconception="", sentence="your function did not call SayHello", requirement=1)
         for timeout_s, _ in self.calls:
