@@ -16,7 +16,7 @@ CLAIMS = {
         "setup": "Hello from another process",
         "first-order": r"Redis -> ann: .*Ada.*Redis -> shop: .*Hello, Ada",
         "three-workers": r"ann:[^:]*printed.*bob:[^:]*printed.*cy:[^:]*printed",
-        "saw": "  bob and cy  ",
+        "saw": "  no  ",
     },
     "T.2": {
         "protoc": re.escape(r"b'\n\x03Ada'"),

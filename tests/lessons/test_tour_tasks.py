@@ -9,7 +9,7 @@ from tests.judging import Judge, is_right
 
 FROM_EARLIER_CELLS = """
 import zlib, grpc, pika, redis
-def partition_of(key, count): return zlib.crc32(key.encode()) % count
+def shard_of(key, count): return zlib.crc32(key.encode()) % count
 def connect(url): return pika.BlockingConnection(pika.URLParameters(url))
 """
 ACK = "channel.basic_ack(delivery.delivery_tag)"
@@ -31,7 +31,7 @@ MISTAKES = [
     ("T.3", 2, "", {"*.printed": ">"}),
     ("T.4", 1, "", {"set(key, value)": "set(key, value, nx=True)"}),
     ("T.4", 2, "", {"first + 1": "first"}),
-    ("T.4", 2, "", {"partition_of(key, len(stores))": "0"}),
+    ("T.4", 2, "", {"shard_of(key, len(stores))": "0"}),
     ("T.4", 3, "no_fallback", {"redis.ConnectionError": "ConnectionError"}),
     ("T.5", 1, "never_expires", {", ex=3": "", 'store.expire("leader", 3)': "True"}),
     ("T.5", 2, "", {"nx=True, ": ""}),

@@ -93,13 +93,14 @@ REPLICAS = Exercise(
     misconceptions={
         "no_fallback": (
             "Your `get` gave up at a server that was down, although another server had the value. Catch "
-            "`redis.ConnectionError`, and read the key's other replica."
+            "`redis.ConnectionError`, which Python's built-in `ConnectionError` does not cover, and read the key's "
+            "other replica."
         ),
     },
     hints=(
-        "`partition_of` gives you one server for a key. You need a rule for a second one, which `put` and `get` share.",
+        "`shard_of` gives you one server for a key. You need a rule for a second one, which `put` and `get` share.",
         "If the second server is the next one in the list, which server follows the last?",
-        "Write to the key's partition and to the next one, wrapping around with `%`. Read from the first inside "
+        "Write to the key's shard and to the next one, wrapping around with `%`. Read from the first inside "
         "`try`, and from the second if that raises a connection error.",
     ),
 )
