@@ -5,13 +5,16 @@ import json
 
 import pytest
 
+from labsupport.checks.staircase import WEIGHTS
 from labsupport.grading.execution.orders import Judgment
 from labsupport.grading.results import Mark
 from labsupport.grading.review import groups
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, StageResult, Verdict
-from tests.grading import downloads
+from tests import climbing
+from tests.grading import downloads, test_formats
 from tests.grading.downloads import RIGHT, UNTOUCHED
+from tests.grading.review.serving import Review
 from tests.grading.test_term import ANN
 
 CASES = (("a", "passed"), ("b", "passed"), ("c", "passed"), ("d", "failed"))
@@ -75,3 +78,44 @@ def test_the_review_marks_one_mistake_together_only_within_a_stage():
     for partial, sizes in ((True, [1, 2]), (False, [3])):
         answers = [groups.Answer(None, Mark(exercise, verdict, partial=partial)) for verdict in verdicts]
         assert list(map(len, groups.Group("00", exercise, "lost", "", answers).batches)) == sizes
+
+
+@pytest.mark.parametrize("weight", [1, 500])
+def test_new_weights_change_no_stored_mark_until_a_regrade_is_accepted(tmp_path, judged_as, monkeypatch, weight):
+    def exported(*flags):
+        done = downloads.run(tmp_path, {}, *flags, place=None, modules=test_formats.MODULES)
+        return done.canvas("canvas_week-02.csv").get("102"), done.results.learners[1].papers[1]
+
+    test_formats.old_term(6, tmp_path)  # Release 1.4.0 gave Ben two stages of 12.1.
+    monkeypatch.setitem(WEIGHTS, "basics", weight)
+    mark, paper = exported()
+    assert mark == "1.90" and not paper.held
+
+    stored = paper.marks[0].verdict
+    stages = catalogue.find("12.1")._staircase.results((), Outcome.FAIL)
+    verdict = dataclasses.replace(stored, stages=tuple(one._replace(is_done=one in stages[:2]) for one in stages))
+    judged_as(lambda exercise: Judgment(verdict if exercise == "12.1" else Verdict(exercise, Outcome.PASS, "")))
+    assert exported()[0] == "1.90"
+    new = f"{paper.marks[0].exercise.points * verdict.credit:.2f}"
+    assert new != "1.90"
+    for flags in (["--regrade"], []):
+        mark, paper = exported(*flags)
+        assert paper.held and mark != new
+    policy = tmp_path / "out" / "term.toml"
+    policy.write_text(f"accept_changes = true\n{policy.read_text('utf-8')}", "utf-8")
+    assert exported()[0] == new
+
+
+@pytest.mark.parametrize(("step", "done", "is_shown"), [(-1, 1, True), (1, 1, False), (-1, 2, False)])
+def test_the_review_points_out_a_complete_answer_that_stops_early(grade, judged_as, step, done, is_shown):
+    judged_as(lambda exercise: Judgment(failure(exercise, done)))
+    notebook = json.loads(UNTOUCHED)
+    cell = next(cell for cell in notebook["cells"] if cell["id"] == "x-00-2")
+    cell["source"] = climbing.steps(catalogue.find("00.2"))[step]
+    graded = grade({ANN: json.dumps(notebook).encode()}, "--partial")
+    assert graded.status == 0 and float(graded.canvas()["1"]) > 0
+    review = Review(graded.out)
+    for page in ("queue", "exercises", "exercise", "mark"):
+        assert ("looks complete" in review.page(page, learner="ann", assignment="00", exercise="00.2")) == is_shown
+    review.decide("ann", {"mark-00.2": "2"})
+    assert "looks complete" not in review.page("queue")

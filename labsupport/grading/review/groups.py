@@ -17,6 +17,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.grading.intake import spreadsheets
 from labsupport.grading.results import Mark
 from labsupport.grading.review.desk import Desk
+from labsupport.grading.review.early_stops import stops_early
 from labsupport.grading.review.items import Item, link
 from labsupport.node.verdict import Cause, Outcome
 
@@ -85,6 +86,10 @@ class Group:
     @property
     def decided(self) -> int:
         return sum(bool(one.mark.change) for one in self.answers)
+
+    @property
+    def early_stops(self) -> int:
+        return sum(stops_early(one.mark) for one in self.answers)
 
     @functools.cached_property
     def batches(self) -> list[list[Answer]]:

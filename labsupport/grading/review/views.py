@@ -20,6 +20,7 @@ from labsupport.grading.reports.upload import some
 from labsupport.grading.results import Export, Mark
 from labsupport.grading.review import forms, groups, items, listings
 from labsupport.grading.review.desk import Desk
+from labsupport.grading.review.early_stops import stops_early
 from labsupport.grading.review.forms import Form
 from labsupport.view.cards import VerdictCard, as_sentence
 from labsupport.view.citations import label_and_text
@@ -64,7 +65,8 @@ def exports(desk: Desk) -> list[Export]:
 
 def _queue(desk: Desk, query: Form) -> str:
     held, stamp = forms.waiting(desk)
-    return _render("queue", desk, held=held, stamp=stamp)
+    marks = [mark for papers in desk.papers.values() for paper in papers.values() for mark in paper.marks]
+    return _render("queue", desk, held=held, stamp=stamp, early_stops=sum(map(stops_early, marks)))
 
 
 def _mark(desk: Desk, query: Form) -> str:
@@ -173,6 +175,7 @@ def _environment() -> jinja2.Environment:
         "label_and_text": label_and_text,
         "described": _described,
         "verdict": _verdict,
+        "stops_early": stops_early,
         "cells": listings.cells,
         "numbered": listings.numbered,
     }
