@@ -8,6 +8,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Generator, Iterator
+from pathlib import Path
 
 import hypothesis
 import pytest
@@ -77,11 +78,18 @@ def messages_of_its_file(request: pytest.FixtureRequest) -> None:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def own_progress(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def progress_of_session(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """No test reads or extends the progress record of the learner whose clone this is."""
+    path = tmp_path_factory.mktemp("progress") / "progress.jsonl"
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("LAB_PROGRESS_FILE", str(tmp_path_factory.mktemp("progress") / "progress.jsonl"))
-        yield
+        patch.setenv("LAB_PROGRESS_FILE", str(path))
+        yield path
+
+
+@pytest.fixture(autouse=True)
+def no_earlier_checks(progress_of_session: Path) -> None:
+    """A card's words depend on the checks before it."""
+    progress_of_session.unlink(missing_ok=True)
 
 
 @pytest.fixture(autouse=True)

@@ -169,7 +169,7 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     words = "run pytest in the course's environment; `pytest lessons -k 04` checks your answers with testbook"
     command("pytest", "labsupport.cli.testing:run_pytest", words, passes_on=True)
 
-    pack = command("pack", "labsupport.grading.pack", "write one file to submit, and show what the grader finds in it")
+    pack = command("pack", "labsupport.cli.pack", "write one file to submit, and show what the grader finds in it")
     pack.add_argument("lesson", metavar="LESSON", help="the lesson's number, or several, as in: pack 00 01")
     words = "your notebook, project file or project folder (default: search the course's folder)"
     pack.add_argument("files", nargs="*", type=Path, metavar="FILE", help=words)

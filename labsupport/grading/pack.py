@@ -15,7 +15,7 @@ import os
 import re
 import sys
 import zipfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from labsupport import locations, statements
@@ -41,8 +41,13 @@ MAX_NAME_LENGTH = 120
 TOP_LEVEL_IMPORT = re.compile(r"^(?:from (\w+)[\w.]* import|import (\w+))", re.MULTILINE)
 
 
-def main(arguments: argparse.Namespace) -> int:
-    """Pack some lessons. Return 0, or 1 if one has no answer or something needs the learner's attention."""
+def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[str]]) -> int:
+    """Pack some lessons. Return 0, or 1 if one has no answer or something needs the learner's attention.
+
+    Args:
+        setbacks: Describes each exercise whose latest check did worse than an earlier one. The learner may have
+            repaired it since, so this does not affect the exit status.
+    """
     more = [path for path in arguments.files if re.fullmatch(r"\d\d?", str(path)) and not path.exists()]
     named = [Path(os.path.abspath(path)) for path in arguments.files if path not in more]
     numbers = sorted({str(number).zfill(2) for number in (*arguments.lesson.split(","), *more)})
@@ -70,6 +75,9 @@ def main(arguments: argparse.Namespace) -> int:
     print(f"Wrote {target} with:", *map(printable, files), sep="\n  ")
     archive = _read(reader, [target])
     reports = [_report(lesson, archive) for lesson in packed]
+    if worse := [sentence for lesson in packed for sentence in setbacks(lesson)]:
+        print("", *(f"Warning: {sentence}" for sentence in worse), sep="\n")
+        print("Only the packed code earns points. If it is still broken, repair it, save, and pack again.")
     is_ready = all(reports)
     print(f"\nSubmit {target}." if is_ready else "\nCorrect this, and run the command again.")
     print("Only saved changes are packed, and no check was run.")

@@ -25,7 +25,7 @@ from labsupport.compat.old_names import old_name
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
-from labsupport.notebook import breakpoints, debugger, hints, record, slips, step_debugger
+from labsupport.notebook import answer_digest, breakpoints, debugger, hints, history, record, slips, step_debugger
 from labsupport.notebook.answer_file import AnswerFile
 from labsupport.notebook.attempt import SEED, Attempt, is_milestone
 from labsupport.notebook.causes import with_cause_in_environment
@@ -42,6 +42,7 @@ from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.publish import starters
 from labsupport.view.cards import ProductionCard, VerdictCard
+from labsupport.view.climb import Climb
 from labsupport.view.course_map import CourseMap
 from labsupport.view.run.viewer import RunViewer
 from labsupport.view.tour_map import TourMap
@@ -103,7 +104,7 @@ def check(
         objects: The functions or classes that the exercise asks for, in the stated order.
         seed: The seed from which the test cases are generated.
         full: Has no effect. Every check runs the test that is graded.
-        stage: Stop after this stage, and record no progress. By default, the check continues until a stage fails.
+        stage: Stop after this stage, which never completes the exercise. By default, continue until a stage fails.
 
     Returns:
         A `VerdictCard`, whose `verdict` attribute holds the details.
@@ -227,6 +228,7 @@ def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
     if verdict and attempt.search:
         verdict = judged(None, attempt.search)
     # The result is recorded first, so that it stands however the ungraded production cases end.
+    _record(attempt, verdict, answer_digest.digest(answer, code))
     card = _report(attempt, verdict, [stale_cells.reminder(verdict, objects), breakpoints.note(attempt, verdict, code)])
     has_passed = verdict and not attempt.scope and NBGRADER not in os.environ
     if has_passed and (titles := production_cases(exercise)):
@@ -330,20 +332,43 @@ def _stopped(attempt: Attempt, search: Search) -> Verdict:
     return Verdict(exercise.id, Outcome.UNKNOWN, summary, again=exercise.replay_call(*search.suspect))
 
 
+def _record(attempt: Attempt, verdict: Verdict, digest: str) -> None:
+    """Add the verdict on an exercise, or on its first stages, to the learner's progress file."""
+    if attempt.scope and not attempt.stage:
+        return
+    result: dict[str, Any] = {"outcome": verdict.outcome.value, "misconception": verdict.misconception}
+    staircase = attempt.exercise._staircase
+    if staircase and verdict.outcome is not Outcome.UNKNOWN:
+        done = verdict.stages_done
+        if attempt.stage:
+            stages = staircase.results(verdict.situations, verdict.outcome)
+            done = attempt.stage if verdict else sum(stage.is_done for stage in stages[: attempt.stage - 1])
+        result |= {"stages_done": done, "code": digest}
+    record.add("stage" if attempt.stage else "check", exercise=attempt.exercise.id, **result)
+
+
+def _climb(attempt: Attempt, verdict: Verdict) -> Climb | None:
+    """Compare a recorded verdict with the learner's earlier ones, if it leaves them at a stage."""
+    exercise = attempt.exercise
+    if NBGRADER in os.environ or (attempt.scope and not attempt.stage):
+        return None
+    if verdict and attempt.stage:
+        return Climb(tuple(exercise.stages), attempt.stage, is_gain=True)
+    if verdict.outcome is Outcome.FAIL and exercise._staircase:
+        # Another kernel may have written to the file since. Repeating a check has no effect on the comparison.
+        return history.History(exercise, [*history.recorded(), record.own_entries()[-1]]).climb()
+    return None
+
+
 def _report(attempt: Attempt, verdict: Verdict, notes: Sequence[str]) -> CheckResult:
-    """Add a verdict to the learner's progress file, and return the card that displays it."""
+    """Return the card that displays a verdict."""
     exercise = attempt.exercise
     if attempt.stage and verdict:
         verdict = dataclasses.replace(verdict, summary=_after_stage(exercise, attempt.stage))
     if verdict and attempt.case is not None and exercise.replay is None:
         verdict = dataclasses.replace(verdict, summary=f'your code passes the test case "{attempt.case}"')
-    if not attempt.scope:
-        result: dict[str, Any] = {"outcome": verdict.outcome.value, "misconception": verdict.misconception}
-        if verdict.stages and verdict.outcome is not Outcome.UNKNOWN:
-            result["stages_done"] = verdict.stages_done
-        record.add("check", exercise=exercise.id, **result)
-    elif attempt.stage:  # A stage is not progress, but it shows where the learner is working.
-        record.add("stage", exercise=exercise.id, outcome=verdict.outcome.value)
+    climb = _climb(attempt, verdict)
+    done = climb.done if climb else verdict.stages_done
     # A project's solution would give away its later milestones, so the learner has to ask for it.
     hides_solution = is_milestone(exercise) or (attempt.scope and verdict)
     card = CheckResult(
@@ -351,7 +376,8 @@ def _report(attempt: Attempt, verdict: Verdict, notes: Sequence[str]) -> CheckRe
         title=exercise.title,
         misconception=exercise.misconceptions.get(verdict.misconception, ""),
         hints=exercise.hints if verdict.outcome in (Outcome.FAIL, Outcome.NOT_STARTED) else (),
-        stage_hint=exercise._staircase.hint(verdict.stages_done) if verdict.stages else "",
+        stage_hint=exercise._staircase.hint(done) if climb or verdict.stages else "",
+        climb=climb,
         solution="" if hides_solution else hints.available_solution(exercise),
         stage=attempt.scope,
         remarks=attempt.remarks(verdict) + [("note", note) for note in notes if note],

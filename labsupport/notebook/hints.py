@@ -11,7 +11,7 @@ from labsupport import locations
 from labsupport.checks.exercise import Exercise
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
-from labsupport.notebook import record
+from labsupport.notebook import history, record
 from labsupport.notebook.attempt import is_milestone, shell_command
 from labsupport.notebook.shown_once import ShownOnce
 from labsupport.processes.pyodide import IN_BROWSER
@@ -52,7 +52,7 @@ class Hints(ShownOnce, Table):
 def reveal(exercise: Exercise, rung: int | None, solution: bool, in_terminal: bool = False) -> Hints:
     """Record that the learner has seen more hints, and return them. See `hint` for the arguments."""
     count = len(exercise.hints)
-    done = record.stages_done().get(exercise.id, 0)
+    done = history.History(exercise, history.recorded()).done if exercise._staircase else 0
     stage_hint = exercise._staircase.hint(done)
     if rung is None:
         seen = [entry for entry in record.entries("hint") if entry.get("exercise") == exercise.id]

@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from labsupport import locations
-from labsupport.checks.exercise import Activity
+from labsupport.checks.exercise import Activity, Lesson
 from labsupport.lessons import catalogue
-from labsupport.notebook import record, tour_route
+from labsupport.notebook import history, record, tour_route
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.view.course_map import CourseMap, NextStep, address
 from labsupport.view.tour_map import TourMap
@@ -31,6 +31,8 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     Both are "" if all are done. Each lesson also has ``"activities": [{"name", "title", "state"}]``, which do not
     count. The state of an activity without a verdict is "".
 
+    Each exercise also has "setback": a sentence if its latest check did worse than an earlier one, or else "".
+
     "tour" is the result of `tour_route.standing`, and its tasks count nowhere else. Two keys serve older programs:
     "on_first_pass" is whether the learner is on the tour, and "first_pass" maps the first exercise on each of the
     tour's subjects to whether its first stage has ever passed.
@@ -41,6 +43,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     hints = {entry.get("exercise"): entry.get("rung", 0) for entry in record.entries("hint", file=file)}
     attempts = record.entries("activity", file=file)
     climbed = record.stages_done(file)
+    recorded = history.recorded(file)
     lessons, everything = [], []
     for lesson in catalogue.given_lessons():
         exercises = [
@@ -52,6 +55,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
                 "hints": hints.get(one.id, 0),
                 "stages": list(one.stages),
                 "stages_done": len(one.stages) if one.id in passed else climbed.get(one.id, 0),
+                "setback": history.History(one, recorded).setback(),
             }
             for one in lesson.exercises
         ]
@@ -115,7 +119,7 @@ def way_back(lessons: Path) -> tuple[str, str]:
     latest exercise, even after a pass, because the text that follows it prepares the next one. Once a lesson is done,
     it is the top of the next lesson. An empty URL stands for the first lesson.
     """
-    file = _record_in(lessons)
+    file = record.path_in(lessons)
     found = standing(file)
     tour = found["tour"]
     stops = {stop["id"]: address(stop) for stop in tour["stops"] if (lessons / stop["notebook"]).is_file()}
@@ -135,7 +139,7 @@ def way_back(lessons: Path) -> tuple[str, str]:
 
 def map_page(lessons: Path, notebook: str = "") -> str:
     """Return the current map of the folder `lessons` as HTML. `notebook` is the path of the open notebook."""
-    found = standing(_record_in(lessons))
+    found = standing(record.path_in(lessons))
     notebooks = locations.notebooks_in(lessons)
     course = CourseMap(found, notebooks).page()
     if here := tour_route.task_in(Path(notebook)):
@@ -148,10 +152,6 @@ def end_stop(notebook: Path) -> TourMap:
     here = tour_route.task_in(notebook)
     record.add(tour_route.END, exercise=here)
     return TourMap(standing(), locations.notebooks_in(notebook.parent.parent), here, locations.TOUR_FOLDER)
-
-
-def _record_in(lessons: Path) -> Path:
-    return Path(os.environ.get(record.ENVIRONMENT) or lessons / record.FILE_NAME)
 
 
 def course_map(standing: dict[str, Any]) -> CourseMap:
@@ -194,6 +194,13 @@ def use_course_record() -> None:
     """Make this process use the same progress file as the notebooks, unless LAB_PROGRESS_FILE names another."""
     if not os.environ.get(record.ENVIRONMENT):
         os.environ[record.ENVIRONMENT] = str(_record_path())
+
+
+def setbacks(lesson: Lesson) -> list[str]:
+    """Return a sentence for each exercise of a lesson whose latest check did worse than an earlier one."""
+    file = record.path_in(_record_path().parent) if locations.find_working_folder() else None
+    recorded = history.recorded(file)
+    return [sentence for one in lesson.exercises if (sentence := history.History(one, recorded).setback())]
 
 
 def main(arguments: argparse.Namespace) -> int:

@@ -54,6 +54,11 @@ def path() -> pathlib.Path:
     return locations.lessons_folder() / FILE_NAME
 
 
+def path_in(lessons: pathlib.Path) -> pathlib.Path:
+    """Return the path of the progress file for a folder of notebooks. LAB_PROGRESS_FILE overrides it."""
+    return pathlib.Path(os.environ.get(ENVIRONMENT) or lessons / FILE_NAME)
+
+
 def add(kind: str, **fields: Any) -> None:
     """Append an entry to the progress file. If writing fails, keep the entry in memory and retry on the next call."""
     own = _kernel_entries[path()]

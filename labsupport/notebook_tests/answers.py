@@ -19,6 +19,7 @@ from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.pack import learners_pristine
 from labsupport.node.verdict import Outcome
+from labsupport.notebook.record import Entry
 from labsupport.publish import starters
 
 CELL_TIMEOUT_S = 300
@@ -36,6 +37,7 @@ class Candidate:
         files: The files that the notebook writes, by relative path.
         may_be_untouched: Whether the verdict *not started* means that the learner has not worked on the exercise.
         cell_timeout_s: The time after which a cell is interrupted.
+        history: The learner's earlier checks, with which the result is compared.
     """
 
     call: str
@@ -43,6 +45,7 @@ class Candidate:
     files: Mapping[str, str] = dataclasses.field(default_factory=dict)
     may_be_untouched: bool = False
     cell_timeout_s: int = CELL_TIMEOUT_S
+    history: Sequence[Entry] = ()
 
 
 @dataclasses.dataclass

@@ -10,6 +10,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import os
 from collections.abc import Sequence
 from pathlib import Path
@@ -20,6 +21,7 @@ from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LabError, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
+from labsupport.notebook import history, record
 from labsupport.notebook_tests import answers, kernel
 from labsupport.notebook_tests.kernel import Result
 from labsupport.publish import conversion, edition
@@ -83,7 +85,8 @@ def _best_result(folder: Path, lesson: Lesson, exercise: Exercise) -> Result:
     found = answers.find(folder, lesson, exercise)
     results = []
     unfinished = []
-    for candidate in found.candidates:
+    recorded = history.recorded(record.path_in(folder))
+    for candidate in (dataclasses.replace(one, history=recorded) for one in found.candidates):
         judged = kernel.judge(candidate, (folder / lesson.notebook).parent, lesson.modules())
         if judged.outcome is Outcome.PASS:
             return judged

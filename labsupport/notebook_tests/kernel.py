@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import json
 import os
 import re
 import shutil
@@ -106,7 +107,8 @@ def _errors(cell: nbformat.NotebookNode) -> list[nbformat.NotebookNode]:
 def _opened(cells: list[nbformat.NotebookNode], candidate: Candidate, folder: Path) -> Iterator[Any]:
     """Yield testbook's client for a kernel of the running Python, which leaves the learner's progress as it is."""
     scratch = orphans.private_directory("testbook")
-    variables = {record.ENVIRONMENT: str(scratch / "progress.jsonl")}
+    progress = scratch / "progress.jsonl"
+    variables = {record.ENVIRONMENT: str(progress)}
     if not locations.INSTALLED:
         variables["PYTHONPATH"] = os.pathsep.join(filter(None, [str(locations.COURSE), os.getenv("PYTHONPATH")]))
     reserved = ports.draw(len(PORTS))
@@ -118,6 +120,7 @@ def _opened(cells: list[nbformat.NotebookNode], candidate: Candidate, folder: Pa
         **dict(zip(PORTS, reserved, strict=True)),
     )
     try:
+        progress.write_text("\n".join(map(json.dumps, candidate.history)), "utf-8")
         book = testbook(
             nbformat.v4.new_notebook(cells=cells),
             km=manager,

@@ -13,6 +13,7 @@ from typing import Any
 from labsupport.compat.old_names import old_name
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.view.citations import label_and_text
+from labsupport.view.climb import Climb
 from labsupport.view.looks import BLUE, GREY, NO_MATH, OLIVE, ORANGE
 from labsupport.view.player import sources
 from labsupport.view.spacetime.picture import SpaceTime
@@ -27,6 +28,7 @@ _LOOK = {
     Outcome.NOT_STARTED: (GREY, "○", "NOT STARTED"),
 }
 _UNFINISHED = (GREY, "◐", "IN PROGRESS")
+_GAIN = (BLUE, "✓", "")
 
 LOWERCASE_NAMES = frozenset({"etcd", "gearmand", "pinger", "ponger"})
 
@@ -126,6 +128,7 @@ class VerdictCard(Card):
         viewer: The view of the run, which replaces the diagram of the verdict's trace and the list of its events.
         is_run_open: Whether `viewer` is unfolded at first.
         stage_hint: The hint for the current stage, which comes before `hints`.
+        climb: How the result compares with the learner's earlier checks. By default, the card shows the verdict alone.
     """
 
     verdict: Verdict
@@ -144,10 +147,14 @@ class VerdictCard(Card):
     viewer: Card | None = None
     is_run_open: bool = True
     stage_hint: str = ""
+    climb: Climb | None = None
 
     def __post_init__(self) -> None:
         is_unfinished = self.verdict.cause is Cause.UNFINISHED
-        self.accent, self._symbol, self._word = _UNFINISHED if is_unfinished else _LOOK[self.verdict.outcome]
+        look = _UNFINISHED if is_unfinished else _LOOK[self.verdict.outcome]
+        self._climb = self.climb or Climb([stage.title for stage in self.verdict.stages], self.verdict.stages_done)
+        self.accent, self._symbol, self._word = _GAIN if self._climb.is_gain else look
+        self._is_remedy_folded = bool(self.verdict.misconception) and not self._climb.is_tried
         self.hint_call = self.hint_call or f'hint("{self.verdict.exercise}")'
 
     def __bool__(self) -> bool:
@@ -159,27 +166,42 @@ class VerdictCard(Card):
 
     @property
     def headline(self) -> str:
-        """The outcome, followed by the exercise's ID and title."""
-        # The stage comes first, because the grader takes a line that starts with PASS for a complete result.
-        parts = [self.stage and f"{self.stage}:", self._word, self.verdict.exercise, self.title and f"· {self.title}"]
-        if self.verdict.stages_done and not self.verdict:
-            parts.append(f"· {self.verdict.stages_done} of {len(self.verdict.stages)} stages done")
+        """The stage that the learner has gained, or else the outcome, with the exercise's ID."""
+        if self._climb.is_gain:
+            return f"{self.verdict.exercise} · {self._climb.standing}"
+        # The scope comes first, because the grader takes a line that starts with PASS for a complete result.
+        scope = f"{self.stage}:" if self.stage and not self.climb else ""
+        parts = [scope, self._word, self.verdict.exercise, self.title and f"· {self.title}"]
+        if self._climb.standing and not self.verdict:
+            parts.append(f"· {self._climb.standing}")
         return " ".join(filter(None, parts))
 
     def _lines(self) -> list[tuple[str, str]]:
         """Return the label and text of each line below the headline, for both HTML and plain text."""
         verdict = self.verdict
+        if verdict and self._climb.is_gain:  # The next stage has not run, so there is no symptom to show.
+            return list(self.remarks)
         lines = [("", as_sentence(verdict.summary))]
         if verdict.requirement:
             label, text = label_and_text(verdict.exercise, verdict.requirement)
             lines.append((label, as_sentence(text)))
+        if not self._is_remedy_folded:
+            lines += self._explanation()
+        if self._climb.earlier:
+            lines.append(("progress", self._climb.earlier))
+        return [*lines, *self.remarks]
+
+    def _explanation(self) -> list[tuple[str, str]]:
+        """Return the lines that can give away the remedy."""
+        verdict = self.verdict
+        lines = []
         # Show "expected" and "got" unless they only repeat the summary, as they do after an exception or a timeout.
         is_repetition = not verdict.got and " " in verdict.expected and verdict.expected in verdict.summary
         if verdict.got != verdict.summary and not is_repetition:
             lines += [(label, text) for label, text in (("expected", verdict.expected), ("got", verdict.got)) if text]
         if verdict.misconception:
             lines.append(("diagnosis", self.misconception or verdict.misconception.replace("_", " ")))
-        return [*lines, *self.remarks]
+        return lines
 
     @property
     def _situations(self) -> list[str]:
@@ -187,24 +209,28 @@ class VerdictCard(Card):
 
     def _stages(self) -> Iterator[tuple[str, int, str]]:
         """Yield the symbol, the number and the title of each stage."""
-        for index, stage in enumerate(self.verdict.stages):
-            symbol = "✓" if stage.is_done else self._symbol if index == self.verdict.stages_done else "○"
-            yield symbol, index + 1, stage.title
+        done = self._climb.done
+        current = "→" if self._climb.is_gain else self._symbol
+        for index, title in enumerate(self._climb.titles):
+            yield "✓" if index < done else current if index == done else "○", index + 1, title
 
     def _staircase(self) -> str:
-        current = self.verdict.stages_done + 1
+        current = self._climb.done + 1
         items = []
         for symbol, number, title in self._stages():
             state = ' class="lab-done"' if number < current else ' aria-current="step"' if number == current else ""
             items.append(f"<li{state}>{symbol} {number}. {escape(title)}</li>")
-        return f'<ol class="lab-stages" aria-label="Stages" style="--lab-done:{BLUE}">{"".join(items)}</ol>'
+        colors = f"--lab-done:{BLUE}" + f";--lab-accent:{GREY}" * self._climb.is_gain
+        return f'<ol class="lab-stages" aria-label="Stages" style="{colors}">{"".join(items)}</ol>'
 
     def html(self, live: bool = True) -> str:
         """Return the result and its folded sections as HTML. If `live` is False, omit the diagram's script."""
         sign = f'<span aria-hidden="true">{self._symbol}</span>'
         parts = [f'<p><b class="lab-tag">{sign} {escape(self.headline)}</b></p>']
-        if self.verdict.stages:
+        if self._climb.titles:
             parts.append(self._staircase())
+        if self._climb.is_gain:
+            parts.append(f'<p class="lab-next"><b>{escape(self._climb.next_task)}</b></p>')
         parts += [_line(label, text) for label, text in self._lines()]
         if self.next_step:
             parts.append(self.next_step.html())
@@ -214,11 +240,11 @@ class VerdictCard(Card):
     def _sections(self, live: bool) -> Iterator[str]:
         verdict = self.verdict
         if self.hints and self.stage_hint:
-            yield _folded(
-                f"Hint for stage {verdict.stages_done + 1}", f"<p>{prose(self.stage_hint)}</p>{self._ladder()}"
-            )
+            yield _folded(f"Hint for stage {self._climb.done + 1}", f"<p>{prose(self.stage_hint)}</p>{self._ladder()}")
         elif self.hints:
             yield self._ladder()
+        if self._is_remedy_folded:
+            yield _folded("Why this happens", "".join(_line(label, text) for label, text in self._explanation()))
         if verdict.situations:
             yield self._cases()
         if self.viewer:
@@ -240,7 +266,8 @@ class VerdictCard(Card):
     def _cases(self) -> str:
         cases = self.verdict.situations
         passed = sum(state == "passed" for _, state in cases)
-        failed = [f"failed: {title}" for title, state in cases if state == "failed"]
+        label = "next" if self._climb.is_gain else "failed"
+        failed = [f"{label}: {title}" for title, state in cases if state == "failed"]
         inapplicable = sum(state == "not applicable" for _, state in cases)
         note = "; ".join([f"{passed} of {len(cases) - inapplicable} passed", *failed[:1]])
         if inapplicable:
@@ -274,13 +301,14 @@ class VerdictCard(Card):
         return way_on
 
     def text(self) -> str:
-        lines = [self.headline]
+        # pytest's summary shows only the first line.
+        lines = [f"{self.headline}. {self._climb.next_task}" if self._climb.is_gain else self.headline]
         for label, text in self._lines():
             lines.append(f"  {label + ': ' if label else ''}{text}".replace("\n", "\n  "))
-        if self.verdict.current_stage:
+        if self._climb.done < len(self._climb.titles):
             for symbol, number, title in self._stages():
                 lines.append(f"  {symbol} Stage {number}: {title}")
-                if number == self.verdict.stages_done + 1:
+                if number == self._climb.done + 1:
                     lines += [f"      {line}" for line in self._situations if line[0] in "✗?"]
         else:
             lines += [f"  {line}" for line in self._situations]

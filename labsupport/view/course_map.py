@@ -10,6 +10,7 @@ from urllib.parse import quote
 from labsupport.view.cards import Card, Table
 
 SIGNS = {"done": "✓", "tried": "◐", "to do": "○"}
+SETBACK = "↓"
 
 Fields = Mapping[str, Any]
 
@@ -36,6 +37,8 @@ class CourseMap(Table):
         self.standing = standing
         self._notebooks = notebooks
         self._starred = starred
+        exercises = [one for lesson in standing["lessons"] for one in lesson["exercises"]]
+        self._setbacks = [f"{SETBACK} {one['setback']}" for one in exercises if one.get("setback")]
         following = f"next is {standing['continue_at']}" if standing["continue_at"] else "the course is complete"
         legend = ", ".join(f"{sign} {state}" for state, sign in SIGNS.items())
         legend += "; * needs the installed course" if starred else ""
@@ -56,11 +59,16 @@ class CourseMap(Table):
             rows.append(f"<tr><td>{self._link(_name(lesson), lesson)}</td><td>{'&ensp; '.join(links)}</td></tr>")
         head = "".join(f'<th scope="col">{escape(name)}</th>' for name in self.header)
         caption = f"<p><b>{escape(self.caption)}</b></p>"
+        caption += "".join(f"<p>{escape(line)}</p>" for line in self._setbacks)
         stops = self.standing.get("tour", {}).get("stops", ())
         if any(stop["notebook"] in self._notebooks for stop in stops):
             links = [self._link(f"{SIGNS[stop['state']]}\xa0{stop['id']}", stop) for stop in stops]
             caption += f"<p>The tour: {'&ensp; '.join(links)}</p>"
         return f"{caption}<table><thead><tr>{head}</tr></thead><tbody>{''.join(rows)}</tbody></table>"
+
+    def text(self) -> str:
+        """Return the caption and the table as plain text."""
+        return "\n".join([super().text(), *self._setbacks])
 
     def _label(self, exercise: Fields) -> str:
         if "name" in exercise:
@@ -68,7 +76,7 @@ class CourseMap(Table):
         label = f"{SIGNS[exercise['state']]} {exercise['id']}{'*' * (exercise['id'] in self._starred)}"
         if exercise["state"] == "tried" and exercise.get("stages_done"):
             label += f" ({exercise['stages_done']} of {len(exercise['stages'])} stages)"
-        return label
+        return f"{label} {SETBACK}" if exercise.get("setback") else label
 
     def _link(self, text: str, lesson: Fields, exercise: Fields | None = None) -> str:
         if lesson["notebook"] not in self._notebooks:

@@ -7,6 +7,7 @@ import zipfile
 import pytest
 
 from labsupport import cli, environment, locations
+from labsupport.notebook import record
 from labsupport.publish import edition
 from tests.grading.test_layouts import (
     BLANK,
@@ -94,3 +95,13 @@ def test_pack_works_in_the_learners_edition_whose_lessons_are_edited_in_place(tm
     assert "Echoer, using config.py" in done.stdout
     assert "no answer (the exercise cell has not been changed)" in done.stdout
     assert graded_values(tmp_path / "00_start_here_submission.zip") == [1]
+
+
+@pytest.mark.parametrize(("outcomes", "is_worse"), [("pass fail", True), ("pass unknown", False), ("fail", False)])
+def test_a_check_that_did_worse_than_an_earlier_one_is_mentioned(folder, monkeypatch, capsys, outcomes, is_worse):
+    monkeypatch.delenv(record.ENVIRONMENT)
+    write(folder, WITH_MODULE)
+    for outcome in outcomes.split():
+        record.add("check", exercise="00.1", outcome=outcome)
+    assert cli.main(["pack", "00"]) == 0
+    assert ("00.1 passed earlier, but its latest check did not." in capsys.readouterr().out) == is_worse

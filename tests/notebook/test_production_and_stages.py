@@ -87,7 +87,7 @@ def test_grading_runs_no_production_case():
 
 def test_a_passed_stage_is_neither_recorded_nor_read_as_a_pass():
     card = cells.check("99.1", int, stage=1)
-    assert card and 'stage 2, "Both signs"' in card.text()
+    assert card and "Stage 1 of 2 done. Next: Both signs" in card.text()
     assert not HEADLINE.search(card.text()) and VERDICT_MIME not in card._repr_mimebundle_()
     assert not list(record.entries("check"))
     assert not cells.check("99.1", int, stage=2)

@@ -68,10 +68,10 @@ def test_a_later_failure_never_earns_less_and_hardening_is_at_most_a_quarter():
 def test_the_card_the_map_and_the_hint_follow_the_learner_up_and_down(check):
     sources = climbing.steps(PINGER)
     titles = list(PINGER.stages)
-    for done in (1, 2, 1):
+    for done, words, sign in ((1, "Stage 1 of", "→"), (2, "Stage 2 of", "→"), (1, "Stage 2 no longer passes", "✗")):
         card = check(sources[done])
-        assert f"{done} of {len(titles)} stages done" in card.headline
-        assert f"✓ Stage {done}: {titles[done - 1]}\n  ✗ Stage {done + 1}: {titles[done]}\n" in card.text()
+        assert words in card.headline
+        assert f"✓ Stage {done}: {titles[done - 1]}\n  {sign} Stage {done + 1}: {titles[done]}\n" in card.text()
         assert f"00.2 ({done} of {len(titles)} stages)" in cells.progress().text()
         hints = cells.hint("00.2")
         assert card.stage_hint == hints.rows[0][1] == PINGER.stages[titles[done]].hint
@@ -97,7 +97,7 @@ def test_cases_run_in_the_order_of_their_stages_and_a_finished_part_counts(monke
     monkeypatch.setattr(catalogue, "find", lambda _: dataclasses.replace(SIZE, stages=stages))
     card = cells.check("99.1", size)
     assert card.verdict.situations == (("negative", "passed"), ("positive", "not reached"))
-    assert card.headline.startswith("IN PROGRESS") and card.verdict.credit == 15 / 80
+    assert card.headline == "99.1 · Stage 1 of 2 done" and card.verdict.credit == 15 / 80
     assert "&lt;Negative&gt;" in card.html()
     assert cells.check("99.1", size, stage=1) and not cells.check("99.1", size, stage=2)
 

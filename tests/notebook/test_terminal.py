@@ -128,9 +128,14 @@ class Roller(Node):
 
 
 def test_a_part_of_a_check_is_not_recorded_as_a_pass(run):
-    for options, label in (("--stage 1", "Stage 1 of 1"), ("--case three", "One run"), ("--search 0.002", "Search")):
+    starts = {
+        "--stage 1": "00.9 · Stage 1 of 1 done",
+        "--case three": "One run: PASS",
+        "--search 0.002": "Search: PASS",
+    }
+    for options, start in starts.items():
         status, output = run(f"check 00.9 FILE {options}", "False")
-        assert status == 0 and output.startswith(f"{label}: PASS")
+        assert status == 0 and output.startswith(start)
     assert not record.entries("check")
 
 

@@ -7,11 +7,14 @@ import nbformat
 import pytest
 from nbformat.v4 import new_code_cell
 
+from labsupport import check_file
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
+from labsupport.notebook import record
 from labsupport.notebook.check_command import write_starter
 from labsupport.notebook_tests.exercises import _best_result
-from tests import given
+from tests import climbing, given
+from tests.notebook.test_slips import preamble
 from tests.workspace.editions import edit, sources
 
 START = "00_start_here.ipynb"
@@ -176,3 +179,19 @@ def test_work_on_a_class_that_the_checked_class_uses_starts_the_milestone(folder
     starter = sources(notebook)["x-18"]
     edit(notebook, **{"x-18": starter.replace(f"class {helper}:", f"class {helper}:\n    data = None")})
     assert judged(folder, exercise_id).outcome is Outcome.FAIL
+
+
+@pytest.mark.second
+def test_pytest_continues_from_the_learners_own_checks_and_records_none(folder):
+    source = climbing.steps(catalogue.find("00.2"))[1]
+    (folder / "mine.py").write_text(preamble("00.2") + source)
+    headline = check_file("00.2", folder / "mine.py").text().splitlines()[0]
+    assert headline.startswith("00.2 · Stage 1 of")
+    record.add("check", exercise="00.2", outcome="pass")
+    before = record.path().read_bytes()
+    edit(folder / START, **{"x-00-2": source})
+    assert "Stage 2 no longer passes" in judged(folder, "00.2").text
+    assert record.path().read_bytes() == before
+    record.path().unlink()
+    result = judged(folder, "00.2")
+    assert result.outcome is Outcome.FAIL and result.text.startswith(headline)

@@ -128,7 +128,7 @@ def test_the_manuals_own_test_passes_the_reference_solution_and_fails_a_wrong_an
 
     edit(notebook, **{"x-07-1": (given.ROOT / "tests/wrong_answers/07.1/few_points.py").read_text("utf-8")})
     done = run(clone, *PYTEST, "lessons/test_ring.py")
-    assert "1 failed, 1 passed" in done.stdout and "FAIL 07.1" in done.stdout, done.stdout + done.stderr
+    assert "1 failed, 1 passed" in done.stdout and "07.1 · " in done.stdout, done.stdout + done.stderr
 
 
 def test_the_example_programs_are_still_tested_when_they_are_named(clone):

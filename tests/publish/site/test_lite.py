@@ -108,7 +108,7 @@ def test_lesson_00_runs_is_solved_survives_a_reload_and_is_graded(site, open_pag
 
     mistake = next(filter(None, map(misconception, answer_files("00.2"))))
     assert solve(notebook, "00.2", wrong_answer("00.2", mistake)) == ("fail", mistake)
-    view = notebook.page.locator(".lab-result", has_text="FAIL 00.2").locator(".lab-steps:has(.lab-run)")
+    view = notebook.page.locator(".lab-result", has_text='replay("00.2"').locator(".lab-steps:has(.lab-run)")
     view.get_by_text("Step through the run").click()
     view.get_by_role("button", name="First").click()
     expect(view.get_by_role("status")).to_contain_text("Step 1 of")

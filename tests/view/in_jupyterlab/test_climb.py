@@ -41,8 +41,8 @@ def test_each_card_shows_the_finished_stages_and_the_next_failure(new_context, t
         for done, source in enumerate(sources):
             card = learner.answer(source, "12-1")
             learner.sees(f"stage-{done}", card.locator("section").first)
-            word = {0: "NOT STARTED", len(titles): "PASS"}.get(done, "FAIL")
-            expect(card.locator(".lab-tag")).to_contain_text(f"{word} 12.1")
+            words = {0: "NOT STARTED 12.1", len(titles): "PASS 12.1"}.get(done, f"Stage {done} of {len(titles)} done")
+            expect(card.locator(".lab-tag")).to_contain_text(words)
             stages = card.get_by_role("list", name="Stages")
             expect(stages.get_by_role("listitem")).to_contain_text(titles)
             expect(stages.get_by_text(re.compile("^✓"))).to_have_count(done)

@@ -24,7 +24,7 @@ def test_the_early_acknowledgement_leads_to_its_line_and_back(lab, open_notebook
     learner.run()
     learner.run()
     card = page.locator(".lab-result")
-    learner.sees("fail", card.get_by_text("FAIL 12.1"), card.get_by_text("Step through the run"))
+    learner.sees("fail", card.locator(".lab-tag"), card.get_by_text("Step through the run"))
     expect(card.get_by_text("What happened, in order")).to_have_count(0)
 
     card.get_by_text("Step through the run").click()

@@ -1,0 +1,12 @@
+"""Give ``labsupport pack`` the learner's progress, which the grader's package cannot import."""
+
+from __future__ import annotations
+
+import argparse
+
+from labsupport.grading import pack
+from labsupport.notebook import progress
+
+
+def main(arguments: argparse.Namespace) -> int:
+    return pack.main(arguments, progress.setbacks)
