@@ -80,14 +80,14 @@ def test_the_review_marks_one_mistake_together_only_within_a_stage():
         assert list(map(len, groups.Group("00", exercise, "lost", "", answers).batches)) == sizes
 
 
-@pytest.mark.parametrize("weight", [1, 500])
-def test_new_weights_change_no_stored_mark_until_a_regrade_is_accepted(tmp_path, judged_as, monkeypatch, weight):
+@pytest.mark.parametrize("kind", ["basics", "hardening"])
+def test_new_weights_change_no_stored_mark_until_a_regrade_is_accepted(tmp_path, judged_as, monkeypatch, kind):
     def exported(*flags):
         done = downloads.run(tmp_path, {}, *flags, place=None, modules=test_formats.MODULES)
         return done.canvas("canvas_week-02.csv").get("102"), done.results.learners[1].papers[1]
 
     test_formats.old_term(6, tmp_path)  # Release 1.4.0 gave Ben two stages of 12.1.
-    monkeypatch.setitem(WEIGHTS, "basics", weight)
+    monkeypatch.setitem(WEIGHTS, kind, 500)
     mark, paper = exported()
     assert mark == "1.90" and not paper.held
 
@@ -100,7 +100,7 @@ def test_new_weights_change_no_stored_mark_until_a_regrade_is_accepted(tmp_path,
     assert new != "1.90"
     for flags in (["--regrade"], []):
         mark, paper = exported(*flags)
-        assert paper.held and mark != new
+        assert bool(paper.held) == (mark != new) == (float(new) < 1.9)  # Only a lower mark waits for consent.
     policy = tmp_path / "out" / "term.toml"
     policy.write_text(f"accept_changes = true\n{policy.read_text('utf-8')}", "utf-8")
     assert exported()[0] == new
