@@ -39,7 +39,7 @@ def test_the_command_prints_json_or_the_course_map(written, capsys):
     assert progress.main(argparse.Namespace(json=True)) == 0
     assert json.loads(capsys.readouterr().out) == progress.standing()
     assert progress.main(argparse.Namespace(json=False)) == 0
-    assert "✓ 00.1  ○ 00.2" in capsys.readouterr().out
+    assert "✓ 00.1 ↓  ○ 00.2" in capsys.readouterr().out
 
 
 def test_the_command_reads_the_progress_file_in_the_lessons_folder(monkeypatch, capsys, tmp_path):
@@ -53,7 +53,7 @@ def test_the_command_reads_the_progress_file_in_the_lessons_folder(monkeypatch, 
 
 def test_the_course_map_has_a_symbol_for_each_exercise_and_names_the_next_one(written):
     found = progress.course_map(progress.standing())
-    assert found.rows[0] == ("00 · Start here: nodes, messages and failures", "✓ 00.1  ○ 00.2")
+    assert found.rows[0] == ("00 · Start here: nodes, messages and failures", "✓ 00.1 ↓  ○ 00.2")
     assert found.rows[1][1].startswith("◐ 01.1  ○ 01.2")
     assert found.caption.startswith("Your progress: 1 of ") and found.caption.endswith("next is 00.2")
 
