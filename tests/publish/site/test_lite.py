@@ -108,7 +108,7 @@ def test_lesson_00_runs_is_solved_survives_a_reload_and_is_graded(site, open_pag
 
     mistake = next(filter(None, map(misconception, answer_files("00.2"))))
     assert solve(notebook, "00.2", wrong_answer("00.2", mistake)) == ("fail", mistake)
-    view = notebook.page.locator(".lab-result", has_text="FAIL 00.2").locator(".lab-steps:has(.lab-run)")
+    view = notebook.page.locator(".lab-result", has_text='replay("00.2"').locator(".lab-steps:has(.lab-run)")
     view.get_by_text("Step through the run").click()
     view.get_by_role("button", name="First").click()
     expect(view.get_by_role("status")).to_contain_text("Step 1 of")
@@ -239,3 +239,15 @@ def test_a_reader_follows_a_practice_problem_from_the_book_and_answers_it(open_p
     expect(card).to_contain_text("✓ Correct.")
     expect(card).to_contain_text("Your answer omits n3")
     expect(card.locator("svg")).to_be_visible()
+
+
+@pytest.mark.long
+def test_the_tour_shows_its_recordings_without_an_error(open_page):
+    page = open_page("lab/lab/index.html?path=tour/2_remote_procedure_calls.ipynb")
+    page.context.set_default_timeout(START_TIMEOUT_MS)
+    notebook = LiteNotebook(page)
+    notebook.run_all()
+    assert notebook.errors() == []
+    shown = text_of(output for cell in notebook.cells() for output in cell.get("outputs", ()))
+    assert "Recording." in shown
+    assert "Not run." not in shown
