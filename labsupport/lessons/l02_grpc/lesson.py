@@ -498,7 +498,7 @@ LESSON = Lesson(
                         "a delayed duplicate of an older deposit",
                     ],
                     requirements=[3, 4, 5],
-                    hint="Store each client's number and response in `self.latest`. Apply a higher number, repeat "
+                    hint="Store each client's number and response in a dictionary. Apply a higher number, repeat "
                     "the response for an equal one, and abort for a lower one.",
                 ),
                 "Survive a race": StagePlan(
@@ -529,6 +529,7 @@ LESSON = Lesson(
                     requirements=[6, 7, 8],
                     hint="Send the same request in a loop, and catch `grpc.RpcError`. Only `INVALID_ARGUMENT` proves "
                     "that the deposit was not applied.",
+                    weight=3,
                 ),
                 "Protect the bank": StagePlan(
                     "hardening",

@@ -128,6 +128,7 @@ LESSON = Lesson(
                         "The client already retries. Set `enable.idempotence`, so that the broker can detect the "
                         "duplicate."
                     ),
+                    weight=2,
                 ),
             },
             hints=(
@@ -375,7 +376,7 @@ LESSON = Lesson(
                         "append and save the record only if its offset is the log's next one, but always reply."
                     ),
                 ),
-                "Retry replication": StagePlan(
+                "Survive lost messages": StagePlan(
                     "idea",
                     [
                         "n2 restarts before it takes over the messages",
@@ -389,8 +390,9 @@ LESSON = Lesson(
                         "Give `ctx.rpc` a short timeout, such as 0.1 seconds. After a `TimeoutError`, send the same "
                         "record again without advancing the high watermark."
                     ),
+                    weight=2,
                 ),
-                "Hide unreplicated records": StagePlan(
+                "Lose no polled record": StagePlan(
                     "idea",
                     ["n1 is partitioned from n2, restarts and then fails"],
                     requirements=[6],

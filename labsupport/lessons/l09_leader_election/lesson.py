@@ -156,7 +156,7 @@ LESSON = Lesson(
                     requirements=[3],
                     hint="Call `keep_alive` before each call to `work`, and stop working if it returns False.",
                 ),
-                "Fence the writes": StagePlan(
+                "Survive a pause": StagePlan(
                     "idea",
                     ["the leader is paused until its lease expires"],
                     requirements=[5],
@@ -288,6 +288,7 @@ LESSON = Lesson(
                     requirements=[4],
                     hint="Begin your znode's name with a unique ID, and look for that ID in each listing. If "
                     "`exists` returns None, list the znodes again.",
+                    weight=2,
                 ),
                 "Resign reliably": StagePlan(
                     "hardening",
