@@ -35,8 +35,10 @@ def _used_statements(code: Code) -> list[ast.stmt]:
         wanted |= used
 
 
-def _uses(statement: ast.stmt) -> set[str]:
+def _uses(statement: ast.AST) -> set[str]:
     """Return the names that a statement reads. A function's own variables may share a name with an experiment's."""
+    if isinstance(statement, ast.ClassDef):
+        return set().union(*map(_uses, ast.iter_child_nodes(statement)))
     nodes = list(ast.walk(statement))
     names = {node.name if isinstance(node, ast.alias) else name_of(node) for node in nodes}
     local = {node.arg for node in nodes if isinstance(node, ast.arg)}

@@ -35,7 +35,7 @@ PORTS = ("shell_port", "iopub_port", "stdin_port", "hb_port", "control_port")
 MACHINE_ERRORS = ("SetupError", "ServiceError", "KeyboardInterrupt")  # These say nothing about the answer.
 # The learner's code may have bound any name, including `check`.
 CHECK = """_lab_card = __import__('labsupport').{call}
-_lab_result = [_lab_card.verdict.outcome.value, _lab_card.text(), _lab_card.verdict.credit]"""
+_lab_result = [_lab_card.verdict.outcome.value, _lab_card.text(), _lab_card.verdict.credit, _lab_card._folded_text()]"""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -90,7 +90,9 @@ def _run(candidate: Candidate, folder: Path, modules: Sequence[str]) -> tuple[Re
     outcome = Outcome(verdict[0]) if verdict else Outcome.FAIL
     if not verdict and any(error.ename in MACHINE_ERRORS for _, error in errors):
         outcome = Outcome.UNKNOWN
-    text, credit = verdict[1:] if verdict else ("", 0.0)
+    text, credit, folded = verdict[1:] if verdict else ("", 0.0, "")
+    if folded:  # pytest records no tries, so a learner who uses only pytest or CI would never see the remedy.
+        lines.append(folded)
     return Result(outcome, "\n".join([text, *lines]).strip(), credit), missing
 
 

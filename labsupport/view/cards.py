@@ -322,6 +322,11 @@ class VerdictCard(Card):
             lines.append(textwrap.indent(self.production.text(), "  "))
         return "\n".join(lines)
 
+    def _folded_text(self) -> str:
+        """Return the explanation that `text` leaves out until the learner has tried the stage, or ""."""
+        lines = [f"    {label}: {text}" for label, text in self._explanation()]
+        return "\n".join(["  Why this happens:", *lines]) if self._is_remedy_folded else ""
+
     def page(self, live: bool = True) -> str:
         """Return the card and the failing run's diagram as HTML. If `live` is False, omit the diagram's script."""
         attributes = f'class="lab-card lab-result {NO_MATH}" style="--lab-accent:{self.accent}"'

@@ -12,6 +12,7 @@ from bs4 import BeautifulSoup
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import case_requirements
+from labsupport.grading.assembly import notebooks
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import answer_digest, cells, record
@@ -116,6 +117,11 @@ def test_the_entries_of_earlier_releases_count_as_progress_but_not_as_tries(chec
     assert not setbacks()
     assert REMEDY not in check(2).text()
     assert "Stage 2 no longer passes" in check(1).text()
+
+
+def test_the_grader_reads_a_saved_gain_as_a_failure_unless_only_that_stage_was_checked(check):
+    assert notebooks._verdicts([{"text": check(1, stage=1).text()}]) == ()
+    assert notebooks._verdicts([{"text": check(2).text()}]) == (("11.1", "fail"),)
 
 
 def test_a_card_needs_no_progress_file(check, monkeypatch):

@@ -12,7 +12,6 @@ from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.checks.run import DEFAULT_SEED
 from labsupport.grading import grade
 from labsupport.lessons import catalogue
-from labsupport.notebook import record
 from labsupport.notebook_tests import answers, exercises
 from tests import given
 from tests.judging import TESTS, answer_files, default_answers, misconception
@@ -76,7 +75,6 @@ def test_check_testbook_and_grade_agree(lesson: Lesson, tmp_path: Path) -> None:
     notebook = f"{lesson.notebook}.ipynb"
     cell_id = f"x-{lesson.number}" if lesson.project_file else f"x-{exercise.id.replace('.', '-')}"
     code = {"right": sources(catalogue.SOLUTIONS / notebook)[cell_id], "wrong": wrong}
-    record.add("check", exercise=exercise.id, outcome="pass")  # A stage that is new to the learner shows no diagnosis.
     for name, expected in EXPECTED.items():
         folder = tmp_path / "class" / name
         folder.mkdir(parents=True)

@@ -18,7 +18,7 @@ from labsupport.services.probes import nats as wire_nats
 # A check postpones a message's redelivery by this many seconds, so that it does not happen in the current test case.
 LONG_DELAY_S = 60
 SLOW_JOB_ACK_WAITS = 3.5  # A slow job lasts for this many ack waits, because a consumer may extend only the first.
-MAX_OUTLASTED_S = 10.0  # A slow job also outlasts a longer ack wait that the consumer has chosen, up to this length.
+MAX_OUTLASTED_S = 10.0  # A slow job or a backlog outlasts the ack wait that the consumer has chosen, up to this length.
 NOT_OVERWRITTEN = "no update is overwritten"  # This is cited like the phrases in `consumer.base`.
 
 

@@ -23,6 +23,8 @@ MAX_CODE_LENGTH = 400_000  # This limits the characters in all code cells togeth
 EXERCISE_CELL = re.compile(r"x-\d\d(?:-[a-z0-9-]+)?")
 # This matches the first line of a check's result in a cell's saved output, such as "PASS 12.1".
 HEADLINE = re.compile(r"^(PASS|FAIL|IN PROGRESS|NOT STARTED) (\d\d\.\d+)\b", re.MULTILINE)
+# This matches a result that leads with a gained stage, and lists a failed case of the next one.
+GAIN = re.compile(r"^(\d\d\.\d+) · Stage \d+ of \d+ done.*(?:\n  .*)*?\n {6}✗", re.MULTILINE)
 # This finds a Git merge conflict marker in a notebook file. Valid JSON never has such a line, so a match is reliable.
 CONFLICT = re.compile(rb"^<{7} ", re.MULTILINE)
 
@@ -249,6 +251,7 @@ def _verdicts(outputs: Any) -> tuple[tuple[str, str], ...]:
     for output in map(_dictionary, outputs if isinstance(outputs, list) else ()):
         text = _lines(_dictionary(output.get("data")).get("text/plain") or output.get("text"))
         found += [(exercise, outcome.lower()) for outcome, exercise in HEADLINE.findall(text)]
+        found += [(exercise, "fail") for exercise in GAIN.findall(text)]
     return tuple(dict.fromkeys(found))
 
 

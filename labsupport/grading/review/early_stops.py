@@ -34,6 +34,8 @@ def stops_early(mark: Mark) -> bool:
 def looks_complete(exercise_id: str, code: str) -> bool:
     """Return whether an answer has no stub left, and about as much new code as the reference solution."""
     starter, reference = _starter_and_reference(exercise_id)
+    if not reference:
+        return False
     words = _words(code)
     return words[STUB] <= reference[STUB] and (words - starter).total() >= MIN_WRITTEN * (reference - starter).total()
 
