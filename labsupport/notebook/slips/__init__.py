@@ -43,6 +43,8 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     in_run = [*recorded.find(code, verdict), *exceptions.find(code, verdict, answer)]
     replaces_diagnosis = any(slip.is_certain for slip in in_run)
     slips = [*in_run, *in_source(exercise, code)]
+    if any(statements.UNAWAITED in slip.text for slip in slips):  # The line that later used the coroutine is right.
+        slips = [slip for slip in slips if exceptions.AWAIT_GUESS not in slip.text]
     certain = [slip for slip in slips if slip.is_certain]
     causes = [slip for slip in slips if slip.is_cause and not replaces_diagnosis]
     slips = [*causes, *certain] or (slips if verdict.outcome is Outcome.FAIL else [])

@@ -31,6 +31,7 @@ WRONG_JSON_TYPE = re.compile(
 LANGUAGE_ERRORS = {"AttributeError", "IndexError", "KeyError", "TypeError", "UnboundLocalError", "ValueError"}
 TRACEBACK = re.compile(r"^Traceback \(most recent call last\):\n((?:  .*\n)+)(?:\w+\.)*(\w+):? ?(.*)", re.M)
 FRAME = re.compile(r'File "(.*)", line (\d+), in (.*)\n    (.*)')
+AWAIT_GUESS = " An `await` is probably missing before the call that produced this value."
 NEVER_AWAITED = re.compile(r":(\d+): RuntimeWarning: coroutine '(?:.*\.)?(\w+)' was never awaited")
 LAMBDA_TAKES = re.compile(r"<lambda>\(\) takes (\d+) positional")
 MISSING_KEY = re.compile(r"KeyError(?:: |\()'(\w+)'")
@@ -65,7 +66,7 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
         if frames and (is_defect or is_relevant or cause is not None):
             text = f"This line raised `{error}`."
             if "coroutine" in error:
-                text += " An `await` is probably missing before the call that produced this value."
+                text += AWAIT_GUESS
             yield Slip(frames[-1].file, frames[-1].line, frames[-1].source, text, is_defect, cause is Nature.MISTAKE)
         elif is_defect:  # A call with the wrong arguments fails in the caller, which may be a library.
             for function in _wrongly_called(code, error):

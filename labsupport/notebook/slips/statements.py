@@ -16,10 +16,11 @@ PURE_METHODS = {"union", "difference", "intersection", "strip", "lower", "upper"
 IN_PLACE_METHODS = {"sort", "reverse", "append", "extend", "discard"}
 # These functions take no arguments, so their parentheses are easy to forget.
 NULLARY = {"ctx.now", "ctx.random.random", "random.random", "time.time", "time.monotonic", "uuid.uuid4"}
+UNAWAITED = "is never awaited"
 
 
 def missing_await(code: Code, call: ast.Call) -> Slip:
-    text = f"`{ast.unparse(call.func)}(...)` is never awaited, so it does not run. Put `await` before the call"
+    text = f"`{ast.unparse(call.func)}(...)` {UNAWAITED}, so it does not run. Put `await` before the call"
     function = code.function_of(call)
     if isinstance(function, ast.FunctionDef):
         text += f", and declare `{function.name}` with `async def`"
