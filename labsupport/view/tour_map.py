@@ -48,7 +48,9 @@ class TourMap(Card):
             )
             name = f"<b>{escape(self._label(stop))}</b>" if stop["id"] == self._here else self._link(stop)
             lines.append(f"{sign}&ensp;{name}")
-        return f"<p><b>{self.caption}</b></p><p>{'<br>'.join(lines)}</p><p><b>Next:</b> {self._link(self._next)}</p>"
+        # In a notebook of the tour, the cell below the map gives the next step.
+        next_step = "" if self._folder else f"<p><b>Next:</b> {self._link(self._next)}</p>"
+        return f"<p><b>{self.caption}</b></p><p>{'<br>'.join(lines)}</p>{next_step}"
 
     def text(self) -> str:
         lines = [f"{SIGNS[stop['state']]} {self._label(stop)}" for stop in self._stops]

@@ -1,5 +1,6 @@
 """The tour's notebooks run, show what their text says, and cover the source document in plain code."""
 
+import ast
 import re
 
 import nbformat
@@ -59,6 +60,7 @@ CLAIMS = {
         "saw": "  2  ",
     },
 }
+WITH_THE_ANSWER = {"T.6": "['Hello, Ada', 'Hello, Ada']", "T.7": "cards in the store: 1"}
 # The ideas and systems that each section of the source document names.
 SUBJECTS = {
     "T.1": "distributed system, node, concurrency, scalability, fault tolerance, transparency, network communication, "
@@ -92,7 +94,11 @@ def run_all(book, stop, outcome):
 def test_a_solved_notebook_shows_what_its_text_says_and_passes(stop):
     path = catalogue.solved_notebook(stop)
     with opened(path, path.parent) as book:
+        tries = [cell for cell in book.nb.cells if cell.id == "try"]
+        for cell in tries:
+            cell.source = cell.source.removeprefix("# ")
         run_all(book, stop, "pass")
+    assert WITH_THE_ANSWER.get(stop.exercises[0].id, "") in "".join(map(text_of, tries))
 
 
 @pytest.mark.long
@@ -120,7 +126,8 @@ def test_a_notebook_begins_with_code_hides_none_and_does_not_need_its_answer(sto
         tags = conversion.tags_of(cell)
         assert "folded" not in tags
         if cell.cell_type == "code" and not tags & {"exercise", "check"}:
-            assert not re.search(rf"(?<![.\w])(?<!def )(?:{'|'.join(task.takes)})[(,)]", cell.source), cell.id
+            names = {node.id for node in ast.walk(ast.parse(cell.source)) if isinstance(node, ast.Name)}
+            assert names.isdisjoint(task.takes), cell.id
 
 
 @every_stop

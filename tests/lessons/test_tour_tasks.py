@@ -43,6 +43,7 @@ MISTAKES = [
     ("T.6", 3, "acknowledges_too_early", {ACK: "", "store.rpush": f"{ACK}; store.rpush"}),
     ("T.6", 3, "acknowledges_too_early", {ACK: "", '"orders"': '"orders", auto_ack=True'}),
     ("T.7", 1, "", {SAVE: 'store.sadd("cards", card)', COUNT: 'store.scard("cards")'}),
+    ("T.7", 1, "", {SAVE: 'store.sadd("cards", order_id)', COUNT: 'store.scard("cards")'}),
     ("T.7", 2, "", {SAVE: 'store.rpush("cards", card)', COUNT: 'store.llen("cards")'}),
     (
         "T.7",
@@ -90,6 +91,11 @@ def test_a_mistake_gets_its_diagnosis(task, requirement, misconception, replacem
 def test_another_design_passes(task, replacements, verdict_on):
     verdict = verdict_on(task, replacements)
     assert is_right(verdict, None), verdict
+
+
+def test_a_missing_await_is_blamed_on_its_own_line_only(verdict_on):
+    summary = verdict_on("T.3", {"await nc": "nc"}).summary
+    assert summary.count("First fix") == 1 and "`nc.subscribe(...)` is never awaited" in summary
 
 
 @pytest.mark.parametrize("task", TASKS, ids=lambda task: task.id)

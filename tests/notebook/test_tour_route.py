@@ -83,7 +83,7 @@ def test_every_guide_follows_the_notebooks_links_whatever_the_reader_skips(seed,
             all_lead_to(index)
         shown = last_cell(lessons / PAGES[index])
         all_lead_to(index + 1)
-        assert targets(shown.html(), lessons / "tour")[-1] == lessons / opened(lessons)
+        assert targets(shown.html(), lessons / "tour") == [lessons / one for one in PAGES[:7] if one != PAGES[index]]
         caption, *stops, _ = shown.text().splitlines()
         assert caption.endswith(f"{len(passed)} of 7 tasks done")
         assert caption.startswith("You have") == (opened(lessons) == PAGES[-1])
@@ -106,7 +106,7 @@ def test_no_work_on_the_tour_takes_a_learner_out_of_the_lessons(seed, lessons):
     assert not page.startswith("tour/")
     for index in rng.choices(range(7), k=5):
         work(rng, index)
-        assert targets(last_cell(lessons / PAGES[index]).html(), lessons / "tour")[-1] == lessons / PAGES[index + 1]
+        assert last_cell(lessons / PAGES[index]).text().endswith(ROUTE[index + 1].title)
         assert opened(lessons) == page
 
 
@@ -132,7 +132,7 @@ def test_checking_a_finished_stop_again_does_not_move_the_reader_back(lessons):
 
 def test_a_kernel_that_does_not_know_its_notebook_takes_the_stop_from_its_check(lessons):
     record.add("check", exercise="T.3", outcome="not started")
-    assert targets(labsupport.progress().html(), lessons / "tour")[-1] == lessons / PAGES[3]
+    assert f"{ROUTE[2].title} (you are here)" in labsupport.progress().html()
 
 
 def test_a_lesson_shows_the_course_map_with_links_to_the_tour(lessons):

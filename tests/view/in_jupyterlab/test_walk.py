@@ -197,7 +197,7 @@ def test_a_newcomer_starts_on_the_tour_follows_its_map_and_returns_to_the_next_s
         learner.run()
         card = page.locator(".lab-card:visible", has_text="you are here")
         learner.sees(step, card)
-        card.get_by_role("link").last.click()
+        learner.scroll_to("next").get_by_role("link").click()
 
     computer = Computer(tmp_path, {})
     learner = Learner(page, "tour")

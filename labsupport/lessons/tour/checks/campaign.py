@@ -42,40 +42,40 @@ class Campaigning(StoreStage):
 
     @situation("there is no leader", requirement=1)
     def vacancy(self) -> None:
-        self.require_fresh_lease("ann", leader="")
+        self.require_fresh_lease("Ann", leader="")
 
     @situation("another candidate leads", requirement=2)
     def rival(self) -> None:
         with self.excusing_stalls(HARMLESS_STALL_S, self.store.ping):
-            after = Round(*self.campaign("bob", leader="ann").result())
-            self.must(after.leader == "ann", misconception="", sentence="bob's campaign took the lease away from ann")
+            after = Round(*self.campaign("Bob", leader="Ann").result())
+            self.must(after.leader == "Ann", misconception="", sentence="Bob's campaign took the lease away from Ann")
             self.must(
-                not after.has_won, misconception="", sentence=f"ann leads, but bob's campaign returned {after.returned}"
+                not after.has_won, misconception="", sentence=f"Ann leads, but Bob's campaign returned {after.returned}"
             )
             self.must(
                 0 <= after.remaining_ms <= REMAINING_MS,
                 misconception="renews_a_rival",
-                sentence="bob's campaign extended ann's lease",
+                sentence="Bob's campaign extended Ann's lease",
             )
 
     @situation("the leader campaigns again", requirement=3)
     def renewal(self) -> None:
-        self.require_fresh_lease("cy", leader="cy")
+        self.require_fresh_lease("Cy", leader="Cy")
 
     @situation("two candidates campaign at the same moment", requirement=4)
     def race(self) -> None:
-        held = self.wire.stop_at(lambda event: event.sent and event.who == "ann" and "SET" in event.name)
-        ann = self.campaign("ann")
-        self.reach("ann's write is delayed", lambda: held.reached or ann.has_ended, by=ann)
-        bobs = Round(*self.campaign("bob").result())
+        held = self.wire.stop_at(lambda event: event.sent and event.who == "Ann" and "SET" in event.name)
+        ann = self.campaign("Ann")
+        self.reach("Ann's write is delayed", lambda: held.reached or ann.has_ended, by=ann)
+        bobs = Round(*self.campaign("Bob").result())
         held.release()
         if bobs.has_won and bobs.leader is None:
-            self.run.unknown("bob's lease ran out during the test; the machine may be too busy, so run the check again")
+            self.run.unknown("Bob's lease ran out during the test; the machine may be too busy, so run the check again")
         anns = Round(*ann.result())
         self.must(
             not (anns.has_won and bobs.has_won),
-            misconception={"looks_before_it_writes": (bobs.leader, anns.leader) == ("bob", "ann")},
-            sentence="ann and bob both won the election",
+            misconception={"looks_before_it_writes": (bobs.leader, anns.leader) == ("Bob", "Ann")},
+            sentence="Ann and Bob both won the election",
         )
 
     def campaign(self, name: str, leader: str = "") -> Child:

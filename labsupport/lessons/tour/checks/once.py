@@ -30,6 +30,9 @@ class Counting(StoreStage):
     def different_orders(self) -> None:
         orders = self.run.random.randint(3, 5)
         self.save("worker 1", *(f"order-{number + 1}" for number in range(orders))).result()
+        self.must(
+            self.last_sent(about=CARD), misconception="", sentence=f"save_card never sent the card {CARD!r} to Redis"
+        )
         self.require_count(orders, f"{orders} different orders were saved, each with the text {CARD!r}")
 
     @situation("there are no orders yet", requirement=1)
