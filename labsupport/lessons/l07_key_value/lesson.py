@@ -112,10 +112,12 @@ LESSON = Lesson(
                     1, "Every node accepts reads and writes for any key, including several concurrent requests."
                 ),
                 Requirement(2, "Reading a key that has never been written returns `None`."),
+                Requirement(3, "A read returns the latest write."),
                 Requirement(
                     3,
-                    "A read returns the latest write.",
+                    "Once a write has been acknowledged, no later read returns the value that it replaced.",
                     ["reads_one_copy", "writes_one_copy", "takes_any_answer", "counts_alone", "clock_for_a_version"],
+                    stage=2,
                 ),
                 Requirement(
                     3,
@@ -186,7 +188,7 @@ LESSON = Lesson(
                 ),
                 "Overwrite a key": StagePlan(
                     "idea",
-                    requirements=[4],
+                    requirements=[3, 4],
                     hint="Begin a write with `query_newest`, and add one to the counter that it finds. A replica "
                     "stores only a higher version than its own, but always replies.",
                 ),
@@ -199,15 +201,16 @@ LESSON = Lesson(
                 "Make reads agree": StagePlan(
                     "idea",
                     [
+                        "an unfinished write reaches only one replica",
                         "two keys are written concurrently",
                         "three clients write concurrently, two of them through the same node",
-                        "an unfinished write reaches only one replica",
                         "a node crashes while saving, and each node is partitioned in turn",
                         "crashes, partitions and message faults occur at random",
                     ],
                     requirements=[3],
-                    hint="Concurrent writes can choose the same counter, so use a random number as the second part of "
-                    "each version. Before a read replies, store the version and the value that it found on a majority.",
+                    hint="Before a read replies, store the version and the value that it found on a majority. "
+                    "Concurrent writes can choose the same counter, so use a random number as the second part of "
+                    "each version.",
                     weight=4,
                 ),
             },

@@ -191,7 +191,8 @@ class Peer:
         try:
             self._send(Response(request_id, self._functions[function](*arguments)))
         except Exception as error:  # Send every exception to the remote caller, which decides how to handle it.
-            text = str(error.args[0]) if error.args else ""
+            first = error.args[0] if error.args else ""
+            text = first if isinstance(first, str) else " ".join(str(error).split())
             self._send(ErrorResponse(request_id, type(error).__name__, text))
         finally:
             self._call_slots.release()

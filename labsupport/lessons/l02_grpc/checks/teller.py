@@ -123,8 +123,16 @@ class TellerStage(RpcStage):
         account = self.run.random.choice(["acc-1", "acc-2"])
         if to_zero:
             self.balance = -amount
-        outcome = self.ask("deposit", account, amount, attempts, timeout_s)
+        asked = self.attempt("deposit", account, amount, attempts, timeout_s)
         calls = self.calls_of("Deposit")
+        if faults[:1] == ("lost",) and len(calls) == 1 < attempts:
+            self.must(
+                not str(asked.exception()).startswith("_InactiveRpcError"),
+                misconception="gives_up_at_once",
+                sentence="the bank's response was lost, and `deposit` ended with UNAVAILABLE after one attempt",
+                at=self.last_reply,
+            )
+        outcome = self.value_of(asked, "deposit")
         self.client_id = self.client_id or next((order[0] for _, order, _ in calls), "")
         expected = [self.client_id or self.client, account, amount]
         numbers = [number for number, _, _ in calls]

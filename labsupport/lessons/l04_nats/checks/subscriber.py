@@ -82,6 +82,7 @@ class Listening(NatsStage):
         inside = [f"{self.prefix}.heat", f"{self.prefix}.line2.speed"]
         self._must_receive_only(inside, subjects=[inside[0], self.prefix, inside[1]])
         self.prefix = self.random_prefix
+        self._end_subscribers()
 
     @situation("messages on subjects inside and outside the prefix", requirement=1)
     def subjects_inside_and_outside_prefix(self) -> None:
@@ -91,6 +92,7 @@ class Listening(NatsStage):
         inside = [f"{self.prefix}.{tail}" for tail in ("temperature", "line3.motor.left.bearing.speed", "line3.alarm")]
         self._must_receive_only(inside, subjects=self.run.random.sample(inside + outside, 7))
         self._must_handle_equal_messages(inside)
+        self._end_subscribers()
 
     def _must_receive_only(self, inside: list[str], subjects: list[str]) -> None:
         """Infer the subscription from what the server delivers, regardless of any filtering in the client."""
@@ -128,7 +130,6 @@ class Listening(NatsStage):
     @situation("startup while the subscriber's commands are delayed", requirement=2)
     def startup_with_delayed_commands(self) -> None:
         """Delay all of the client's commands, so that it cannot yet know that the server has its subscription."""
-        self._end_subscribers()
         self.worker = self._start_subscriber(
             "your client", held_back=("SUB", "PUB", "PING"), misconception="ready_before_flush"
         )
@@ -171,6 +172,7 @@ class Listening(NatsStage):
         )
         self.command(self.worker, "open")
         self._must_handle(payloads)
+        self._end_subscribers()
 
     @situation("startup while only the SUB command is delayed", requirement=2)
     def startup_with_delayed_sub(self) -> None:
@@ -180,6 +182,7 @@ class Listening(NatsStage):
         self._start_subscriber("your client on a slow network", held_back=("SUB",), misconception="trusts_one_flush")
         self._end_subscribers()
         self._must_outwait_slow_network()
+        self._end_subscribers()
 
     @situation("a period with no messages", requirement=5)
     def idle_period(self) -> None:
@@ -266,7 +269,7 @@ class Listening(NatsStage):
     def _end_subscribers(self) -> None:
         for subscriber in self._names:
             if subscriber.running:
-                subscriber.kill("the check starts a new subscriber")
+                subscriber.kill("the check no longer needs it")
 
     def _replace_subscriber(self, who: str) -> None:
         """Start the only subscriber, and make sure that the server has its subscription even if it does not flush."""

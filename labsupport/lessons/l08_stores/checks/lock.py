@@ -449,12 +449,14 @@ class LockCheck(Stage):
             problem = "was missing from"
             by_author = misconception_if_lost or {}
             candidates = {misconception: wrong_line.startswith(author) for author, misconception in by_author.items()}
+        # A refused write is correct. The mistake is to return after it.
+        is_forgotten = candidates.get("forgets_a_refused_change")
         self.must(
             not wrong_line,
             misconception=candidates,
             sentence=f"the change {wrong_line!r} {problem} the document after {after}",
             expected=self.lines,
             got=found,
-            at=(f"{wrong_line[:3]} -> Redis", wrong_line),
+            at=("ann", " from update()") if is_forgotten else (f"{wrong_line[:3]} -> Redis", wrong_line),
             requirement=requirement,
         )

@@ -20,6 +20,7 @@ ELECTION_LIMIT_S = 2.05  # The exercise allows two seconds for an election.
 FOLLOW_UP_DELAY_S = 10.0  # After this long, even a slow election has finished.
 REPLY_TIMEOUT_S = 0.02  # A node must reply to WhoLeads immediately.
 NO_REPLY = "no reply"
+FAULTS_SHOWN = 10  # The evidence begins with at most this many faults and recoveries.
 MAX_MESSAGES_PER_S = 50  # The nodes may send this many messages per second.
 STABLE_PERIOD_S = 4.0  # The check observes a cluster without faults for this long.
 STABLE_FROM_S = 7 + ELECTION_LIMIT_S  # The election that follows the leader's pause has finished by then.
@@ -232,9 +233,9 @@ class ElectionCheck(Trial):
         self, node: str, replies: Mapping[str, object], *, at_s: float, leader: str, misconception: str
     ) -> None:
         """Reject the answer because `node` did not report `leader` in its reply to the query at `at_s`."""
-        fault_times = [event.at_s for event in self.world.trace.of_kind(*FAULTS) if event.at_s < at_s]
-        last_fault_s = max(fault_times, default=0.0)
-        when = f"{at_s - last_fault_s:.1f} s after {'the last fault or recovery' if fault_times else 'startup'}"
+        faults = [event for event in self.world.trace.of_kind(*FAULTS) if event.at_s < at_s]
+        last_fault_s = max((event.at_s for event in faults), default=0.0)
+        when = f"{at_s - last_fault_s:.1f} s after {'the last fault or recovery' if faults else 'startup'}"
         queries = [event for event in self.world.trace.of_kind("deliver") if event.label == "who_leads"]
         reply = replies[node]
         # To the others, a node that is unreachable from the start is merely down.
@@ -246,13 +247,20 @@ class ElectionCheck(Trial):
         else:
             reported = f"{reply} as the leader" if reply else "no leader"
             sentence = f"{node} reported {reported} {when}, but the leader should be {leader}"
+        recent_faults = {event.index for event in faults[-FAULTS_SHOWN:]}
+        involves_node = self.events_of(node, last_fault_s, at_s)
+
+        def is_shown(event: Event) -> bool:
+            is_earlier_query = event.label in ("who_leads", "leads") and event.at_s < at_s - 1e-6
+            return event.index in recent_faults or (involves_node(event) and not is_earlier_query)
+
         self.must(
             False,
             misconception=misconception,
             sentence=sentence,
             expected=leader,
             got=replies,
-            show=self.events_of(node, last_fault_s, at_s),
+            show=is_shown,
             about=[event for event in queries if event.node == node and event.at_s >= at_s][:1],
             requirement=requirement,
         )

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar
 
 from labsupport.checks.scripted import ScriptedTrial
-from labsupport.checks.trial import names_of
+from labsupport.checks.trial import FAULTS, names_of
 from labsupport.node.contract import Node
 from labsupport.node.faults import Link, Partition
 from labsupport.node.letters import letter
@@ -231,7 +231,7 @@ class DirectedTrial(ScriptedTrial):
         return is_shown
 
     def events_while_waiting(self, client: str) -> Callable[[Event], bool]:
-        """Return a filter for an unanswered request and for the last messages of the node that received it."""
+        """Return a filter for an unanswered request, the faults that it met, and its node's last messages."""
         trace = self.world.trace
         request = [event for event in trace.of_kind("send") if event.node == client][-1]
         relevant = [
@@ -239,5 +239,9 @@ class DirectedTrial(ScriptedTrial):
             for event in trace[request.index :]
             if self.is_evidence(event) and request.peer in (event.node, event.peer)
         ]
-        shown = {event.index for event in (*relevant[:1], *relevant[-EVENTS_SHOWN:])}
+        faults = trace.of_kind(*FAULTS)
+        latest = {event.node: event for event in faults if event.index < request.index}
+        in_effect = [event for event in latest.values() if event.kind in ("crash", "pause", "partition")]
+        later = [event for event in faults if event.index > request.index]
+        shown = {event.index for event in (*in_effect, *later, *relevant[:1], *relevant[-EVENTS_SHOWN:])}
         return lambda event: event.index in shown
