@@ -205,7 +205,7 @@ def test_a_term_that_lists_a_deleted_exercise_is_told_so(tmp_path, monkeypatch):
 def test_advice_on_an_unassigned_exercise_still_reads_its_lesson(monkeypatch):
     shortened = omissions.Omissions(unassigned=frozenset(["00.2"])).applied_to(catalogue.lesson("00"))
     monkeypatch.setattr(catalogue, "lessons", lambda: (shortened,))
-    assert vocabulary._cells("00.2") == vocabulary._cells("00.1") != []
+    assert vocabulary._read.__wrapped__("00.2").required
 
 
 TOUR = "tour/1_why_distributed_systems.ipynb"
