@@ -128,7 +128,7 @@ def test_an_adapted_course_loses_no_text_and_no_other_mark(tmp_path, monkeypatch
     standing = json.loads(run(learner, "progress", "--json"))
     assert [one["id"] for lesson in standing["lessons"] for one in lesson["exercises"]] == list(points)
     collected = run(learner, "lessons", "--collect-only", "-q", module="pytest")
-    assert re.findall(r"test_exercise\[(.+)\]", collected) == list(points)
+    assert re.findall(r"test_exercise\[(.+)\]", collected) == [*(f"tour-T.{n}" for n in range(1, 8)), *points]
     packed = run(learner, "pack", "00", "01", "--out", tmp_path / "class" / "grace")
     assert re.findall(r"^  (\d\d\.\d) ", packed, re.MULTILINE) == list(points)
     (term.parent / "changes.csv").write_text(f"learner,exercise,mark\nada,{deleted.id},1\n")  # This has no effect now.

@@ -16,6 +16,7 @@ def generated(proto: str) -> list[str]:
     from labsupport.processes import orphans
 
     directory = orphans.private_directory("idl")
+    directory.chmod(0o755)  # A check may run the answer as another user.
     outputs = f"--python_out={directory}", f"--grpc_python_out={directory}"
     if protoc.main(["protoc", f"-I{locations.course_file('idl')}", *outputs, proto]):
         raise SetupError(

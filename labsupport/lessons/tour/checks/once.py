@@ -55,7 +55,7 @@ class Counting(StoreStage):
         for worker, held in self.each_message(
             start, is_done=lambda worker: worker.has_ended, wanted=lambda event: event.kind == "command"
         ):
-            self.kill(worker, held, "its command never reaches Redis")
+            self.kill(worker, held, why="its command never reaches Redis")
             is_half_done = self.store.dbsize() > 0
             self.save("worker 2", "order-1").result()
             self.require_count(1, "a worker crashed while saving order-1, and another saved it again", is_half_done)

@@ -19,7 +19,6 @@ class StoreStage(Stage):
     """A check whose cases each start with an empty Redis server at `url`. `store` is the check's own client."""
 
     def begin(self) -> None:
-        super().begin()
         self.url = self.keep_open(self.run.lend(Redis)).url
         self.store = self.keep_open(connect(self.url))
 
@@ -28,5 +27,4 @@ class StoreStage(Stage):
         self.story()
 
     def round_trip(self) -> None:
-        super().round_trip()
         self.store.ping()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from labsupport.checks.rabbitmq import QueueStage
+from labsupport.checks.rabbitmq import Queues
 from labsupport.checks.run import situation
 from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.checks.store import StoreStage
@@ -16,10 +16,19 @@ def work(given: Any, tell: Any, broker_url: str, store_url: str) -> None:
     given.card_worker(broker_url, store_url)
 
 
-class Working(StoreStage, QueueStage):
+class Working(StoreStage):
     """The test cases of task T.6."""
 
     passed = "every card was stored, although we killed your worker in the middle of a job"
+
+    def begin(self) -> None:
+        super().begin()
+        self.queues = self.keep_open(Queues.of(self.run))
+        self.queues.show = self.wire.show
+
+    def round_trip(self) -> None:
+        super().round_trip()
+        self.queues.round_trip()
 
     @situation("two jobs arrive", requirement=1)
     def two_jobs(self) -> None:
@@ -35,7 +44,7 @@ class Working(StoreStage, QueueStage):
         held = self.wire.stop_at(lambda event: event.kind == "command" and event.concerns([f"Hello, {name}"]))
         self.queues.publish(QUEUE, name.encode())
         self.until(lambda: held.reached, what=f"your worker to store {name}'s card", requirement=1)
-        self.kill(self.worker, held, "the card never reaches Redis")
+        self.kill(self.worker, held, why="the card never reaches Redis")
         self.settles(lambda: self.queues.take_back(QUEUE), what="the broker to notice the crash")
         self.must(
             self.queues.waiting(QUEUE),
