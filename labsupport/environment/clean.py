@@ -29,6 +29,7 @@ CACHE_ENTRIES = {
     "java": r".+-[0-9a-f]{12}\.jsa",
     "site": r"pyodide-[\d.]+\.tgz|packages-[0-9a-f]{16}",
     "site/recordings": r".+-[0-9a-f]{16}\.json",
+    "slides": r"(reveal\.js|mathjax)-[\d.]+\.tgz",
     "templates": r"[\d.]+-[0-9a-f]{40}",
 }
 

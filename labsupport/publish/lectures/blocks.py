@@ -1,6 +1,7 @@
 """Split a lesson into the paragraphs and code cells from which its lecture is made.
 
-The text comes from the learners' notebook, so a lecture cannot contain anything that is withheld from them.
+The text is converted as for learners, so a lecture contains no solution. A cell tagged ``instructor-only`` is included
+only if it has a slide type, which is how a lesson holds the slides that were written for its lecture.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from typing import Any
 from labsupport.publish import conversion
 from labsupport.publish.versions import source_of
 
+SLIDE_TYPES = ("slide", "subslide", "fragment", "notes", "skip")
 HEADING = re.compile(r"#{1,6} +(.*)")
 COLLAPSED = re.compile(r"<details>.*?</details>", re.DOTALL)
 # A paragraph is a heading, or a run of other lines. A blank line inside a code fence does not end it.
@@ -43,6 +45,11 @@ class Block:
         return self.metadata.get("tags", [])
 
     @property
+    def slide_type(self) -> str:
+        """The slide type that was chosen for its cell in Jupyter, or ""."""
+        return _slide_type(self.metadata)
+
+    @property
     def heading(self) -> str:
         """The title of the section that this block starts, or "" if it is not a heading."""
         match = HEADING.fullmatch(self.text)
@@ -59,12 +66,23 @@ class Block:
 
 def split(solved: str) -> Iterator[Block]:
     """Yield the blocks of a solved notebook, given as JSON text, without its solutions and collapsed boxes."""
-    given = json.loads(conversion.learners_text(solved))["cells"]
-    metadata = {cell.get("id"): cell["metadata"] for cell in json.loads(solved)["cells"]}
+    notebook = json.loads(solved)
+    metadata = {cell.get("id"): cell["metadata"] for cell in notebook["cells"]}
+    for cell in notebook["cells"]:
+        if _slide_type(cell["metadata"]):
+            tags = conversion.tags_of(cell) - {"instructor-only"}
+            cell["metadata"] = cell["metadata"] | {"tags": sorted(tags)}
+    given = json.loads(conversion.learners_text(json.dumps(notebook)))["cells"]
     for cell in given:
         is_code = cell["cell_type"] == "code"
         for text in [source_of(cell)] if is_code else _paragraphs(cell):
             yield Block(cell["id"], text, is_code, metadata.get(cell["id"], {}))
+
+
+def _slide_type(metadata: dict[str, Any]) -> str:
+    slideshow = metadata.get("slideshow")
+    chosen = slideshow.get("slide_type") if isinstance(slideshow, dict) else None
+    return str(chosen) if chosen in SLIDE_TYPES else ""
 
 
 def _paragraphs(cell: dict[str, Any]) -> list[str]:

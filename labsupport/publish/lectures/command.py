@@ -14,6 +14,7 @@ from labsupport.lessons import catalogue
 from labsupport.publish import edition
 from labsupport.publish.lectures import deck, slides
 from labsupport.publish.lectures.folder import LectureFolder, read_notebook
+from labsupport.publish.lectures.scripts import Scripts
 
 LAST_OF_PART_I = "14"
 
@@ -31,11 +32,12 @@ def main(args: argparse.Namespace) -> int:
 def generate(solved: Iterable[Path], root: Path) -> int:
     """Write the lectures of these solved notebooks below `root`. Return 1 if one could not be written, and else 0."""
     status = 0
+    scripts = Scripts()
     with disk_errors_explained("writing the lectures", root):
         folder = LectureFolder(root)
         for path in solved:
             try:
-                _generate(path, folder)
+                _generate(path, folder, scripts)
             except LabError as error:
                 print(f"no lecture was written for {path.name}: {error}", file=sys.stderr)
                 status = 1
@@ -44,7 +46,7 @@ def generate(solved: Iterable[Path], root: Path) -> int:
     return status
 
 
-def _generate(solved: Path, folder: LectureFolder) -> None:
+def _generate(solved: Path, folder: LectureFolder, scripts: Scripts) -> None:
     def warn(problem: str) -> None:
         print(f"solutions/{solved.name}: {problem}", file=sys.stderr)
 
@@ -52,4 +54,4 @@ def _generate(solved: Path, folder: LectureFolder) -> None:
     # With the lesson's own file name, a lecture could be mistaken for a learner's copy of the lesson.
     name = f"lecture_{solved.stem.partition('_')[0]}"
     notebook = folder.update_notebook(f"{name}.ipynb", slides.lecture(solved.read_text("utf-8"), warn))
-    folder.write(f"{name}.slides.html", deck.html(notebook, folder.path / f"{name}.ipynb"))
+    folder.write(f"{name}.slides.html", deck.html(notebook, folder.path / f"{name}.ipynb", scripts))

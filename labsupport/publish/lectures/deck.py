@@ -11,23 +11,53 @@ from nbconvert import SlidesExporter
 from nbformat import NotebookNode
 
 from labsupport.errors import LearnerError
+from labsupport.publish.lectures.scripts import MATHJAX, REVEAL, Scripts
 
 TEMPLATE = Path(__file__).with_name("deck.html.j2")
 # The notebook hides answers and notes from the class in these boxes, which a deck does not need.
 BOX = re.compile(r"\A<details><summary>.*?</summary>(.*)</details>", re.DOTALL)
+CODE = re.compile(r"(`+).*?\1", re.DOTALL)
+FORMULA = re.compile(r"\$[^$]+\$|\\begin\{|\\\\[(\[]")
 
 
-def html(notebook: NotebookNode, path: Path) -> str:
-    """Return the deck of the notebook that is stored at `path`, with its figures embedded."""
+def html(notebook: NotebookNode, path: Path, scripts: Scripts) -> str:
+    """Return the deck of the notebook that is stored at `path`, with its figures and scripts embedded."""
     notebook = copy.deepcopy(notebook)
     for cell in notebook.cells:
         cell.source = BOX.sub(r"\1", cell.source)
-    notebook.cells = [cell for cell in notebook.cells if cell.source.strip()]
-    if all(cell.metadata.get("slideshow", {}).get("slide_type") in ("notes", "skip") for cell in notebook.cells):
+    notebook.cells = _notes_before_fragments([cell for cell in notebook.cells if cell.source.strip()])
+    if all(_slide_type(cell) in ("notes", "skip") for cell in notebook.cells):
         raise LearnerError(f"{path} has no slide.", do="add one, or rename the file to get a new lecture")
     lessons = path.parent.with_name("lessons")  # nbconvert embeds only the images below the folder that it is given.
-    page, _ = _exporter().from_notebook_node(notebook, {"metadata": {"name": path.stem, "path": str(lessons)}})
+    prose = [cell.source for cell in notebook.cells if cell.cell_type == "markdown"]
+    stylesheet, *urls = scripts.urls(REVEAL)
+    if any(FORMULA.search(CODE.sub("", text)) for text in prose):
+        urls += scripts.urls(MATHJAX)
+    resources = {
+        "metadata": {"name": path.stem, "path": str(lessons)},
+        "stylesheet": stylesheet,
+        "scripts": urls,
+        "has_mermaid": any("```mermaid" in text for text in prose),
+    }
+    page, _ = _exporter().from_notebook_node(notebook, resources)
     return page
+
+
+def _slide_type(cell: NotebookNode) -> str:
+    return cell.metadata.get("slideshow", {}).get("slide_type", "")
+
+
+def _notes_before_fragments(cells: list[NotebookNode]) -> list[NotebookNode]:
+    """Move each slide's notes out of its last fragment, where the speaker would see them only after revealing it."""
+    ordered: list[NotebookNode] = []
+    fragments: list[NotebookNode] = []
+    for cell in cells:
+        if _slide_type(cell) in ("slide", "subslide"):
+            ordered += fragments
+            fragments = []
+        is_in_fragment = _slide_type(cell) == "fragment" or (fragments and _slide_type(cell) != "notes")
+        (fragments if is_in_fragment else ordered).append(cell)
+    return ordered + fragments
 
 
 @functools.cache
@@ -38,8 +68,4 @@ def _exporter() -> SlidesExporter:
         exclude_input_prompt=True,
         exclude_anchor_links=True,
         exclude_output=True,  # A rehearsal's output would give the demonstration's result away.
-        reveal_width="1280",
-        reveal_height="720",
-        reveal_number="c/t",
-        reveal_transition="none",
     )

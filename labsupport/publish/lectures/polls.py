@@ -1,13 +1,15 @@
 """Turn a lesson's predictions into polls, without running the lesson.
 
-The question and its options come from the call of `predict`, and the explanation from the call of `saw`. The rest is
-in the metadata of the `predict` cell, which ``release`` withholds from learners:
+The question and its options come from the call of `predict`. The rest is in that cell's metadata, which ``release``
+withholds from learners:
 
-    "poll": {"answer": ["yes"], "context": ["First words ... last words."]}
+    "poll": {"answer": ["yes"], "reason": "The broker had no acknowledgement."}
 
-`answer` lists the options that a run can give. `context` selects the passages that the slide shows above the question,
-each by its first words, and by its last if it ends before its paragraph does. A passage that starts in lowercase
-continues the previous one. The default is the preceding paragraph.
+`answer` lists the options that a run can give, and `reason` defaults to the explanation in the call of `saw`.
+
+A poll whose slide type is Fragment joins the preceding slide, which introduces it. Any other poll is introduced by the
+preceding paragraph, unless ``"context": ["First words ... last words."]`` selects passages of the lesson. A passage
+that starts in lowercase continues the previous one.
 """
 
 from __future__ import annotations
@@ -48,6 +50,8 @@ def find(blocks: Sequence[Block], warn: Callable[[str], None]) -> list[Poll]:
     }
     polls = []
     for index, block in enumerate(blocks):
+        if block.slide_type in ("skip", "notes"):
+            continue
         for call in _calls(block, "predict", ("name", "question", "options")):
             if not ({"name", "question"} <= call.keys() and _strings(call.get("options"))):
                 warn(
@@ -73,7 +77,7 @@ def find(blocks: Sequence[Block], warn: Callable[[str], None]) -> list[Poll]:
                 question=f"**{_as_markdown(str(call['question']).strip())}**",
                 options="> " + "  \n> ".join(lines.values()),
                 key=", or ".join(lines[answer] for answer in answers),
-                explanation=_as_markdown(because),
+                explanation=_as_markdown(str(_settings(block).get("reason", because))),
             )
             polls.append(poll)
     return polls
@@ -114,7 +118,9 @@ def _literal(node: ast.expr) -> Any:
 
 def _context(block: Block, before: Sequence[Block], after: Sequence[Block], warn: Callable[[str], None]) -> list[str]:
     """Return the passages that describe a poll's experiment. `after` ends before the experiment's result."""
-    preceding = [one.text for one in before if not (one.is_code or one.heading or one.is_figure)][-1:]
+    if block.slide_type == "fragment":
+        return []
+    preceding = [one.text for one in before if not (one.is_code or one.heading or one.is_figure or one.slide_type)][-1:]
     if "context" not in _settings(block):
         return preceding
     passages: list[str] = []

@@ -1,7 +1,8 @@
-"""Arrange a lesson's question, figures, polls, demonstration and summary as a notebook with slide metadata.
+"""Arrange a lesson's cells as the slides of its lecture, in a notebook with slide metadata.
 
-The slides keep the lesson's order. Each paragraph becomes a speaker's note of a slide in its section, or of the
-preceding slide if the section has none.
+A cell that has one of Jupyter's slide types is treated as that type says. Of the other cells, the title, the figures,
+the predictions, the demonstration and the summary become slides. Each remaining paragraph becomes a speaker's note of
+a slide in its section, or of the preceding slide if the section has none. The slides keep the lesson's order.
 """
 
 from __future__ import annotations
@@ -25,16 +26,21 @@ OMITTED_SECTION = re.compile(
 )
 OMITTED_CELL = re.compile(r"sitting-\d+$")
 OMITTED_PARAGRAPH = ("*Time:*", "*Builds on:*", "*Before you start:*", "*To run this notebook", "**Try ")
+PROJECTED = ("slide", "subslide", "fragment")
 SUMMARY_CHARACTERS = 800  # A longer summary is divided among several slides.
 CLEAN_UP = "from labsupport import clean_up\n\nclean_up()"
 
 
 @dataclasses.dataclass
-class Slide:
-    """One slide. `is_answer` collapses it in the notebook, which the class sees during the demonstration."""
+class Part:
+    """A slide, or a fragment that is revealed on the preceding slide.
+
+    `is_answer` collapses it in the notebook, which the class sees during the demonstration.
+    """
 
     paragraphs: list[str]
-    code: list[Block] = dataclasses.field(default_factory=list)
+    slide_type: str = "slide"
+    code: Block | None = None
     notes: list[str] = dataclasses.field(default_factory=list)
     is_answer: bool = False
 
@@ -44,9 +50,9 @@ def lecture(solved: str, warn: Callable[[str], None]) -> NotebookNode:
     lesson = list(blocks.split(solved))
     demo = demonstration.cells(lesson, warn)
     first_shown = next((index for index, block in enumerate(demo) if demonstration.SHOWN in block.tags), 0)
-    slides = _slides(lesson, polls.find(lesson, warn), demo[first_shown:])
+    parts = _parts(lesson, polls.find(lesson, warn), demo[first_shown:])
 
-    cells = [cell for number, slide in enumerate(slides, start=1) for cell in _cells(slide, f"slide-{number}")]
+    cells = [cell for number, part in enumerate(parts, start=1) for cell in _cells(part, f"lecture-{number}")]
     if first_shown:
         heading = _markdown(
             "lecture-setup", "skip", ["## Before the lecture", "Run these cells for the demonstration."]
@@ -64,92 +70,117 @@ def _sections(lesson: Sequence[Block]) -> Iterator[tuple[str, list[Block]]]:
     title = ""
     section: list[Block] = []
     for block in lesson:
-        if block.heading:
+        if block.heading and "instructor-only" not in block.tags:
             if title or section:
                 yield title, section
             title = block.heading
-            section = []
-        elif block.is_code or block.is_figure or block.is_caption or not _is_for_self_study(block, title):
+            section = [block] if block.slide_type in PROJECTED else []
+        elif block.is_code or _suits_a_lecture(block, title):
             section.append(block)
     yield title, section
 
 
-def _is_for_self_study(block: Block, title: str) -> bool:
+def _suits_a_lecture(block: Block, title: str) -> bool:
+    if block.slide_type:
+        return block.slide_type != "skip"
     in_omitted_part = OMITTED_SECTION.match(title) or OMITTED_CELL.match(block.cell_id)
-    return bool(in_omitted_part) or block.text.startswith(OMITTED_PARAGRAPH)
+    return block.is_figure or block.is_caption or not (in_omitted_part or block.text.startswith(OMITTED_PARAGRAPH))
 
 
-def _slides(lesson: Sequence[Block], questions: Sequence[polls.Poll], demo: Sequence[Block]) -> list[Slide]:
-    slides: list[Slide] = []
+def _parts(lesson: Sequence[Block], questions: Sequence[polls.Poll], demo: Sequence[Block]) -> list[Part]:
+    parts: list[Part] = []
     for title, section in _sections(lesson):
-        if not slides or title == "Summary":
+        if (not parts or title == "Summary") and not (section and section[0].slide_type in PROJECTED):
             # The cell that opens such a section becomes its slides, and any further cells are treated as usual.
-            opening = [block for block in section if block.cell_id == section[0].cell_id and not block.is_code]
-            paragraphs = [block.text for block in opening]
-            slides += _summary(paragraphs) if slides else [_title_slide(title, paragraphs)]
-            section = section[len(opening) :]
+            opening = [block for block in section if block.cell_id == section[0].cell_id]
+            paragraphs = [block.text for block in opening if not (block.is_code or block.slide_type)]
+            parts += _summary(paragraphs) if parts else [_title_slide(title, paragraphs)]
+            section = section[len(paragraphs) :]
         own, prose = _section(title, section, questions, demo)
-        slides += own
-        slides[-1].notes += [f"**{title}**", *prose] if prose and not own else prose
-    return slides
+        parts += own
+        if prose:
+            parts[-1].notes += prose if own else [f"**{title}**", *prose]
+    return parts
 
 
 def _section(
     title: str, section: Sequence[Block], questions: Sequence[polls.Poll], demo: Sequence[Block]
-) -> tuple[list[Slide], list[str]]:
-    """Return the slides of one section, and the prose that follows the last of them."""
-    slides: list[Slide] = []
+) -> tuple[list[Part], list[str]]:
+    """Return the slides and fragments of one section, and the prose that follows the last of them."""
+    parts: list[Part] = []
     prose: list[str] = []
     for previous, block in zip([None, *section], section, strict=False):
-        if new := list(_slides_of(block, title, questions, demo)):
-            if new[0].code and previous and prose[-1:] == [previous.text]:
+        if previous and _continues(block, previous):
+            parts[-1].paragraphs.append(block.text)
+        elif new := list(_parts_of(block, title, questions, demo)):
+            if new[0].code and not block.slide_type and previous and prose[-1:] == [previous.text]:
                 new[0].paragraphs.append(prose.pop())  # The paragraph above a cell introduces it.
             new[0].notes += prose
             prose = []
-            slides += new
-        elif block.is_caption and previous and previous.is_figure:
-            slides[-1].paragraphs.append(block.text)
+            parts += new
+        elif block.slide_type == "notes":
+            (parts[-1].notes if parts and not prose else prose).append(_as_markdown(block))
         elif not block.is_code:
-            explains_answer = slides and slides[-1].is_answer and previous and previous.is_code and not slides[-1].notes
-            (slides[-1].notes if explains_answer else prose).append(block.text)
-    return slides, prose
+            prose.append(block.text)
+    return parts, prose
 
 
-def _slides_of(block: Block, title: str, questions: Sequence[polls.Poll], demo: Sequence[Block]) -> Iterator[Slide]:
-    if block.is_figure:
-        yield Slide([f"## {title}", block.text])
-    for poll in questions:
-        if poll.asked_in is block:
-            key = [f"Key: {poll.key}"] if poll.key else []
-            yield Slide([f"## Poll: {title}", *poll.context, poll.question, poll.options], notes=key)
+def _continues(block: Block, previous: Block) -> bool:
+    """Return whether a paragraph belongs to the slide or fragment that shows the previous one."""
+    if block.slide_type or previous.slide_type:
+        return block.slide_type in PROJECTED and block.cell_id == previous.cell_id
+    return block.is_caption and previous.is_figure
+
+
+def _parts_of(block: Block, title: str, questions: Sequence[polls.Poll], demo: Sequence[Block]) -> Iterator[Part]:
+    slide_type = block.slide_type or "slide"
+
+    def heading(text: str) -> list[str]:
+        return [f"## {text}"] if slide_type in ("slide", "subslide") and not block.heading else []
+
+    asked = [poll for poll in questions if poll.asked_in is block]
+    for poll in asked:
+        key = [f"Key: {poll.key}"] if poll.key else []
+        yield Part([*heading(f"Poll: {title}"), *poll.context, poll.question, poll.options], slide_type, notes=key)
+        if answer := "  \n".join(filter(None, [poll.key, poll.explanation])):
+            yield Part([f"Answer: {answer}"], "fragment", is_answer=True)
     if block in demo:
-        yield Slide([f"## Demonstration: {title}"], code=[block])
-    for poll in questions:
-        if poll.answered_in is block and (poll.key or poll.explanation):
-            key = [f"> {poll.key}"] if poll.key else []
-            why = [f"*Why:* {poll.explanation}"] if poll.explanation else []
-            yield Slide(["### Answer", poll.question, *key, *why], is_answer=True)
+        yield Part(heading(f"Demonstration: {title}"), slide_type, code=block)
+    elif not asked and (block.slide_type in PROJECTED or (block.is_figure and not block.slide_type)):
+        yield Part([*heading(title), _as_markdown(block)], slide_type)
 
 
-def _title_slide(title: str, paragraphs: list[str]) -> Slide:
+def _as_markdown(block: Block) -> str:
+    """Return a block as text. Only the demonstration's code can run, because other cells lack their prerequisites."""
+    if block.heading:
+        return f"## {block.heading}"
+    return f"````python\n{block.text}\n````" if block.is_code else block.text
+
+
+def _title_slide(title: str, paragraphs: list[str]) -> Part:
     """Return a slide that ends with the list of objectives, and has any further paragraphs as its notes."""
     end = next((number for number, text in enumerate(paragraphs, start=1) if text.startswith("- ")), len(paragraphs))
-    return Slide([f"# {title}", *paragraphs[:end]], notes=paragraphs[end:])
+    return Part([f"# {title}", *paragraphs[:end]], notes=paragraphs[end:])
 
 
-def _summary(paragraphs: Sequence[str]) -> list[Slide]:
+def _summary(paragraphs: Sequence[str]) -> list[Part]:
     items = [item for paragraph in paragraphs for item in re.split(r"\n(?=- )", paragraph)]
     count = min(len(items), math.ceil(sum(map(len, items)) / SUMMARY_CHARACTERS))
     shares = [items[len(items) * index // count : len(items) * (index + 1) // count] for index in range(count)]
-    return [Slide(["## Summary", *share]) for share in shares]
+    return [Part(["## Summary", *share]) for share in shares]
 
 
-def _cells(slide: Slide, cell_id: str) -> Iterator[NotebookNode]:
-    yield _markdown(cell_id, "slide", _collapsed("Answer", slide.paragraphs) if slide.is_answer else slide.paragraphs)
-    for block in slide.code:
-        yield _code(block, "-")
-    if slide.notes:
-        yield _markdown(f"{cell_id}-notes", "notes", _collapsed("Speaker's notes", slide.notes))
+def _cells(part: Part, cell_id: str) -> Iterator[NotebookNode]:
+    if part.is_answer:
+        answer = _markdown(cell_id, part.slide_type, _collapsed("Answer", part.paragraphs))
+        answer.metadata.tags = ["answer"]
+        yield answer
+    elif part.paragraphs:
+        yield _markdown(cell_id, part.slide_type, part.paragraphs)
+    if part.code:
+        yield _code(part.code, "-" if part.paragraphs else part.slide_type)
+    if part.notes:
+        yield _markdown(f"{cell_id}-notes", "notes", _collapsed("Speaker's notes", part.notes))
 
 
 def _collapsed(label: str, paragraphs: Sequence[str]) -> list[str]:
