@@ -54,7 +54,7 @@ def notebooks(folder: str) -> list[pathlib.Path]:
 
 @functools.cache
 def cells(path: pathlib.Path) -> list[dict]:
-    return json.loads(unedited(path).read_bytes())["cells"]
+    return list(filter(release.is_for_learners, json.loads(unedited(path).read_bytes())["cells"]))
 
 
 def source(cell: dict) -> str:

@@ -10,6 +10,7 @@ import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 
 from labsupport import cli, locations
+from labsupport.environment import downloads, program_cache
 from labsupport.publish.lectures.command import generate
 from tests import given
 
@@ -97,3 +98,21 @@ def test_a_damaged_lecture_is_kept_and_does_not_stop_the_others(lesson, tmp_path
     assert "repair or rename it" in capsys.readouterr().err
     assert damaged.read_text() == '{"cells": ['
     assert damaged.with_name("lecture_06.slides.html").exists()
+
+
+def test_without_a_network_a_deck_uses_the_cache_or_says_what_it_lacks(lesson, tmp_path, monkeypatch, capsys):
+    def refuse(*arguments):
+        raise downloads.DownloadError("no route")
+
+    deck = tmp_path / "lectures" / "lecture_05.slides.html"
+    generate([lesson], tmp_path)
+    monkeypatch.setattr(downloads.Downloader, "read", refuse)
+    with monkeypatch.context() as patch:
+        patch.setattr(program_cache, "user_cache", lambda: tmp_path / "empty")
+        assert generate([lesson, lesson], tmp_path) == 0
+    assert capsys.readouterr().err.count("will load it from the internet: no route") == 1
+    assert 'src="https://' in deck.read_text("utf-8")
+
+    generate([lesson], tmp_path)
+    assert capsys.readouterr().err == ""
+    assert 'src="https://' not in deck.read_text("utf-8")

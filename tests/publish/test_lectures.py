@@ -1,20 +1,22 @@
-"""A lecture has its lesson's figures, polls and demonstration, follows edits, and contains no solution."""
+"""A lecture shows what its lesson's slide types choose, follows edits, and contains no solution."""
 
 from __future__ import annotations
 
 import json
+import random
 import re
 
 import nbformat
 import pytest
-from nbformat.v4 import new_code_cell, new_markdown_cell
+from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion
-from labsupport.publish.lectures import slides
+from labsupport.publish.lectures import blocks, slides
 from labsupport.publish.lectures.command import LAST_OF_PART_I
 
 PART_I = [lesson.number for lesson in catalogue.lessons() if lesson.number <= LAST_OF_PART_I]
+GAPS = ["\n", "\n\n", "\n\n### Another section\n\n"]
 
 
 def solved(number):
@@ -36,6 +38,17 @@ def texts(lecture, slide_type="slide"):
     return [one.source for one in lecture.cells if one.metadata.slideshow.slide_type == slide_type]
 
 
+def projected(lecture):
+    """Return the text of each slide, with all its fragments."""
+    found = []
+    for one in lecture.cells:
+        if one.metadata.slideshow.slide_type in ("slide", "subslide"):
+            found.append(one.source)
+        elif one.metadata.slideshow.slide_type not in ("notes", "skip"):
+            found[-1] += f"\n\n{one.source}"
+    return found
+
+
 def code_ids(lecture):
     return [one.id for one in lecture.cells if one.cell_type == "code"]
 
@@ -54,10 +67,7 @@ def test_a_lecture_is_complete_and_has_no_solution(number):
     assert "WITHHELD" not in json.dumps(lecture)
     assert "**The question:**" in texts(lecture)[0]
     assert set(cell(lesson, "summary").source.split()) - set(shown.split()) <= set(re.findall(r"\S*[\[\]]\S*", source))
-    assert re.findall(r"\]\(\S+\.svg", shown) == re.findall(r"\]\(\S+\.svg", source)
-    keys = "".join(texts(lecture, "notes")).count("\nKey: ")
-    assert shown.count("## Poll: ") == shown.count("### Answer") == keys == source.count("\npredict(")
-    assert texts(lecture, "-")
+    assert code_ids(lecture)[:-1]
     assert lecture.cells[-1].source.endswith("clean_up()")
 
 
@@ -67,15 +77,55 @@ def test_learners_do_not_get_the_keys():
     assert "WITHHELD" not in conversion.learners_text(json.dumps(lesson))
 
 
-def test_a_poll_describes_its_experiment_and_the_demonstration_precedes_the_answer():
+@pytest.mark.parametrize("number", PART_I)
+def test_polls_are_few_and_each_reveals_its_answer_with_a_reason(number):
+    shown = projected(lecture_of(solved(number))[0])
+    polls = [text for text in shown if "> **A.** " in text]
+    assert 0 < len(polls) <= len(shown) / 4
+    assert [text for text in polls if not re.match(r"(?s)## Poll: .*\nAnswer: \*\*[^\n]+  \n\S", text)] == []
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_every_cell_appears_once_and_in_order_where_its_slide_type_says(seed):
+    dice = random.Random(seed)
+    cells = [new_markdown_cell("# Title\n\nThe question.")]
+    expected = {slide_type: [] for slide_type in blocks.SLIDE_TYPES}
+    for number in range(15):
+        slide_type = dice.choice([*blocks.SLIDE_TYPES, "", "-"])
+        tags = dice.choice([[], ["instructor-only"]])
+        metadata = {"tags": tags, "slideshow": {"slide_type": slide_type}}
+        words = [f"word{number}a", f"word{number}b"]
+        source = "\n\n".join([*words, f"{catalogue.BEGIN}\nWITHHELD\n{catalogue.END}"])
+        is_code = dice.random() < 0.3
+        if not is_code:
+            source = dice.choice(["", "## Topic\n\n", "#### Detail\n"]) + source.replace("\n\n", dice.choice(GAPS), 1)
+        cells.append((new_code_cell if is_code else new_markdown_cell)(source, metadata=metadata))
+        expected.get(slide_type, expected["skip" if tags or is_code else "notes"]).append(words)
+    lecture, _ = lecture_of(new_notebook(cells=cells))
+
+    assert "WITHHELD" not in json.dumps(lecture)
+    for slide_type in ("slide", "subslide", "fragment", "notes"):
+        found = re.findall(r"word\w+", " ".join(texts(lecture, slide_type)))
+        assert found == [word for words in expected[slide_type] for word in words]
+    assert len(projected(lecture)) == 1 + len(expected["slide"]) + len(expected["subslide"])
+
+
+def test_a_poll_can_quote_the_lesson():
+    poll = {"answer": ["yes"], "context": ["We crash ... leader."]}
+    cells = [
+        new_markdown_cell("# Title"),
+        new_markdown_cell("## Loss\n\nRun this. We crash the leader. Then look.\n\nAn aside."),
+        new_code_cell('predict("p", "Lost?", ["yes", "no"])', metadata={"poll": poll}),
+    ]
+    lecture, _ = lecture_of(new_notebook(cells=cells))
+    assert projected(lecture)[1].startswith("## Poll: Loss\n\nWe crash the leader.\n\n**Lost?**")
+
+
+def test_the_notebook_hides_answers_and_notes_and_prepares_the_demonstration():
     lecture, _ = lecture_of(solved("05"))
-    cells = [one for one in lecture.cells if one.metadata.slideshow.slide_type != "notes"]
-    poll, _, _, answer = cells[cells.index(cell(lecture, "acks-run")) - 2 :][:4]
-    assert "`fail_leader` sends one order" in poll.source
-    assert "**C.** ten" in poll.source
-    assert "Key: **C.** ten" in cell(lecture, f"{poll.id}-notes").source
-    assert "**C.** ten" in answer.source
-    assert all(text.startswith("<details>") for text in [answer.source, *texts(lecture, "notes")])
+    [answer] = [text for text in texts(lecture, "fragment") if "Answer: **C.** ten" in text]
+    assert "Key: **C.** ten" in "".join(texts(lecture, "notes"))
+    assert all(text.startswith("<details>") for text in [answer, *texts(lecture, "notes")])
     assert code_ids(lecture)[:6] == ["setup", "ahead", "cluster", "everything", "acks-harness", "acks-run"]
 
 
@@ -89,7 +139,7 @@ def test_deleting_a_needed_cell_removes_only_the_demonstration_and_says_why(dele
     lecture, [warning] = lecture_of(lesson)
     assert reason in warning
     assert code_ids(lecture) == []
-    assert "How many are lost?" in "".join(texts(lecture))
+    assert "How many are lost?" in "".join(projected(lecture))
 
 
 @pytest.mark.parametrize(("source", "reason"), [("Log()", "x-05-3, which is an exercise"), ("f(", "not valid Python")])
@@ -104,7 +154,8 @@ def test_a_demonstration_that_cannot_run_is_left_out(source, reason):
 def test_a_reworded_poll_gets_no_stale_key_or_context():
     lesson = solved("05")
     cell(lesson, "predict-acks").source = 'predict("05-acks", "How many?", options=["<b>", "*.*"])'
-    cell(lesson, "acks-harness-text").source = "We crash the leader."
+    cell(lesson, "predict-acks").metadata = {"poll": {"answer": ["ten"], "context": ["Deleted words"]}}
+    lesson.cells.insert(lesson.cells.index(cell(lesson, "predict-acks")), new_markdown_cell("We crash the leader."))
     lecture, [no_key, no_passage] = lecture_of(lesson)
     [poll] = [text for text in texts(lecture) if "We crash the leader." in text]
     assert "&lt;b&gt;" in poll and "&#42;.&#42;" in poll
@@ -119,5 +170,5 @@ def test_an_added_section_with_a_pasted_image_becomes_a_slide_with_notes():
     source = f"## Our cluster\n{fence}\n\n![Racks](attachment:a.png)"
     lesson.cells.insert(1, new_markdown_cell(source, attachments={"a.png": {"image/png": "AAAA"}}))
     lecture, _ = lecture_of(lesson)
-    assert cell(lecture, "slide-2").source == "## Our cluster\n\n![Racks](data:image/png;base64,AAAA)"
-    assert fence in cell(lecture, "slide-2-notes").source
+    assert cell(lecture, "lecture-2").source == "## Our cluster\n\n![Racks](data:image/png;base64,AAAA)"
+    assert fence in cell(lecture, "lecture-2-notes").source

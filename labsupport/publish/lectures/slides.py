@@ -70,7 +70,8 @@ def _sections(lesson: Sequence[Block]) -> Iterator[tuple[str, list[Block]]]:
     title = ""
     section: list[Block] = []
     for block in lesson:
-        if block.heading and "instructor-only" not in block.tags:
+        is_within_slide = "instructor-only" in block.tags or (section and _continues(block, section[-1]))
+        if block.heading and not is_within_slide:
             if title or section:
                 yield title, section
             title = block.heading
@@ -90,7 +91,8 @@ def _suits_a_lecture(block: Block, title: str) -> bool:
 def _parts(lesson: Sequence[Block], questions: Sequence[polls.Poll], demo: Sequence[Block]) -> list[Part]:
     parts: list[Part] = []
     for title, section in _sections(lesson):
-        if (not parts or title == "Summary") and not (section and section[0].slide_type in PROJECTED):
+        opens_with_slide = section and title and section[0].heading == title
+        if (not parts or title == "Summary") and not opens_with_slide:
             # The cell that opens such a section becomes its slides, and any further cells are treated as usual.
             opening = [block for block in section if block.cell_id == section[0].cell_id]
             paragraphs = [block.text for block in opening if not (block.is_code or block.slide_type)]
