@@ -11,7 +11,8 @@ from tests.publish.site.conftest import WAIT_MS, chromium  # noqa: F401
 from tests.publish.test_lectures import PART_I, lecture_of, solved
 
 SCRIPTS = Scripts()
-SCALES = "Reveal.getSlides().map(slide => [slide.querySelector('h1, h2').textContent, +slide.children[0].style.zoom])"
+FONT_SIZES_PX = """Reveal.getSlides().map(slide =>
+    [slide.querySelector("h1, h2").textContent, parseFloat(getComputedStyle(slide).fontSize)])"""
 
 
 @pytest.fixture
@@ -35,8 +36,8 @@ def show(chromium, tmp_path):  # noqa: F811
 
 
 @pytest.mark.parametrize("number", PART_I)
-def test_no_slide_must_shrink_much(number, show):
-    assert [title for title, scale in show(solved(number)).evaluate(SCALES) if scale < 0.8] == []
+def test_every_slide_fits_in_a_legible_size(number, show):
+    assert [title for title, size in show(solved(number)).evaluate(FONT_SIZES_PX) if size < 22] == []
 
 
 def test_only_the_speaker_sees_an_answer_before_it_is_revealed_on_the_polls_slide(show):

@@ -14,6 +14,7 @@ from labsupport.lessons import catalogue
 from labsupport.publish import conversion
 from labsupport.publish.lectures import blocks, slides
 from labsupport.publish.lectures.command import LAST_OF_PART_I
+from labsupport.publish.site import redaction
 
 PART_I = [lesson.number for lesson in catalogue.lessons() if lesson.number <= LAST_OF_PART_I]
 GAPS = ["\n", "\n\n", "\n\n### Another section\n\n"]
@@ -65,6 +66,8 @@ def test_a_lecture_is_complete_and_has_no_solution(number):
 
     assert warnings == []
     assert "WITHHELD" not in json.dumps(lecture)
+    secret = redaction.solution_lines(lesson, nbformat.from_dict(conversion.converted(json.dumps(lesson))))
+    assert [line for line in secret if any(line in one.source for one in lecture.cells)] == []
     assert "**The question:**" in texts(lecture)[0]
     assert set(cell(lesson, "summary").source.split()) - set(shown.split()) <= set(re.findall(r"\S*[\[\]]\S*", source))
     assert code_ids(lecture)[:-1]

@@ -117,6 +117,8 @@ def _section(
         elif new := list(_parts_of(block, title, questions, demo)):
             if new[0].code and not block.slide_type and previous and prose[-1:] == [previous.text]:
                 new[0].paragraphs.append(prose.pop())  # The paragraph above a cell introduces it.
+            if parts and parts[-1].code and block.slide_type == "fragment" and not block.is_code:
+                new[0].is_answer = True  # It states the demonstration's result.
             new[0].notes += prose
             prose = []
             parts += new

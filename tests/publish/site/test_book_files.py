@@ -177,8 +177,8 @@ def test_no_file_contains_a_path_of_the_build_machine(site, files):
 @pytest.mark.parametrize("number", sorted(wording.REWORDED))
 def test_every_reworded_passage_is_still_in_its_lesson(number):
     """If this fails, a lesson's text has changed. Update its entry in book/wording.py."""
-    notebook = nbformat.read(catalogue.solved_notebook(catalogue.lesson(number)), 4)
-    prose = "\n".join(cell.source for cell in notebook.cells if cell.cell_type == "markdown")
+    cells = filter(release.is_for_learners, nbformat.read(catalogue.solved_notebook(catalogue.lesson(number)), 4).cells)
+    prose = "\n".join(cell.source for cell in cells if cell.cell_type == "markdown")
     assert [passage for passage in wording.REWORDED[number] if prose.count(passage) != 1] == []
 
 
