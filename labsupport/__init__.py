@@ -142,7 +142,7 @@ def _show_pictures() -> None:
 def _extend_kernel() -> None:
     """In a Jupyter kernel, make the stop button end an ``await``, add advice to errors, and offer the tools."""
     shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
-    if shell is None or not hasattr(shell, "kernel") or sys.platform in ("emscripten", "win32"):
+    if shell is None or not hasattr(shell, "kernel") or sys.platform == "emscripten":
         return
     if hasattr(shell, "_has_labsupport"):
         return
@@ -182,6 +182,18 @@ def _hide_pika_deprecation() -> None:
         os.environ.setdefault("PYTHONWARNINGS", f"ignore:{message}:DeprecationWarning:__main__")
 
 
+def _refuse_windows() -> None:
+    """On native Windows, give the advice to use WSL. Every command, submodule and test imports this module first."""
+    if os.name != "nt":
+        return
+    entry = importlib.import_module("labsupport.__main__")
+    program = os.path.basename(sys.argv[0]) if sys.argv else ""
+    if program in ("-m", "labsupport", "labsupport.exe"):  # A command prints the advice without a traceback.
+        sys.exit(entry.main())
+    raise ImportError(entry.cannot_start(sys.version_info, os.name, sys.platform, arguments=["lab"]))
+
+
+_refuse_windows()
 _moved_modules.install()
 _disable_grpc_fork_handlers()
 _hide_pika_deprecation()

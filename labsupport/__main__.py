@@ -11,15 +11,16 @@ OLDEST = (3, 9)  # This is the oldest Python that can start the course. pyprojec
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
 
-def cannot_start(version, os_name, platform):
+def cannot_start(version, os_name, platform, arguments=None):
     """The three lines to print when the course cannot run here at all, or None.
 
     Args:
         version: (major, minor) of the running Python.
         os_name: `os.name`.
         platform: `sys.platform`.
+        arguments: Those of the command to suggest. The default is this process's.
     """
-    command = "-m labsupport " + (" ".join(sys.argv[1:]) or "lab")
+    command = "-m labsupport " + (" ".join(sys.argv[1:] if arguments is None else arguments) or "lab")
     if os_name == "nt":
         return (
             "The course does not run on Windows itself.\n"
