@@ -12,6 +12,9 @@ that start with ``#: `` instead:
 A cell tagged ``exercise`` becomes nbgrader's *autograded answer*, and one tagged ``check`` becomes its *autograder
 tests* (https://nbgrader.readthedocs.io/en/stable/contributor_guide/metadata.html). A cell tagged ``instructor-only`` is
 omitted.
+
+In a Markdown or raw cell, nbgrader's mark scheme is removed too, and a solution makes the cell a written answer.
+`conventions` refuses the other ways in which nbgrader and Otter withhold text or award points.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LabBug, LabError, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
-from labsupport.publish import versions
+from labsupport.publish import conventions, versions
 
 UNEDITED = "labsupport/publish/unedited"  # The learners' edition has a second copy of each notebook in this folder.
 # This matches the cells that call `predict` or `saw`. They are collapsed, because their source shows the answer.
@@ -38,12 +41,16 @@ QUESTION = re.compile(r"^(?:predict|saw)\(", re.M)
 REGION = re.compile(
     rf"^(?P<indent>[ \t]*){BEGIN}[ \t]*\n(?P<solution>(?:(?!.*{BEGIN}).*\n)*?)[ \t]*{END}[ \t]*$", re.MULTILINE
 )
+MARK_SCHEME = re.compile(
+    r"^[^\w\n]*BEGIN MARK SCHEME[^\w\n]*\n(?:(?!.*BEGIN MARK SCHEME).*\n)*?[^\w\n]*END MARK SCHEME[^\w\n]*$\n?", re.M
+)
 CELL_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
 MARKER = re.compile(r"(?:BEGIN|END) SOLUTION|(?i:^\W*(?:begin|end)[ _]+solution\W*$)", re.MULTILINE)
 # A solved notebook links to the images and other files in lessons/. The tour's notebooks lie one folder deeper.
 LINK_INTO_LESSONS = re.compile(r"(\]\((?:\.\./)?)\.\./lessons/")
 CODE_STUB = 'raise NotImplementedError("your code here")'
 TEXT_STUB = "*Write your answer here.*"
+WRITTEN_ANSWER = "written-answer"  # A text cell gets this tag when its solution is removed.
 DAMAGED = (ValueError, LookupError, TypeError, AttributeError)  # Reading a damaged notebook raises one of these.
 KEPT_METADATA = ("tags", "jp-MarkdownHeadingCollapsed")
 NOTEBOOK_METADATA = {
@@ -108,10 +115,12 @@ def learners_text(solved: str) -> str:
 
     Raises:
         LabBug: the solved notebook breaks the rules above; the message names the cell.
+        LearnerError: a cell uses a convention that the course does not support.
     """
     import nbformat  # This import is slow, and the grading processes load this module without needing it.
 
     notebook = nbformat.from_dict(converted(solved))
+    _require_supported(cells_of(solved))
     try:
         nbformat.validate(notebook)
     except nbformat.ValidationError as error:
@@ -119,6 +128,14 @@ def learners_text(solved: str) -> str:
             f"the notebook is not valid: {error.message:.200}", do="open it in JupyterLab, and save it"
         ) from None
     return nbformat.writes(notebook, indent=1) + "\n"
+
+
+def _require_supported(cells: list[Cell]) -> None:
+    for cell in cells:
+        is_given_out = is_for_learners(cell)
+        given = learners_source(cell) if is_given_out else ""
+        if objection := conventions.to_solved_cell(cell, is_given_out) or conventions.to_leftovers(given):
+            raise LearnerError(f"{describe(cell)} {objection.problem}.", do=objection.do)
 
 
 def converted(solved: str) -> dict[str, Any]:
@@ -141,7 +158,9 @@ def converted(solved: str) -> dict[str, Any]:
             cell |= {"outputs": [], "execution_count": None}
             if "folded" in tags or QUESTION.search(source):
                 metadata["jupyter"] = {"source_hidden": True}
-        if "attachments" in cell and BEGIN in versions.source_of(cell):  # The solution may include a pasted image.
+        elif _has_solution(cell) and WRITTEN_ANSWER not in tags:
+            metadata["tags"] = [*tags, WRITTEN_ANSWER]
+        if "attachments" in cell and source != versions.source_of(cell):  # The withheld text may have a pasted image.
             shown = unquote(source)
             cell["attachments"] = {
                 key: data for key, data in cell["attachments"].items() if f"attachment:{key}" in shown
@@ -190,7 +209,15 @@ def is_for_learners(cell: Mapping[str, Any]) -> bool:
 def learners_source(cell: Mapping[str, Any]) -> str:
     """Return the source that learners get for a cell of a solved notebook."""
     source = LINK_INTO_LESSONS.sub(r"\1", versions.source_of(cell))
-    return without_solution(source, cell["id"], CODE_STUB if cell["cell_type"] == "code" else TEXT_STUB)
+    if cell["cell_type"] == "code":
+        return without_solution(source, cell["id"])
+    if _has_solution(cell) and BEGIN not in source:
+        return TEXT_STUB  # As in nbgrader, the whole cell is the solution.
+    return without_solution(MARK_SCHEME.sub("", source), cell["id"], TEXT_STUB)
+
+
+def _has_solution(cell: Cell) -> bool:
+    return BEGIN in versions.source_of(cell) or bool(cell["metadata"].get("nbgrader", {}).get("solution"))
 
 
 def without_solution(source: str, cell_id: str, default: str = CODE_STUB) -> str:

@@ -63,14 +63,17 @@ def record(lesson: Lesson, cache: Path) -> nbformat.NotebookNode:
     """
     solved_text = _solved_text(lesson)
     solved = nbformat.reads(solved_text, 4)
+    notebook = nbformat.reads(release.learners_text(solved_text), 4)
     path = _cache_file(lesson, solved, cache)
     outputs = _load(path)
     if outputs is None:
         outputs = _run(lesson, solved)
         _store(path, outputs)
 
-    notebook = nbformat.reads(release.learners_text(solved_text), 4)
     secret_lines = redaction.solution_lines(solved, notebook)
+    for cell in solved.cells:
+        if release.BEGIN in cell.source:  # Its output may be the answer.
+            outputs.pop(cell.id, None)
     for cell in notebook.cells:
         if cell.cell_type == "code" and not {"exercise", "check"} & set(cell.metadata.get("tags", [])):
             cell.outputs = [redaction.without_solution(output, secret_lines) for output in outputs.get(cell.id, [])]

@@ -187,3 +187,14 @@ def test_only_whole_paths_and_addresses_are_replaced(monkeypatch):
     output = new_output("stream", name="stdout", text=f"{kept}; rabbit@leader read /ann/.cache and {sys.prefix}/lib")
     redacted = redaction.without_machine_names(output, Path("/scratch/lessons"))
     assert redacted.text == f"{kept}; rabbit@localhost read ~/.cache and .venv/lib"
+
+
+def test_the_site_has_neither_a_solutions_output_nor_a_mark_scheme_nor_hidden_tests(course, monkeypatch):
+    printed = new_output("stream", name="stdout", text="Secret")
+    monkeypatch.setattr(recordings, "_run", lambda lesson, solved: {"ours": [printed]})
+    mark_scheme = "=== BEGIN MARK SCHEME ===\nSecret\n=== END MARK SCHEME ==="
+    course.write({"ours": "### BEGIN SOLUTION\nprint('Secret')\n### END SOLUTION"}, prose=mark_scheme)
+    assert "Secret" not in json.dumps(course.record())
+    course.write({"ours": "### BEGIN HIDDEN TESTS\nassert True\n### END HIDDEN TESTS"})
+    with pytest.raises(LabError, match="HIDDEN TEST"):
+        course.record()

@@ -18,6 +18,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import disk_errors_explained
 from labsupport.processes import orphans
 from labsupport.publish import edition
+from labsupport.publish.conventions import copy_unless_marked
 from labsupport.publish.site.book import download, extension, landing, lesson_page
 from labsupport.publish.site.book.scripts import SharedScripts
 
@@ -89,7 +90,7 @@ def _write_sources(
 ) -> None:
     for folder in ("lessons/images", *_downloads()):
         ignored = shutil.ignore_patterns(".*", "__*", "*.md", "*.sqlite*")
-        shutil.copytree(locations.COURSE / folder, source / folder, ignore=ignored)
+        shutil.copytree(locations.COURSE / folder, source / folder, ignore=ignored, copy_function=copy_unless_marked)
     for name in edition.LESSON_PAGES:
         shutil.copy(LESSONS / name, source / "lessons")
     for lesson, recording in recordings:

@@ -19,6 +19,7 @@ from labsupport.errors import SetupError
 from labsupport.lessons import catalogue
 from labsupport.processes import orphans
 from labsupport.publish import edition, versions
+from labsupport.publish.conventions import copy_unless_marked
 from labsupport.publish.site.lite import course_wheel, runtime, wording
 
 KERNEL_LOCK = Path(__file__).with_name("kernel.txt")
@@ -71,7 +72,12 @@ def _write_lessons(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], f
     """Write the files that the learner sees. The notebooks have no outputs, which would give away the predictions."""
     lessons = locations.COURSE / "lessons"
     for name in ("images", "idl", "examples"):
-        shutil.copytree(lessons / name, folder / name, ignore=shutil.ignore_patterns(".*", "__pycache__"))
+        shutil.copytree(
+            lessons / name,
+            folder / name,
+            ignore=shutil.ignore_patterns(".*", "__pycache__"),
+            copy_function=copy_unless_marked,
+        )
     for name in edition.LESSON_PAGES:
         shutil.copy(lessons / name, folder)
     for lesson, recorded in recordings:

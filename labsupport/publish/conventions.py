@@ -1,0 +1,118 @@
+"""Refuse the conventions of nbgrader and Otter that `conversion` does not implement, and misspelled markers.
+
+Ignoring one would publish something that its author meant to withhold, or lose points that they meant to award.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import difflib
+import json
+import re
+import shutil
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from labsupport.lessons.catalogue import BEGIN, END
+from labsupport.publish.versions import source_of
+
+AS_A_CHECK = "make each test a case of an exercise's check, which learners can read; see docs/writing-an-exercise.md"
+MARK_THE_SOLUTION = f"put the solution between the lines {BEGIN} and {END}, in one cell"
+# This says what to do about a leftover marker of each kind of region.
+REMEDIES = {
+    "SOLUTION": MARK_THE_SOLUTION,
+    "MARK SCHEME": "put it between the lines === BEGIN MARK SCHEME === and === END MARK SCHEME ===, in a Markdown cell",
+    "HIDDEN TESTS": AS_A_CHECK,
+}
+# nbgrader finds its markers anywhere in a line. Otter's have a line of their own, or end one.
+TESTS = re.compile(
+    r"(?:BEGIN|END) HIDDEN TEST|^[ \t]*#.*\bAUTOTEST\b|^[ \t]*#+ *HIDDEN[ #]*$"
+    r"|(?i:^# +(?:begin|end) tests *$|^## *hidden test *##|^[ \t]*###? *(?:hashed +)?autotest )",
+    re.MULTILINE,
+)
+OTTER = re.compile(
+    r"# ?SOLUTION(?: NO PROMPT)? *$|^\*\*SOLUTION\b|(?:BEGIN|END) (?:QUESTION|PROMPT)\b|^#+ IGNORE[ #]*$"
+)
+MARKER = re.compile(rf"(?:BEGIN|END) ({'|'.join(REMEDIES)})")
+SPELLINGS = {
+    form.format(region): region
+    for region in REMEDIES
+    for form in ("BEGIN {}", "START {}", "END {}", "{} BEGIN", "{} START")
+}
+MIN_SIMILARITY = 0.88  # A marker with one or two wrong letters is at least this similar to the right one.
+
+
+class Objection(NamedTuple):
+    """Why a cell cannot be published, as words that follow its name, and what to do."""
+
+    problem: str
+    do: str
+
+
+def to_tests(source: str) -> Objection | None:
+    """Return the objection to any hidden or generated tests in a cell or a Python file."""
+    if found := TESTS.search(source):
+        marker = found[0].strip()
+        return Objection(
+            f"has “{marker}”, but the course neither hides such tests nor gives points for them", AS_A_CHECK
+        )
+    return None
+
+
+def to_solved_cell(cell: Mapping[str, Any], is_given_out: bool) -> Objection | None:
+    """Return the objection to a solved cell's tests, or to the type that nbgrader's toolbar has given it."""
+    source = source_of(cell)
+    tags = cell["metadata"].get("tags", ())
+    nbgrader = cell["metadata"].get("nbgrader", {})
+    is_code = cell["cell_type"] == "code"
+    if (is_code or is_given_out) and (objection := to_tests(source)):
+        return objection
+    if nbgrader.get("points") and "check" not in tags:
+        is_manual = nbgrader.get("solution") or nbgrader.get("task")
+        do = "set them to 0, and award them with “Add points” in the review" if is_manual else AS_A_CHECK
+        return Objection("has points in nbgrader's metadata, which the course does not count", do)
+    is_starter = "exercise" in tags and nbgrader.get("grade_id") == cell.get("id")  # It is already converted.
+    if is_given_out and is_code and nbgrader.get("solution") and BEGIN not in source and not is_starter:
+        return Objection("is an answer in nbgrader's metadata, but does not mark its solution", MARK_THE_SOLUTION)
+    return None
+
+
+def to_leftovers(source: str) -> Objection | None:
+    """Return the objection to a marker that remains in a cell's source after its conversion for learners."""
+    for line in source.splitlines():
+        if OTTER.search(line):
+            do = f"{MARK_THE_SOLUTION}, or give the whole cell the tag `instructor-only`"
+            return Objection(f"has Otter's marker in “{line.strip()}”, which hides nothing here", do)
+        if region := _region_marked_by(line):
+            return Objection(f"has the misspelled, unpaired or misplaced marker “{line.strip()}”", REMEDIES[region])
+    return None
+
+
+def has_markers(path: Path) -> bool:
+    """Return whether a notebook or a page marks anything for instructors, so that it must not be copied as it is."""
+    if path.suffix not in (".ipynb", ".md") or not path.is_file():
+        return False
+    text = path.read_text("utf-8", errors="replace")
+    if re.search(r'"instructor-only"|"solution": ?true', text):
+        return True
+    with contextlib.suppress(ValueError, LookupError, TypeError, AttributeError):
+        text = "\n".join(map(source_of, json.loads(text)["cells"]))
+    return bool(to_tests(text) or to_leftovers(text))
+
+
+def copy_unless_marked(source: str, destination: str) -> None:
+    """Copy one file for `shutil.copytree`, unless it `has_markers`."""
+    if not has_markers(Path(source)):
+        shutil.copy2(source, destination)
+
+
+def _region_marked_by(line: str) -> str:
+    """Return the name of the region that a line seems to begin or end, or ""."""
+    if exact := MARKER.search(line):
+        return exact[1]
+    if not (line.lstrip().startswith(("#", "=", "<!--", "//")) or line.isupper()):
+        return ""
+    words = " ".join(re.findall(r"[A-Z]+", line.upper()))
+    similar = difflib.get_close_matches(words, SPELLINGS, n=1, cutoff=MIN_SIMILARITY)
+    return SPELLINGS[similar[0]] if similar else ""
