@@ -15,6 +15,7 @@ from labsupport.grading import records
 from labsupport.grading.assembly import projects
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Defect
+from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.execution.orders import Order, Runner
 from labsupport.grading.intake import advice, linking, submissions
 from labsupport.grading.intake.contents import FileContents, FileRequest, Refusal
@@ -45,6 +46,7 @@ class Notebook:
         exercises: For each exercise, the code that must run and the code that the learner wrote.
         not_graded: How many more versions the learner submitted than are graded.
         file_digest: The SHA-256 of the notebook alone. Earlier releases stored their verdicts under this digest.
+        written_answers: Its answers to the lesson's questions in prose.
     """
 
     hand_in: HandIn
@@ -55,6 +57,7 @@ class Notebook:
     exercises: Sequence[Assembled]
     not_graded: int = 0
     file_digest: str = ""
+    written_answers: tuple[WrittenAnswer, ...] = ()
 
     @property
     def owner(self) -> Owner:
@@ -144,7 +147,14 @@ def _notebook(work: linking.Work) -> Notebook:
     parsed = work.parsed
     name = printable(parsed.name)
     return Notebook(
-        work.hand_in, name, work.digest, parsed.lesson, parsed.warnings, parsed.exercises, file_digest=parsed.digest
+        work.hand_in,
+        name,
+        work.digest,
+        parsed.lesson,
+        parsed.warnings,
+        parsed.exercises,
+        file_digest=parsed.digest,
+        written_answers=parsed.written_answers,
     )
 
 
@@ -159,7 +169,7 @@ class Files:
     def __init__(
         self, pool: Runner, journal: Journal, lessons: Iterable[Pristine], course: str, digests: Mapping[str, str]
     ) -> None:
-        cells = [(cell.id, cell.source) for one in lessons for cell in one.cells]
+        cells = [(cell.id, cell.source) for one in lessons for cell in (*one.cells, *one.prose)]
         self._pool = pool
         self._journal = journal
         self._digests = digests

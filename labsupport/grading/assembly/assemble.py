@@ -17,7 +17,7 @@ from labsupport import statements
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading.assembly.attempts import Attempt, Part, Submission
-from labsupport.grading.assembly.notebooks import Cell, read
+from labsupport.grading.assembly.notebooks import Cell, parse, read
 from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
 from labsupport.publish import conversion, starters
@@ -79,23 +79,29 @@ class Assembled:
 
 @dataclasses.dataclass(frozen=True)
 class Pristine:
-    """A lesson's unedited notebook: its code cells, and each exercise's answer cell and check cell."""
+    """A lesson's unedited notebook: its code cells, and each exercise's answer cell and check cell.
+
+    Attributes:
+        prose: Its text cells if it asks for a written answer, and otherwise nothing.
+    """
 
     lesson: Lesson
     cells: tuple[Cell, ...]
     answers: Mapping[str, Cell]
     checks: Mapping[str, Cell]
+    prose: tuple[Cell, ...] = ()
 
     @classmethod
     def of(cls, lesson: Lesson, folder: pathlib.Path | None = None) -> Pristine:
         """Read a lesson's notebook from `folder`, or by default as learners receive it."""
         original = None if folder else conversion.unedited(lesson)
         path = (folder or catalogue.notebook_folder(lesson)) / f"{lesson.notebook}.ipynb"
-        cells, _ = read(original or path.read_bytes())
-        return cls.of_cells(lesson, cells)
+        document = parse(original or path.read_bytes())
+        has_questions = any(conversion.WRITTEN_ANSWER in cell.tags for cell in document.prose)
+        return cls.of_cells(lesson, document.cells, document.prose if has_questions else ())
 
     @classmethod
-    def of_cells(cls, lesson: Lesson, cells: Sequence[Cell]) -> Pristine:
+    def of_cells(cls, lesson: Lesson, cells: Sequence[Cell], prose: Sequence[Cell] = ()) -> Pristine:
         """Find the answer cell and the check cell of each exercise among a lesson's unedited code cells.
 
         Raises:
@@ -119,7 +125,7 @@ class Pristine:
                 cause=f"{catalogue.solved_notebook(lesson)} was edited after the last release",
                 do="run `python3 -m labsupport release`, which applies the edit or explains what is missing",
             )
-        return cls(lesson, tuple(cells), answers, checks)
+        return cls(lesson, tuple(cells), answers, checks, tuple(prose))
 
     def only(self, chosen: Collection[str]) -> Pristine:
         """Return a copy of this lesson that has only the chosen exercises."""

@@ -95,6 +95,7 @@ class Document(NamedTuple):
 
     Attributes:
         texts: The ID and the source of each Markdown cell.
+        prose: Its Markdown and raw cells, with their text as the source.
     """
 
     cells: list[Cell]
@@ -102,6 +103,7 @@ class Document(NamedTuple):
     stamp: int | None
     python: str = ""
     texts: tuple[tuple[str, str], ...] = ()
+    prose: tuple[Cell, ...] = ()
 
 
 def refuse_if_too_large(size: int) -> None:
@@ -160,7 +162,12 @@ def parse(data: bytes) -> Document:
     python = re.match(r"3\.[0-9]{1,2}\b", _text(language.get("version")))
     markdown = [cell for cell in map(_dictionary, cells) if cell.get("cell_type") == "markdown"]
     texts = tuple((_text(cell.get("id")), _lines(cell.get("source"))) for cell in markdown)
-    return Document(found, odd, stamp, python[0] if python else "", texts)
+    prose = tuple(
+        Cell(_text(cell.get("id")), "", _tags(cell), _lines(cell.get("source")))
+        for cell in map(_dictionary, cells)
+        if cell.get("cell_type") in ("markdown", "raw")
+    )
+    return Document(found, odd, stamp, python[0] if python else "", texts, prose)
 
 
 def _stamp(whole: dict[str, Any]) -> int | None:
@@ -230,16 +237,20 @@ def _cell(raw: Any) -> Cell | None:
     if not isinstance(raw, dict):
         return None
     metadata = _dictionary(raw.get("metadata"))
-    tags = metadata.get("tags")
     cell_id = _text(raw.get("id"))
     grade_id = _text(_dictionary(metadata.get("nbgrader")).get("grade_id"))
-    tags = frozenset(tag for tag in tags if isinstance(tag, str)) if isinstance(tags, list) else frozenset()
+    tags = _tags(raw)
     kind = raw.get("cell_type")
     if kind == "code":
         return Cell(cell_id, grade_id, tags, _lines(raw.get("source")), saved_verdicts=_verdicts(raw.get("outputs")))
     if kind in ("markdown", "raw") and (EXERCISE_CELL.fullmatch(grade_id or cell_id) or "exercise" in tags):
         return Cell(cell_id, grade_id, tags, "", skipped=f"is a {'Markdown' if kind == 'markdown' else 'raw'} cell")
     return None
+
+
+def _tags(raw: dict[str, Any]) -> frozenset[str]:
+    tags = _dictionary(raw.get("metadata")).get("tags")
+    return frozenset(tag for tag in tags if isinstance(tag, str)) if isinstance(tags, list) else frozenset()
 
 
 def _verdicts(outputs: Any) -> tuple[tuple[str, str], ...]:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.notebooks import Defect
+from labsupport.grading.assembly.written import WrittenAnswer
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,6 +40,7 @@ class ParsedNotebook:
         is_project: Whether its lesson is a project.
         is_python_file: Whether it is a Python file. `intake.linking` then adds the code that imports its answers.
         written: The files that the notebook writes with ``%%writefile``, if an answer is in one of them.
+        written_answers: Its answers to the lesson's questions in prose.
     """
 
     name: str
@@ -50,6 +52,7 @@ class ParsedNotebook:
     is_project: bool = False
     is_python_file: bool = False
     written: dict[str, str] = dataclasses.field(default_factory=dict)
+    written_answers: tuple[WrittenAnswer, ...] = ()
 
 
 class Refusal(NamedTuple):

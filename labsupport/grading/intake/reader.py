@@ -39,6 +39,7 @@ from labsupport.grading.assembly import (
 )
 from labsupport.grading.assembly.assemble import CHECK_CALL_SCORE, EXERCISE_CELL_SCORE, Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Defect, Unreadable, refuse_if_too_large
+from labsupport.grading.assembly.written import written_answers
 from labsupport.grading.intake import archives, ungraded
 from labsupport.grading.intake.archives import SKIPPED, Archive
 from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook, Refusal
@@ -56,14 +57,14 @@ PRISTINE: list[Pristine] = []
 
 def save_lessons(modules: Sequence[str], folder: str) -> None:
     """Save the lessons' unedited cells for `warm`. Finding them reads the solutions, which the zygote must not do."""
-    Path(folder, SAVED_LESSONS).write_bytes(pickle.dumps([pristine_of(module).cells for module in modules]))
+    Path(folder, SAVED_LESSONS).write_bytes(pickle.dumps([(one.cells, one.prose) for one in map(pristine_of, modules)]))
 
 
 def warm(modules: Sequence[str], folder: str) -> None:
     """Load the saved lessons in advance, so that the forked processes that parse submissions inherit them."""
     saved = pickle.loads(Path(folder, SAVED_LESSONS).read_bytes())
-    for module, cells in zip(modules, saved, strict=True):
-        PRISTINE.append(Pristine.of_cells(importlib.import_module(module).LESSON, cells))
+    for module, (cells, prose) in zip(modules, saved, strict=True):
+        PRISTINE.append(Pristine.of_cells(importlib.import_module(module).LESSON, cells, prose))
 
 
 def pristine_of(module: str) -> Pristine:
@@ -239,6 +240,7 @@ class Reader:
         answers = [later_requirements.with_exemption(answer, cells, document.stamp) for answer in answers]
         answers = [python_versions.with_version(answer, cells, document.python) for answer in answers]
         notebook = _parsed(name, data, pristine, answers, document.warnings)
+        notebook = dataclasses.replace(notebook, written_answers=written_answers(pristine.prose, document.prose))
         written = answer_files.written(cell.source for cell in cells)
         if any(answer.checked_file for answer in answers):
             notebook = dataclasses.replace(notebook, written=written)

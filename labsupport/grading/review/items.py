@@ -90,11 +90,27 @@ class Item:
 
     def parts(self, exercise: str) -> tuple[Part, ...]:
         """Return the cells that were run for the answer that counts."""
-        folder = self._desk.folders.get(self.assignment.name, {}).get(self.owner)
         counted = self.paper.counted if self.paper else ()
-        versions = [one for one in (folder.submissions if folder else ()) if isinstance(one, Notebook)]
-        answers = (answer for one in versions if one.hand_in.work in counted for answer in one.exercises)
+        answers = (answer for one in self._notebooks if one.hand_in.work in counted for answer in one.exercises)
         return next((answer.parts for answer in answers if answer.exercise == exercise), ())
+
+    @property
+    def _notebooks(self) -> list[Notebook]:
+        folder = self._desk.folders.get(self.assignment.name, {}).get(self.owner)
+        return [one for one in (folder.submissions if folder else ()) if isinstance(one, Notebook)]
+
+    def written_answers(self) -> list[tuple[str, dict[str, HandIn]]]:
+        """Return each question in prose, with the learner's different answers and the first file that has each.
+
+        All versions are read, because only the code decides which one counts.
+        """
+        questions: dict[tuple[str, str], tuple[str, dict[str, HandIn]]] = {}
+        for notebook in self._notebooks:
+            for answer in notebook.written_answers:
+                _, files = questions.setdefault((notebook.lesson, answer.cell), (answer.question, {}))
+                if answer.text:
+                    files.setdefault(answer.text, notebook.hand_in)
+        return list(questions.values())
 
     def typed_mark(self, scope: str) -> str:
         """Return the text in an exercise's field for the mark."""

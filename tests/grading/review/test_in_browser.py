@@ -87,6 +87,7 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
         enter(page, then="laptop")
         enter(page, "Flo", then="Ada")
         assert MARKUP in page.locator("pre.code").first.inner_text()
+        _assert_a_long_heading_leaves_the_verdict_its_width(page)
         enter(page, "2", then="Bo")
         enter(page, key="Alt+u", then="Ada")
         with locked(out):  # A running grader holds this lock.
@@ -167,6 +168,13 @@ def test_a_second_pass_with_enter_alone_caps_no_correction_and_loses_no_text(tmp
 
     comments = {name: "Nearly" in next((out / "learners").glob(f"{name}_*")).read_text() for name in ("Ada", "Bo")}
     assert comments == {"Ada": False, "Bo": True}
+
+
+def _assert_a_long_heading_leaves_the_verdict_its_width(page):
+    card = page.locator(".work[open]").first
+    width = card.locator(".lab-result").bounding_box()["width"]
+    card.locator("summary small").first.evaluate("status => status.style.width = '90%'")
+    assert card.locator(".lab-result").bounding_box()["width"] == width
 
 
 def _assert_only_its_own_browser_is_admitted(url):
