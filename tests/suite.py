@@ -7,15 +7,15 @@ import os
 import signal
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from labsupport import environment
 from labsupport.cli import testing
-from labsupport.environment import ROOT, programs
+from labsupport.environment import ROOT, programs, sizes
 from labsupport.environment.packages import EXTRA_OF_MODULE
 from labsupport.environment.programs import SystemPackage
-from labsupport.services.commands import prefetch
+from labsupport.services.commands import missing_parts, prefetch
 from tests.selection.changes import changed_files
 from tests.selection.sources import libraries_of
 
@@ -24,6 +24,9 @@ BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-c
 CHROMIUM = SystemPackage("Chromium", commands=BROWSERS, apt="chromium-headless-shell")
 IPROUTE = SystemPackage("iproute2", commands=("ip",), apt="iproute2")  # A test and a benchmark build networks.
 NFTABLES = SystemPackage("nftables", commands=("nft",), apt="nftables")  # A test compares the proxy with it.
+SYSTEM_TOOLS = [CHROMIUM, *([IPROUTE, NFTABLES] if sys.platform == "linux" else [])]
+# With this, `test` tells its pytest that it has already announced the size of a whole tier.
+ANNOUNCED_VARIABLE = "LAB_TEST_SIZE_ANNOUNCED"
 # selection/plugin.py groups and orders the tests, and chooses the number of processes.
 OPTIONS = ["-n", "auto"]
 # The value of one of these options selects no test file, even if a file has that name.
@@ -34,14 +37,17 @@ def main(words: Sequence[str]) -> int:
     """Install what the selected tests need, run pytest with the arguments of ``test``, and return its exit status."""
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     testing.add_options(parser.add_argument, parser.add_argument)
-    tier, _ = parser.parse_known_args(words)
+    tier, others = parser.parse_known_args(words)
     if tier.changed is not None:
         changed_files(tier.changed)  # This reports a mistyped commit before anything is installed.
     arguments = _from_here(words)
+    is_whole_tier = not (others or tier.quick or tier.changed is not None)
+    _announce(_missing_for_tier(tier.second or tier.all) if is_whole_tier else missing_parts.of_extras(["dev"]))
     environment.add("dev")  # selection/plugin.py installs what the selected tests need.
     # The suite starts thousands of Pythons, and each would compile the package anew if nothing were kept.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
     environ[testing.PREPARED_VARIABLE] = "1"
+    environ[ANNOUNCED_VARIABLE] = "1" if is_whole_tier else ""
     # Ctrl-C also reaches pytest, which needs time to stop its servers and to report the failures so far.
     handler = signal.signal(signal.SIGINT, lambda number, frame: None)
     try:
@@ -50,13 +56,26 @@ def main(words: Sequence[str]) -> int:
         signal.signal(signal.SIGINT, handler)
 
 
+def _announce(parts: Iterable[str]) -> None:
+    if not os.environ.get(ANNOUNCED_VARIABLE):
+        sizes.announce("Preparing the tests", parts)
+
+
+def _missing_for_tier(needs_everything: bool) -> set[str]:
+    if needs_everything:
+        return prefetch.still_missing("dev", "site", also=SYSTEM_TOOLS)
+    return prefetch.still_missing("dev", without=["spark"])
+
+
 def install_everything() -> None:
     """Install all servers, clients and tools, and a browser."""
-    prefetch.bring_all("dev", "site", also=[CHROMIUM, *([IPROUTE, NFTABLES] if sys.platform == "linux" else [])])
+    _announce(_missing_for_tier(needs_everything=True))
+    prefetch.bring_all("dev", "site", also=SYSTEM_TOOLS)
 
 
 def install_for_default_tier() -> None:
     """Install all servers and clients except Spark, which is the largest download by far."""
+    _announce(_missing_for_tier(needs_everything=False))
     prefetch.bring_all("dev", without=["spark"])
 
 
@@ -66,9 +85,12 @@ def install_for(paths: Sequence[Path]) -> None:
     A server installs itself when a test first starts it, as it does in a lesson.
     """
     files = files_in(paths)
-    environment.add("dev", *sorted({extra for file in files for extra in _extras_of(file)}))
-    if any(map(_needs_browser, files)):
-        programs.bring([CHROMIUM], insist=True)
+    extras = ["dev", *sorted({extra for file in files for extra in _extras_of(file)})]
+    browsers = [CHROMIUM] if any(map(_needs_browser, files)) else []
+    _announce([*missing_parts.of_extras(extras), *missing_parts.of_system(browsers)])
+    environment.add(*extras)
+    if browsers:
+        programs.bring(browsers, insist=True)
 
 
 def lacking(files: Sequence[Path]) -> list[Path]:

@@ -20,6 +20,7 @@ def installed(monkeypatch):
     """Replace the installers with stubs, and return the set of what they were asked for."""
     names = set()
     monkeypatch.setattr(prefetch, "bring_all", lambda *more, **wanted: names.add("everything"))
+    monkeypatch.setattr(prefetch, "still_missing", lambda *more, **wanted: set(more))
     monkeypatch.setattr(environment, "add", lambda *extras: names.update(extras))
     monkeypatch.setattr(programs, "bring", lambda wanted, insist: names.update(one.title for one in wanted))
     return names
@@ -44,6 +45,22 @@ def test_the_suite_runs_on_all_cores_and_returns_pytests_exit_status(runs):
     assert [suite.main([]), suite.main([])] == [0, 1]
     assert calls == [suite.OPTIONS] * 2
     assert calls[0][:2] == ["-n", "auto"]
+
+
+@pytest.mark.parametrize(("words", "install"), [([], "install_for_default_tier"), (["--second"], "install_everything")])
+def test_a_tier_announces_its_size_once_before_it_installs_anything(installed, monkeypatch, capsys, words, install):
+    def run_pytest(command, cwd, env):
+        monkeypatch.setenv(suite.ANNOUNCED_VARIABLE, env[suite.ANNOUNCED_VARIABLE])
+        getattr(suite, install)()
+
+    before = []
+    monkeypatch.setenv(suite.ANNOUNCED_VARIABLE, "")
+    monkeypatch.setattr(suite.sizes, "recorded", lambda: {"dev": 200, "site": 50})
+    monkeypatch.setattr(environment, "add", lambda *extras: before.append(capsys.readouterr().err))
+    monkeypatch.setattr(subprocess, "call", run_pytest)
+    suite.main(words)
+    assert before == [f"Preparing the tests will store about {250 if words else 200} MB.\n"]
+    assert capsys.readouterr().err == ""
 
 
 def test_path_arguments_are_resolved_against_the_current_directory(runs, monkeypatch):

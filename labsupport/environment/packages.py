@@ -38,6 +38,7 @@ from labsupport.environment import (
     interpreter,
     pure_wheels,
     requirements,
+    sizes,
     uv_settings,
     venv_hooks,
 )
@@ -312,6 +313,8 @@ def _install_lock() -> None:
     """Install the base lock, make labsupport importable in kernels, and record that the environment is complete."""
     with _installation_lock():
         if not _is_up_to_date():
+            if "jupyterlab" in missing_dependencies():  # Otherwise this is an update, or pip has filled .venv.
+                sizes.announce("Creating the course's environment", [sizes.BASE])
             _install("Course environment", "--no-deps", "-r", BASE_LOCK)  # The lock lists all dependencies.
             (PACKAGES / "labsupport.pth").write_text(f"{os.path.relpath(ROOT, PACKAGES)}\n", "utf-8")
             os.sync()  # The marker must not reach the disk before the packages do.

@@ -1,4 +1,4 @@
-"""Copy the files into .venv through which an editor's kernel and a plain ``jupyter lab`` find the course.
+"""Write the files in .venv through which a shell, an editor's kernel and a plain ``jupyter lab`` find the course.
 
 In an environment that pip has filled, the server extension comes from the wheel instead; see pyproject.toml.
 """
@@ -14,6 +14,15 @@ from labsupport.files import locked, write_atomically
 SERVER_EXTENSION = Path(__file__).parent / "jupyter" / "jupyter_labsupport.py"
 SERVER_CONFIG = SERVER_EXTENSION.with_suffix(".json")
 SERVER_CONFIG_FOLDER = "etc/jupyter/jupyter_server_config.d"
+# `activate` names the folder in which it was created. With these lines, bash and zsh use the one in which it is now.
+LOCATE_ITSELF = b"""
+_lab_venv="$(dirname -- "${BASH_SOURCE:-$0}")/.."
+if [ -n "${BASH_VERSION-}${ZSH_VERSION-}" ] && [ -f "$_lab_venv/pyvenv.cfg" ]; then
+    VIRTUAL_ENV="$(CDPATH= cd -- "$_lab_venv" >/dev/null && pwd)"
+fi
+unset _lab_venv
+"""
+SAVE_PATH = b'\n_OLD_VIRTUAL_PATH="$PATH"\n'  # In `activate`, this line comes just before the change of PATH.
 
 
 def install(venv: Path, site_packages: Path) -> None:
@@ -31,3 +40,11 @@ def install(venv: Path, site_packages: Path) -> None:
                 folder.mkdir(parents=True, exist_ok=True)
                 with locked(folder):
                     write_atomically(copy, content)
+        _make_movable(venv / "bin" / "activate")
+
+
+def _make_movable(activate: Path) -> None:
+    script = activate.read_bytes()
+    if SAVE_PATH in script and LOCATE_ITSELF not in script:
+        with locked(activate.parent):
+            write_atomically(activate, script.replace(SAVE_PATH, LOCATE_ITSELF + SAVE_PATH))

@@ -137,8 +137,8 @@ class PostgreSQL(ServiceWithTool):
 
     @classmethod
     def _find_tool(cls, name: str) -> str:
-        # The server's packages from conda-forge lack a library that only psql needs, so it has a list of its own.
-        return native_tools.find(native_tools.Tool(name, commands=(name,), conda="psql", brew=cls.pin.brew), cls.pin)
+        tool = native_tools.Tool(name, commands=(name,), conda=native_tools.PSQL.conda, brew=cls.pin.brew)
+        return native_tools.find(tool, cls.pin)
 
     @classmethod
     def _target(cls, arguments: list[str], variables: Mapping[str, str]) -> str:

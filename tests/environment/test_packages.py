@@ -31,6 +31,7 @@ from labsupport.checks.answer import Answer
 from labsupport.environment import interpreter, kernel_startup, packages, pip_settings, requirements
 from labsupport.environment.failures import failure
 from labsupport.lessons import catalogue
+from tests.dependencies import brought_by
 from tests.environment.conftest import wheel
 from tests.environment.socks_proxy import socks_proxy
 from tests.servers import serving, untrusted_certificate
@@ -120,6 +121,14 @@ def test_a_moved_course_reuses_its_environment(begun):
     assert answer(begun.run("progress")) == [str(begun.venv), 1]
     assert subprocess.run([begun.venv / "bin" / "tiny"], capture_output=True, check=True).stdout == b"1\n"
     assert begun.index.downloads == []
+
+
+@pytest.mark.parametrize("shell", list(filter(shutil.which, ["bash", "zsh"])))
+def test_activate_follows_a_moved_course_before_any_command_has_run_there(begun, shell):
+    moved = begun.root.rename(begun.root.with_name("Mes études")).resolve()
+    script = "source .venv/bin/activate && cd / && command -v python"
+    found = subprocess.run([shell, "-c", script], cwd=moved, capture_output=True, text=True)
+    assert found.stdout == f"{moved}/.venv/bin/python\n", found.stderr
 
 
 def test_a_missing_interpreter_is_replaced_without_downloading_packages_again(begun):
@@ -571,6 +580,14 @@ def test_requirements_txt_has_exactly_the_versions_of_the_base_lock():
     locked = {entry[:3] for entry in requirements.read_lock(requirements.BASE_LOCK)}
     assert listed == locked, "run: .venv/bin/python -m tests.copy_versions"
     assert re.findall(r"^-.*", (ROOT / "requirements.txt").read_text("utf-8"), re.M) == ["--editable ."]
+
+
+def test_pip_adds_no_package_to_those_that_the_course_installs():
+    """`lab` installs the lock without dependencies, but pip also installs whatever the listed packages require."""
+    listed = [f"{entry.name};{entry.marker}".rstrip(";") for entry in requirements.read_lock(ROOT / "requirements.txt")]
+    by_lab = {requirements.name_of(line) for line in listed if requirements.applies(line)}
+    assert brought_by([*listed, *requirements.dependencies()]) == by_lab
+    assert "rfc3987-syntax" not in by_lab, "it slows down every import of nbformat"
 
 
 def test_requirements_txt_begins_with_the_main_packages():

@@ -8,10 +8,11 @@ import sys
 from collections.abc import Callable, Sequence
 
 from labsupport import environment, services
-from labsupport.environment import conda_forge, program_cache, programs
+from labsupport.environment import conda_forge, program_cache, programs, sizes
 from labsupport.environment.programs import SystemPackage
 from labsupport.errors import SetupError
 from labsupport.services import thrift
+from labsupport.services.commands import missing_parts
 from labsupport.services.install import tools as native_tools
 from labsupport.services.install.pins import Pin, ProgramMissing
 from labsupport.services.lifecycle.operator_tool import ServiceWithTool
@@ -63,6 +64,22 @@ def bring(lesson: str, *, tools: bool = False) -> list[ProgramMissing]:
     return missing
 
 
+def _extras(without: Sequence[str]) -> list[str]:
+    # Skip the wheels that contain Java or a last-resort server program. They are installed only on machines that have
+    # no better source.
+    skipped = {"dev", "site", "java", "jre", *without, *(pin.fallback_extra for pin in _pins())}
+    return [name for name in environment.extras() if name not in skipped]
+
+
+def still_missing(*more: str, also: Sequence[SystemPackage] = (), without: Sequence[str] = ()) -> set[str]:
+    """Return the parts that `bring_all` would install with the same arguments."""
+    return {
+        *missing_parts.of_extras([*_extras(without), *more]),
+        *missing_parts.of_programs(_pins(), [*packages(), *also]),
+        *missing_parts.of_java_systems(kind for kind in services.kinds() if kind.pin.extra not in without),
+    }
+
+
 def bring_all(*more: str, also: Sequence[SystemPackage] = (), without: Sequence[str] = ()) -> list[str]:
     """Install everything that any lesson needs, and return the names of the programs that are still missing.
 
@@ -74,10 +91,7 @@ def bring_all(*more: str, also: Sequence[SystemPackage] = (), without: Sequence[
     Raises:
         SetupError: Python packages, Java or JAR files cannot be installed.
     """
-    # Skip the wheels that contain Java or a last-resort server program. They are installed only on machines that have
-    # no better source.
-    skipped = {"dev", "site", "java", "jre", *without, *(pin.fallback_extra for pin in _pins())}
-    environment.add(*(name for name in environment.extras() if name not in skipped), *more)
+    environment.add(*_extras(without), *more)
     programs.bring([*packages(), *also], insist=True)
     missing = []
     for pin in _pins():
@@ -117,6 +131,7 @@ def main(arguments: argparse.Namespace) -> int:
     sources = [conda_forge.source("java"), *(source for pin in _pins() for source in pin.sources())]
     for source in filter(None, sources):
         program_cache.forget_if_damaged(source)
+    sizes.announce("Fetching the missing servers and clients", still_missing())
     missing = bring_all()
     exceptions = f", except for {', '.join(missing)}" if missing else ""
     print(f"Everything that later lessons need is installed{exceptions}.")

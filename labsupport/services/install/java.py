@@ -61,7 +61,7 @@ def find(oldest: int, newest: int, what: str, module: str = "") -> Java:
     """
     seen = []
     for java in _all(newest, complete=bool(module)):
-        if oldest <= java.feature <= newest and (not module or module in _modules(java.path)):
+        if _suits(java, oldest, newest, module):
             return java
         seen.append(f"{java.version} at {java.path}")
     causes = [f"the installed versions are {', '.join(dict.fromkeys(seen))}"] if seen else []
@@ -81,6 +81,15 @@ def find(oldest: int, newest: int, what: str, module: str = "") -> Java:
         cause="; ".join(causes),
         do=do,
     )
+
+
+def is_installed(oldest: int, newest: int, module: str = "") -> bool:
+    """Return whether this machine has a runtime that `find` accepts, apart from the Python wheel's."""
+    return any(_suits(java, oldest, newest, module) for java in _installed())
+
+
+def _suits(java: Java, oldest: int, newest: int, module: str) -> bool:
+    return oldest <= java.feature <= newest and (not module or module in _modules(java.path))
 
 
 def _all(newest: int, complete: bool) -> Iterator[Java]:

@@ -32,6 +32,8 @@ class Tool(programs.SystemPackage):
 
 ETCDCTL = Tool("etcdctl", commands=("etcdctl",), apt="etcd-client", brew="etcd", version_argument="version")
 GRPCURL = Tool("grpcurl", commands=("grpcurl",), conda="grpcurl", brew="grpcurl")
+# The server's packages from conda-forge lack a library that only psql needs, so it has a list of its own.
+PSQL = Tool("psql", commands=("psql",), conda="psql")
 REDIS_CLI = Tool("redis-cli", commands=("redis-cli", "valkey-cli"), conda="valkey", apt="redis-tools", brew="valkey")
 
 
@@ -41,7 +43,7 @@ def find(tool: Tool, server: Pin | None = None) -> str:
     Raises:
         ProgramMissing: It cannot be installed.
     """
-    if found := _installed(tool, server):
+    if found := installed(tool, server):
         return found
     failures = []
     for source in tool.sources():
@@ -53,7 +55,7 @@ def find(tool: Tool, server: Pin | None = None) -> str:
             failures.append(f"{source.title}: {error}")
     if sys.platform == "darwin":
         failures += programs.install_packages([tool])
-    if found := _installed(tool, server):
+    if found := installed(tool, server):
         return found
     do = f"put {tool.title} on PATH"
     if failures:
@@ -61,7 +63,8 @@ def find(tool: Tool, server: Pin | None = None) -> str:
     raise ProgramMissing(f"{tool.title} is not installed on this machine.", cause="; ".join(failures), do=do)
 
 
-def _installed(tool: Tool, server: Pin | None) -> str:
+def installed(tool: Tool, server: Pin | None) -> str:
+    """Return the path of a tool, or "" if it is not installed."""
     return next((str(file) for file in _candidates(tool, server) if _runs(tool, file)), "")
 
 
