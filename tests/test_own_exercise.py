@@ -20,11 +20,12 @@ from labsupport.environment import ROOT
 from labsupport.lessons import catalogue
 from labsupport.publish.edition import write as write_edition
 from labsupport.view.cards import VERDICT_MIME
+from tests.grading.review.serving import request, served
 from tests.workspace.clones import commit, git
 from tests.workspace.editions import sources
 
 PAGE = (ROOT / "docs" / "writing-an-exercise.md").read_text("utf-8")
-LESSON, CHECK, SETUP, SOLUTION, CALL, SCRIPTED_CHECK, FUNCTION_CHECK, SHIPPER, BROKER_CHECK = re.findall(
+LESSON, CHECK, SETUP, SOLUTION, CALL, SCRIPTED_CHECK, FUNCTION_CHECK, STAGED_LESSON, SHIPPER, BROKER_CHECK = re.findall(
     r"```python\n(.*?)\n```", PAGE, re.S
 )
 FORGETFUL = SOLUTION.replace("ctx.save(token=self.token)", "pass")
@@ -183,7 +184,8 @@ def test_the_grader_uses_the_instructors_check_and_not_a_submitted_one(course, t
         ({"call": 'check("50.2", TokenServer)'}, 'check("50.1", TokenServer)'),
         ({"lesson": LESSON.replace('("TokenServer",)', '("TokenServer")')}, "with the comma"),
         ({"lesson": LESSON.replace("        ),\n    ),\n)", "        )\n    ),\n)")}, "after the only exercise"),
-        ({"lesson": LESSON.replace('glossary.",', 'glossary."')}, "does not have 3 hints"),
+        ({"check": f"{CHECK}\n### BEGIN HIDDEN TESTS"}, "neither hides such tests"),
+        ({"solution": f"{SOLUTION}\n### AUTOTEST TokenServer"}, "neither hides such tests"),
         ({"lesson": LESSON.replace(":TokenCheck", ":TokenChek")}, "names the class TokenChek"),
         ({"lesson": LESSON.replace(":TokenCheck", ".TokenCheck")}, "my_check:MyCheck"),
         ({"lesson": LESSON.replace(":TokenCheck", "")}, "my_check:MyCheck"),
@@ -327,12 +329,51 @@ def test_the_check_against_a_real_broker_tells_the_answers_apart(tmp_path, monke
     (tmp_path / "shipping_check.py").write_text(BROKER_CHECK)
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.delitem(sys.modules, "shipping_check", raising=False)
-    exercise = dataclasses.replace(
-        catalogue.find("00.1"),
-        takes=("ship_orders",),
-        checked_by="shipping_check:ShippingCheck",
-        requirements=(Requirement(1, "ship every order"), Requirement(2, "acknowledge it")),
-        misconceptions={"ignores_pending": "Read the pending entries.", "acks_too_early": "Acknowledge last."},
-    )
+    names = {}
+    exec(STAGED_LESSON, names)
+    exercise = dataclasses.replace(names["SHIPPING"], checked_by="shipping_check:ShippingCheck")
     verdict = run_check(exercise, Answer(exercise.takes, "source", answer.encode()), seed=1, only=only)
     assert (verdict.outcome.value, verdict.misconception) == expected, verdict
+
+
+def test_the_staged_exercise_runs_as_printed_and_the_review_shows_written_answers(tmp_path):
+    own = tmp_path / "own"
+    for name, code in re.findall(r"`(lessons/lab_checks/l51\S+)`:\n\n```python\n(.*?)```", PAGE, re.S):
+        (own / name).parent.mkdir(parents=True, exist_ok=True)
+        (own / name).write_text(code)
+    [(name, setup, call)] = re.findall(r"`solutions/(51\S+)`, the first cell is `(.+?)`[^`]+`(.+?)`", PAGE)
+    cells = [
+        nbformat.v4.new_code_cell(setup),
+        nbformat.v4.new_code_cell(SHIPPER, metadata={"tags": ["exercise"]}),
+        nbformat.v4.new_code_cell(call, metadata={"tags": ["check"]}),
+        nbformat.v4.new_markdown_cell("Why acknowledge last?\n### BEGIN SOLUTION\nOurs\n### END SOLUTION"),
+    ]
+    (own / "solutions").mkdir()
+    nbformat.write(nbformat.v4.new_notebook(cells=cells), own / "solutions" / name)
+    released = labsupport("release", "--extra", own)
+    assert released.returncode == 0, released.stderr
+
+    submissions = {
+        "ada/51_shipping.ipynb": (SHIPPER, "A first thought."),
+        "ada/51_shipping-Copy1.ipynb": (SHIPPER, "A second thought."),
+        "ben/51_shipping.ipynb": (
+            SHIPPER.replace('("0", ">")', '(">",)'),
+            "A crash would <b>lose</b> it.\n\nSo I wait.",
+        ),
+    }
+    for file, (code, text) in submissions.items():
+        notebook = nbformat.read(own / "lessons" / name, 4)
+        notebook.cells[1].source = code
+        notebook.cells[3].source = text
+        (tmp_path / "class" / file).parent.mkdir(parents=True, exist_ok=True)
+        nbformat.write(notebook, tmp_path / "class" / file)
+    options = ["--out", tmp_path / "out", "--extra", own, "--seed=7", "--partial", "--json", "--jobs", 1]
+    graded = labsupport("grade", tmp_path / "class", *options)
+    assert graded.returncode == 0, graded.stdout + graded.stderr
+    assert [one["lessons"][0]["points"] for one in json.loads(graded.stdout)["learners"]] == [4, 0.75]
+
+    with served(tmp_path / "out") as (url, _):
+        ada, ben = (request(f"{url}mark?learner={learner}&assignment=51")[1] for learner in ("ada", "ben"))
+    assert "A first thought." in ada and "A second thought." in ada
+    assert "Why acknowledge last?" in ben and "&lt;b&gt;lose&lt;/b&gt;" in ben
+    assert "Ship it even after a crash." in ben

@@ -48,7 +48,7 @@ class Exercise:
             if the answer is correct and otherwise calls ``run.reject``. It may have ``replay(kinds, title, seed)``.
             The check is imported on first use, so that showing a hint does not load client libraries.
         misconceptions: Maps the ID of each known mistake to the explanation that the learner sees.
-        hints: Three hints of increasing detail: where to look, a guiding question and an outline of the solution.
+        hints: Any number of hints of increasing detail, such as where to look, a guiding question and an outline.
         stages: Maps the title of each stage, in order, to its `StagePlan`. The check runs the stages in this order, and
             partial credit follows them. Plain lists of case titles only serve ``check(..., stage=N)``.
         requirements: The requirements of the statement. If one has several parts, each may have an entry. Its number
@@ -61,11 +61,15 @@ class Exercise:
     points: int
     takes: tuple[str, ...]
     checked_by: str
-    misconceptions: Mapping[str, str]
-    hints: tuple[str, str, str]
+    misconceptions: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    hints: Sequence[str] = ()
     stages: Mapping[str, Sequence[str]] = dataclasses.field(default_factory=dict)
     requirements: Sequence[Requirement] = ()
     related_requirements: Sequence[Requirement] = ()
+
+    def __post_init__(self) -> None:
+        if isinstance(self.hints, str):  # A single hint in parentheses easily lacks its comma.
+            object.__setattr__(self, "hints", (self.hints,))
 
     def requirement_broken_by(self, misconception: str, stage: int = 0) -> str:
         """Return the line that cites what a misconception breaks in the failing `stage`, or "" if none is declared."""
@@ -175,10 +179,10 @@ def as_milestones(*exercises: Exercise) -> tuple[Exercise, ...]:
     A name from `Requirement.known_as` cites the milestone's own requirement, or else that of the latest earlier one
     that lists it, or else that of a later one.
 
-    >>> from labsupport.checks.exercise import Exercise, Requirement, as_milestones
+    >>> from labsupport.authoring import Exercise, Requirement, as_milestones
     >>> vote = Requirement(3, "vote once per term", known_as=["one vote"])
-    >>> first = Exercise("21.1", "Elections", 5, ("Server",), "checks", {}, ("", "", ""), requirements=[vote])
-    >>> second = Exercise("21.2", "Snapshots", 5, ("Server",), "checks", {}, ("", "", ""))
+    >>> first = Exercise("21.1", "Elections", 5, ("Server",), "checks", requirements=[vote])
+    >>> second = Exercise("21.2", "Snapshots", 5, ("Server",), "checks")
     >>> [milestone.cite("one vote") for milestone in as_milestones(first, second)]
     ['vote once per term (item 3)', 'vote once per term (item 3 of 21.1)']
     """

@@ -39,7 +39,8 @@ class Hints(ShownOnce, Table):
         self.solution = solution
         rows = [(f"{number}\xa0of\xa0{len(all_hints)}", text) for number, text in enumerate(self.hints, 1)]
         kind = "exercise" if exercise[0].isdigit() else "task"
-        super().__init__(f"Hints for {kind} {exercise}", ("", "hint"), [of_stage, *rows] if of_stage else rows)
+        rows = [of_stage, *rows] if of_stage else rows
+        super().__init__(f"Hints for {kind} {exercise}", ("", "hint"), rows or [("", f"This {kind} has no hints.")])
 
     def html(self) -> str:
         code = f'<pre tabindex="0">{escape(self.solution)}</pre>' if self.solution else ""
@@ -61,7 +62,8 @@ def reveal(exercise: Exercise, rung: int | None, solution: bool, in_terminal: bo
         following = max((entry["rung"] for entry in seen), default=0) + (not is_new_stage)
         rung = count if solution else min(following, count)
     elif not isinstance(rung, int) or not 1 <= rung <= count:
-        raise LearnerError(f"Exercise {exercise.id} has no hint {rung!r}.", do=f"pass a number from 1 to {count}")
+        do = f"pass a number from 1 to {count}" if count else "leave the number out"
+        raise LearnerError(f"Exercise {exercise.id} has no hint {rung!r}.", do=do)
     record.add("hint", exercise=exercise.id, rung=rung, **({"stages_done": done} if done else {}))
     code = available_solution(exercise) if solution else ""
     if code:

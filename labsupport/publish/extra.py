@@ -12,9 +12,7 @@ from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.checks.run import load_check
 from labsupport.errors import LabError, LearnerError
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion
-
-HINTS_PER_EXERCISE = 3
+from labsupport.publish import conventions, conversion
 
 
 def notebooks(checks: Path) -> dict[Path, str]:
@@ -39,20 +37,18 @@ def notebooks(checks: Path) -> dict[Path, str]:
         _require_exercise_cells(lesson, list(filter(conversion.is_for_learners, cells)), path)
         folder = checks / f"l{lesson.notebook}"
         for exercise in lesson.exercises:
-            _require_hints(exercise, folder)
             _require_check(exercise, folder)
         _require_listed_misconceptions(lesson, folder)
+        _refuse_hidden_tests(folder)
         generated[checks.parent / path.name] = conversion.generate(path)
     return generated
 
 
-def _require_hints(exercise: Exercise, folder: Path) -> None:
-    if isinstance(exercise.hints, str) or len(exercise.hints) != HINTS_PER_EXERCISE:
-        raise LearnerError(
-            f"Exercise {exercise.id} in {folder / 'lesson.py'} does not have {HINTS_PER_EXERCISE} hints.",
-            cause="a comma between two hints may be missing",
-            do="give a tuple of three strings: where to look, a guiding question, and an outline of the answer",
-        )
+def _refuse_hidden_tests(folder: Path) -> None:
+    """Raise `LearnerError` if a check marks tests as hidden, because learners receive its file unchanged."""
+    for path in sorted(folder.rglob("[!.]*.py")):
+        if objection := conventions.to_tests(path.read_text("utf-8", errors="replace")):
+            raise LearnerError(f"{path} {objection.problem}.", do=objection.do)
 
 
 def _require_check(exercise: Exercise, folder: Path) -> None:

@@ -239,7 +239,7 @@ class VerdictCard(Card):
 
     def _sections(self, live: bool) -> Iterator[str]:
         verdict = self.verdict
-        if self.hints and self.stage_hint:
+        if self._offers_hints and self.stage_hint:
             yield _folded(f"Hint for stage {self._climb.done + 1}", f"<p>{prose(self.stage_hint)}</p>{self._ladder()}")
         elif self.hints:
             yield self._ladder()
@@ -286,8 +286,15 @@ class VerdictCard(Card):
         details = {HAPPENED: happened, "Run it again": again, "What your code printed": printed}
         return {title: text for title, text in details.items() if text}
 
+    @property
+    def _offers_hints(self) -> bool:
+        is_unsolved = self.verdict.outcome in (Outcome.FAIL, Outcome.NOT_STARTED)
+        return bool(self.hints or (self.stage_hint and is_unsolved))
+
     def _ladder(self) -> str:
         """Return the hints as nested collapsible sections, with the reference solution inside the last one."""
+        if not self.hints:
+            return ""
         if self.verdict.outcome is Outcome.NOT_STARTED:
             more = f"For more hints, run `{self.hint_call}`."
             return _folded(f"Hint 1 of {len(self.hints)}", f"<p>{prose(self.hints[0])}</p><p>{prose(more)}</p>")
@@ -312,7 +319,7 @@ class VerdictCard(Card):
                     lines += [f"      {line}" for line in self._situations if line[0] in "✗?"]
         else:
             lines += [f"  {line}" for line in self._situations]
-        if self.hints:
+        if self._offers_hints:
             lines.append(f"  hint: {self.hint_call}")
         for title, text in self._details().items():
             lines += [f"  {title}:", *(f"    {line}" for line in text.splitlines())]

@@ -79,6 +79,20 @@ def test_the_card_the_map_and_the_hint_follow_the_learner_up_and_down(check):
     assert cells.hint("00.2").rung == 2
 
 
+@pytest.mark.parametrize("hints", [(), "The only hint", ("First", "Second")])
+@pytest.mark.parametrize("step", [0, 1], ids=["not started", "failing"])
+def test_a_stage_offers_its_hint_however_many_the_exercise_has(check, monkeypatch, hints, step):
+    monkeypatch.setitem(vars(PINGER), "hints", dataclasses.replace(PINGER, hints=hints).hints)
+    card = check(climbing.steps(PINGER)[step])
+    assert f"Hint for stage {step + 1}" in card.html() and "labsupport hint 00.2" in card.text()
+    assert cells.hint("00.2").hints in [(), ("The only hint",), ("First",)]
+
+
+def test_an_exercise_without_any_hint_says_so(monkeypatch):
+    monkeypatch.setattr(cells, "_find", lambda exercise_id: dataclasses.replace(PINGER, hints=(), stages={}))
+    assert "has no hints" in cells.hint("00.2").text()
+
+
 def test_only_an_untouched_answer_is_not_started(check):
     starter = climbing.steps(PINGER)[0]
     assert check(f"{starter}\n    # Later.").verdict.outcome is Outcome.NOT_STARTED

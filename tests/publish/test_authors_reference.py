@@ -6,6 +6,7 @@ import re
 import pytest
 
 import labsupport
+from labsupport import authoring, locations
 from labsupport.publish.api_reference.contents import FOR_AUTHORS
 from labsupport.publish.api_reference.entries import describe
 from tests.manual import CODE_BLOCK, DOCS
@@ -41,8 +42,9 @@ def members_of(name):
 def undocumented(guide):
     """Return the names in a guide's code blocks and inline code that the reference does not describe."""
     missing = []
-    for module, names in re.findall(r"^from (labsupport\.[\w.]+) import (.+)", guide, re.M):
-        missing += [name for name in names.split(", ") if MODULE_OF.get(name) != module]
+    for module, names in re.findall(r"^from (labsupport[\w.]*) import (.+)", guide, re.M):
+        exported = dir(authoring) if module == "labsupport.authoring" else dir(labsupport)
+        missing += [name for name in names.split(", ") if name not in exported]
 
     anywhere = {*dir(labsupport), *MODULE_OF, *OTHER_WORDS.split()}.union(*map(members_of, MODULE_OF))
     base = ""
@@ -67,13 +69,20 @@ def test_every_name_that_the_guide_teaches_has_an_entry():
     assert undocumented(GUIDE) == []
 
 
+def test_one_module_exports_every_name_also_to_editors():
+    stub = (locations.PACKAGE / "authoring.pyi").read_text("utf-8")
+    assert {name: module for module, name in re.findall(r"from (\S+) import (\w+) as", stub)} == MODULE_OF
+    assert [getattr(authoring, name).__name__ for name in MODULE_OF] == list(MODULE_OF)
+    assert MODULE_OF.keys().isdisjoint(dir(labsupport))
+
+
 @pytest.mark.parametrize(
     ("addition", "name"),
     [
         ("Call `self.world.poll(step)`.", "ScriptedWorld.poll"),
         ("Call `self.go_on(2.0)`.", "Stage.go_on"),
         ("Use `launch_peer`.", "launch_peer"),
-        ("```python\nfrom labsupport.checks.run import situation, run_check\n```", "run_check"),
+        ("```python\nfrom labsupport.authoring import situation, run_check\n```", "run_check"),
     ],
 )
 def test_a_name_without_an_entry_is_found(addition, name):

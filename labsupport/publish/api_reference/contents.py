@@ -1,5 +1,7 @@
 """List the names that make up the public API."""
 
+from labsupport import authoring
+
 # The names that `labsupport` exports, by topic.
 TOPICS = {
     "Exercises and predictions": (
@@ -92,21 +94,7 @@ LESSON_LIBRARIES = {
 INTRODUCED_IN = {"labsupport.services.etcd_client": "08"}
 
 # The interface for authors of checks, by module. The members of a class are read from its source.
-FOR_AUTHORS = {
-    "labsupport.checks.exercise": "Exercise Requirement Lesson as_milestones",
-    "labsupport.checks.staircase": "StagePlan",
-    "labsupport.checks.run": "situation production_case Run",
-    "labsupport.checks.trial": "Trial",
-    "labsupport.checks.scripted": "ScriptedTrial",
-    "labsupport.checks.weighted": "weight",
-    "labsupport.sim.scripted": "ScriptedWorld Packet Interference StandIn Observer BrokenInvariant",
-    "labsupport.sim.scripted_faults": "Action generate FaultInjector shrink",
-    "labsupport.checks.stage": "Stage starts_lane",
-    "labsupport.checks.inputs": "Inputs",
-    "labsupport.observe.child": "Child",
-    "labsupport.observe.wiretap": "Wiretap Stop WireEvent",
-    "labsupport.checks.rabbitmq": "Queues",
-}
+FOR_AUTHORS = authoring.NAMES_BY_MODULE
 # An author calls these classes. The course creates the instances of the others.
 CREATED_BY_AUTHORS = {"Exercise", "Requirement", "StagePlan", "Lesson", "Action", "FaultInjector", "BrokenInvariant"}
 

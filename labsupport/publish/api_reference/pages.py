@@ -130,7 +130,7 @@ def _authors_page() -> Iterator[str]:
     yield "# Checks"
     yield (
         f"This page is part of the [API reference](../{INDEX}). [Writing an exercise](../writing-an-exercise.md) has "
-        "complete examples. Import each name from the module in its heading. Later releases keep the classes, "
+        "complete examples. Import every name from `labsupport.authoring`. Later releases keep the classes, "
         "functions and methods that have a heading here; the others are internal."
     )
     for module, names in FOR_AUTHORS.items():
