@@ -43,6 +43,8 @@ def install(*names, **options):
     os._exit(0)
 
 environment.add = prefetch.bring_all = install
+prefetch.sizes.announce = lambda subject, parts: None
+prefetch.still_missing = lambda *more, **wanted: set()
 environment.enter = lambda argv: None
 environment.has = lambda *names: HAS_TOOLS
 if not HAS_TOOLS:
