@@ -42,7 +42,10 @@ def main(words: Sequence[str]) -> int:
         changed_files(tier.changed)  # This reports a mistyped commit before anything is installed.
     arguments = _from_here(words)
     is_whole_tier = not (others or tier.quick or tier.changed is not None)
-    _announce(_missing_for_tier(tier.second or tier.all) if is_whole_tier else missing_parts.of_extras(["dev"]))
+    if is_whole_tier:
+        _announce(_missing_for_tier(tier.second or tier.all))
+    else:  # Only pytest can find out what else the selection needs.
+        sizes.announce("Installing pytest and the other tools", missing_parts.of_extras(["dev"]))
     environment.add("dev")  # selection/plugin.py installs what the selected tests need.
     # The suite starts thousands of Pythons, and each would compile the package anew if nothing were kept.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
