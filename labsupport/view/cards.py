@@ -296,8 +296,8 @@ class VerdictCard(Card):
         if not self.hints:
             return ""
         if self.verdict.outcome is Outcome.NOT_STARTED:
-            more = f"For more hints, run `{self.hint_call}`."
-            return _folded(f"Hint 1 of {len(self.hints)}", f"<p>{prose(self.hints[0])}</p><p>{prose(more)}</p>")
+            more = f"<p>{prose(f'For more hints, run `{self.hint_call}`.')}</p>" if len(self.hints) > 1 else ""
+            return _folded(f"Hint 1 of {len(self.hints)}", f"<p>{prose(self.hints[0])}</p>{more}")
         way_on = "<p>If you are still stuck, you can read on, and try again later.</p>"
         if self.solution:
             way_on += _folded("Show the reference solution", f"{_PRE}{escape(self.solution)}</pre>")
