@@ -22,19 +22,19 @@ MARK_THE_SOLUTION = f"put the solution between the lines {BEGIN} and {END}, in o
 # This says what to do about a leftover marker of each kind of region.
 REMEDIES = {
     "SOLUTION": MARK_THE_SOLUTION,
-    "MARK SCHEME": "put it between the lines === BEGIN MARK SCHEME === and === END MARK SCHEME ===, in a Markdown cell",
+    "MARK SCHEME": "use the lines === BEGIN MARK SCHEME === and === END MARK SCHEME ===, in one Markdown cell",
     "HIDDEN TESTS": AS_A_CHECK,
 }
 # nbgrader finds its markers anywhere in a line. Otter's have a line of their own, or end one.
 TESTS = re.compile(
-    r"(?:BEGIN|END) HIDDEN TEST|^[ \t]*#.*\bAUTOTEST\b|^[ \t]*#+ *HIDDEN[ #]*$"
-    r"|(?i:^# +(?:begin|end) tests *$|^## *hidden test *##|^[ \t]*###? *(?:hashed +)?autotest )",
+    r"\b(?:BEGIN|END) HIDDEN TESTS?|^[ \t]*#.*\bAUTOTEST\b|^[ \t]*#+ *HIDDEN[ #]*$"
+    r"|^# +(?:BEGIN|END) TESTS *$|(?i:^## *hidden test *##)",
     re.MULTILINE,
 )
 OTTER = re.compile(
-    r"# ?SOLUTION(?: NO PROMPT)? *$|^\*\*SOLUTION\b|(?:BEGIN|END) (?:QUESTION|PROMPT)\b|^#+ IGNORE[ #]*$"
+    r"(?<!#)# ?SOLUTION(?: NO PROMPT)? *$|^\*\*SOLUTION\b|\b(?:BEGIN|END) (?:QUESTION|PROMPT)\b|^#+ IGNORE[ #]*$"
 )
-MARKER = re.compile(rf"(?:BEGIN|END) ({'|'.join(REMEDIES)})")
+MARKER = re.compile(rf"\b(?:BEGIN|END) ({'|'.join(REMEDIES)})")
 SPELLINGS = {
     form.format(region): region
     for region in REMEDIES
@@ -60,20 +60,20 @@ def to_tests(source: str) -> Objection | None:
     return None
 
 
-def to_solved_cell(cell: Mapping[str, Any], is_given_out: bool) -> Objection | None:
+def to_solved_cell(cell: Mapping[str, Any]) -> Objection | None:
     """Return the objection to a solved cell's tests, or to the type that nbgrader's toolbar has given it."""
     source = source_of(cell)
     tags = cell["metadata"].get("tags", ())
     nbgrader = cell["metadata"].get("nbgrader", {})
     is_code = cell["cell_type"] == "code"
-    if (is_code or is_given_out) and (objection := to_tests(source)):
+    if objection := to_tests(source):
         return objection
     if nbgrader.get("points") and "check" not in tags:
         is_manual = nbgrader.get("solution") or nbgrader.get("task")
         do = "set them to 0, and award them with “Add points” in the review" if is_manual else AS_A_CHECK
         return Objection("has points in nbgrader's metadata, which the course does not count", do)
     is_starter = "exercise" in tags and nbgrader.get("grade_id") == cell.get("id")  # It is already converted.
-    if is_given_out and is_code and nbgrader.get("solution") and BEGIN not in source and not is_starter:
+    if is_code and nbgrader.get("solution") and BEGIN not in source and not is_starter:
         return Objection("is an answer in nbgrader's metadata, but does not mark its solution", MARK_THE_SOLUTION)
     return None
 
@@ -85,7 +85,8 @@ def to_leftovers(source: str) -> Objection | None:
             do = f"{MARK_THE_SOLUTION}, or give the whole cell the tag `instructor-only`"
             return Objection(f"has Otter's marker in “{line.strip()}”, which hides nothing here", do)
         if region := _region_marked_by(line):
-            return Objection(f"has the misspelled, unpaired or misplaced marker “{line.strip()}”", REMEDIES[region])
+            problem = f"has “{line.strip()}”, which looks like a misspelled, unpaired or misplaced marker"
+            return Objection(problem, f"reword the line if it is ordinary text; otherwise {REMEDIES[region]}")
     return None
 
 
@@ -114,5 +115,7 @@ def _region_marked_by(line: str) -> str:
     if not (line.lstrip().startswith(("#", "=", "<!--", "//")) or line.isupper()):
         return ""
     words = " ".join(re.findall(r"[A-Z]+", line.upper()))
+    if not line.isupper() and not re.search(r"\b(?:BEGINS?|STARTS?|END)\b", words):
+        return ""  # A heading such as "Second solution" is as similar to a marker as a typo is.
     similar = difflib.get_close_matches(words, SPELLINGS, n=1, cutoff=MIN_SIMILARITY)
     return SPELLINGS[similar[0]] if similar else ""

@@ -131,10 +131,8 @@ def learners_text(solved: str) -> str:
 
 
 def _require_supported(cells: list[Cell]) -> None:
-    for cell in cells:
-        is_given_out = is_for_learners(cell)
-        given = learners_source(cell) if is_given_out else ""
-        if objection := conventions.to_solved_cell(cell, is_given_out) or conventions.to_leftovers(given):
+    for cell in filter(is_for_learners, cells):
+        if objection := conventions.to_solved_cell(cell) or conventions.to_leftovers(learners_source(cell)):
             raise LearnerError(f"{describe(cell)} {objection.problem}.", do=objection.do)
 
 
@@ -161,7 +159,7 @@ def converted(solved: str) -> dict[str, Any]:
         elif _has_solution(cell) and WRITTEN_ANSWER not in tags:
             metadata["tags"] = [*tags, WRITTEN_ANSWER]
         if "attachments" in cell and source != versions.source_of(cell):  # The withheld text may have a pasted image.
-            shown = unquote(source)
+            shown = source + unquote(source)
             cell["attachments"] = {
                 key: data for key, data in cell["attachments"].items() if f"attachment:{key}" in shown
             }

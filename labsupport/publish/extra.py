@@ -48,7 +48,11 @@ def _refuse_hidden_tests(folder: Path) -> None:
     """Raise `LearnerError` if a check marks tests as hidden, because learners receive its file unchanged."""
     for path in sorted(folder.rglob("[!.]*.py")):
         if objection := conventions.to_tests(path.read_text("utf-8", errors="replace")):
-            raise LearnerError(f"{path} {objection.problem}.", do=objection.do)
+            raise LearnerError(
+                f"{path} {objection.problem}.",
+                cause="learners receive the whole file of a check",
+                do="delete the markers, and anything that learners must not read",
+            )
 
 
 def _require_check(exercise: Exercise, folder: Path) -> None:

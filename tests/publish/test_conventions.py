@@ -54,6 +54,7 @@ def test_a_mark_scheme_and_a_written_solution_are_withheld_with_their_images(kin
         "**SOLUTION:** Secret",
         SOLUTION.replace("SOL", "MY SOL"),
         MARK_SCHEME.replace("MARK", "MARKING"),
+        MARK_SCHEME.replace("MARK", "MARKING").lower(),
         MARK_SCHEME.replace("\n", " "),
         f"=== BEGIN MARK SCHEME ===\n{MARK_SCHEME}",
     ],
@@ -82,7 +83,6 @@ def test_an_unclosed_region_is_refused_whichever_letter_is_mistyped(kind, region
         ("code", "Secret", {"nbgrader": {"solution": True}}, "BEGIN SOLUTION"),
         ("code", "assert f()", {"nbgrader": {"grade": True, "points": 2}}, "exercise's check"),
         ("markdown", "Secret", {"nbgrader": {"grade": True, "solution": True, "points": 2}}, "Add points"),
-        ("code", HIDDEN_TESTS, {"tags": ["instructor-only"]}, "exercise's check"),
         ("code", MARK_SCHEME.replace("=", "#"), {}, "Markdown cell"),
     ],
 )
@@ -93,7 +93,26 @@ def test_what_cannot_work_is_refused_but_does_not_stop_the_grading_of_earlier_wo
     conversion.converted(notebook)
 
 
-@pytest.mark.parametrize("source", ["## Solution", "## One solution", "## Mark scheme", "There are no hidden tests."])
+def test_a_cell_for_instructors_may_contain_anything():
+    metadata = {"tags": ["instructor-only"], "nbgrader": {"grade": True, "points": 2}}
+    assert "Secret" not in conversion.learners_text(solved("code", HIDDEN_TESTS, metadata=metadata))
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "## Solution",
+        "## SOLUTION",
+        "## Second solution",
+        "## Starter solution",
+        "## Solution, part 1",
+        "## Mark scheme",
+        "## No hidden tests",
+        "## Autotest your code",
+        "# End tests",
+        "SEND QUESTION",
+    ],
+)
 def test_ordinary_text_is_published(source):
     assert source in conversion.learners_text(solved("markdown", source))
 
