@@ -11,7 +11,7 @@ from typing import Any
 
 from labsupport import locations
 from labsupport.checks.exercise import Activity, Lesson
-from labsupport.lessons import catalogue
+from labsupport.lessons import catalogue, route
 from labsupport.notebook import history, record, tour_route
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.view.course_map import CourseMap, NextStep, address
@@ -33,6 +33,9 @@ def standing(file: Path | None = None) -> dict[str, Any]:
 
     Each exercise also has "setback": a sentence if its latest check did worse than an earlier one, or else "".
 
+    "for_class" is whether this is a class's edition. Its lessons are in the order of its term, and each has the names
+    of the "assignments" that include it.
+
     "tour" is the result of `tour_route.standing`, and its tasks count nowhere else. Two keys serve older programs:
     "on_first_pass" is whether the learner is on the tour, and "first_pass" maps the first exercise on each of the
     tour's subjects to whether its first stage has ever passed.
@@ -44,8 +47,10 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     attempts = record.entries("activity", file=file)
     climbed = record.stages_done(file)
     recorded = history.recorded(file)
-    lessons, everything = [], []
-    for lesson in catalogue.given_lessons():
+    term = route.current()
+    visits = _visits()
+    lessons = []
+    for lesson in {one.number: one for one in (*(each.lesson for each in visits), *catalogue.given_lessons())}.values():
         exercises = [
             {
                 "id": one.id,
@@ -63,23 +68,33 @@ def standing(file: Path | None = None) -> dict[str, Any]:
         done = sum(one["state"] == "done" for one in exercises)
         lessons.append({**told, "done": done, "of": len(exercises), "exercises": exercises})
         lessons[-1]["activities"] = [_activity(lesson.number, one, attempts) for one in lesson.activities]
-        everything += exercises
+        lessons[-1]["assignments"] = [one.name for one in term or () if one.exercises_in(lesson)]
     number, exercise_id = _last_place(file)
-    ids = [one["id"] for one in everything]
-    start = ids.index(exercise_id) if exercise_id else sum(one < number for one in ids)
-    left = [one["id"] for one in everything[start:] + everything[:start] if one["state"] != "done"]
+    ids = [one for visit in visits for one in visit.exercises]
+    place = exercise_id or next((visit.exercises[0] for visit in visits if visit.lesson.number == number), "")
+    start = ids.index(place) if place else 0
+    left = [one for one in ids[start:] + ids[:start] if one not in passed]
     tour = tour_route.standing(file)
     begun = passed | {entry.get("exercise") for entry in checks if entry.get("stages_done")}
     return {
-        "done": len(everything) - len(left),
-        "of": len(everything),
+        "done": len(ids) - len(left),
+        "of": len(ids),
         "next": min(left, key=ids.index, default=""),
         "continue_at": next(iter(left), ""),
         "first_pass": {one: one in begun for one in catalogue.FIRST_PASS if one in ids},
         "on_first_pass": bool(tour["continue_at"]) and not tour["in_lessons"],
+        "for_class": term is not None,
         "tour": tour,
         "lessons": lessons,
     }
+
+
+def _visits() -> list[route.Visit]:
+    return route.visits(catalogue.given_lessons(), route.current() or ())
+
+
+def _visit_to(exercise_id: str) -> route.Visit | None:
+    return next((visit for visit in _visits() if exercise_id in visit.exercises), None)
 
 
 def record_activity(lesson: str, name: str, *, has_passed: bool) -> None:
@@ -117,23 +132,26 @@ def way_back(lessons: Path) -> tuple[str, str]:
 
     Until the learner begins the lessons, the URL is the top of a stop of the tour. In a lesson, it is that of the
     latest exercise, even after a pass, because the text that follows it prepares the next one. Once a lesson is done,
-    it is the top of the next lesson. An empty URL stands for the first lesson.
+    it is where the route enters the next one. An empty URL stands for lesson 00.
     """
     file = record.path_in(lessons)
     found = standing(file)
     tour = found["tour"]
     stops = {stop["id"]: address(stop) for stop in tour["stops"] if (lessons / stop["notebook"]).is_file()}
-    if stops and not tour["in_lessons"]:
-        return stops.get(tour["continue_at"], ""), f"{TourMap(found).caption}."
-    number, exercise_id = _last_place(file)
-    if not number:
-        return "", ""
-    greeting = f"{CourseMap(found).caption}."
     present = {one["lesson"]: one for one in found["lessons"] if (lessons / one["notebook"]).is_file()}
     following = found["continue_at"].partition(".")[0]
-    lesson = present.get(following) or present.get(number)
-    if lesson is None:
-        return "", greeting
+    visit = _visit_to(found["continue_at"]) if following in present else None
+    entrance = visit.address if visit else ""
+    first = "" if following == route.OPENING_LESSON else entrance
+    if stops and not tour["in_lessons"]:
+        return stops.get(tour["continue_at"], first), f"{TourMap(found).caption}."
+    number, exercise_id = _last_place(file)
+    if not number:
+        return first, ""
+    greeting = f"{CourseMap(found).caption}."
+    if number not in present or (visit and exercise_id not in visit.exercises):
+        return entrance, greeting
+    lesson = present[number]
     return address(lesson, next((one for one in lesson["exercises"] if one["id"] == exercise_id), None)), greeting
 
 
@@ -171,9 +189,12 @@ def unavailable() -> list[str]:
 
 def after_pass(exercise_id: str) -> NextStep | None:
     """Return what follows a recorded pass, or None for a task that does not count, such as the primer's."""
-    number = exercise_id.partition(".")[0]
-    counts = any(one.id == exercise_id for lesson in catalogue.given_lessons() for one in lesson.exercises)
-    return NextStep(course_map(standing()), number) if counts else None
+    if not _visit_to(exercise_id):
+        return None
+    found = standing()
+    visit = _visit_to(found["continue_at"])
+    entrance = visit.address if visit and exercise_id not in visit.exercises else ""
+    return NextStep(course_map(found), exercise_id.partition(".")[0], entrance)
 
 
 def _record_path() -> Path:

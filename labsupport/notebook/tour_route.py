@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport import locations
-from labsupport.lessons import catalogue
+from labsupport.lessons import catalogue, route
 from labsupport.notebook import record, sittings
 
 END = "end of stop"  # The kind of the entry that a stop's last cell records.
@@ -73,23 +73,26 @@ def _stop_of(entry: record.Entry) -> str:
 
 
 def _continue_at(visits: Sequence[record.Entry], passed: set[str]) -> str:
-    route = [*STOPS, ""]
+    order = [*STOPS, ""]
     if not visits:
-        return route[0]
+        return order[0]
     if len(passed) == len(STOPS):
         return ""
     latest = _stop_of(visits[-1])
     ended = {_stop_of(entry) for entry in visits if entry["kind"] == END}
     if visits[-1]["kind"] == END:
-        return route[route.index(latest) + 1]
+        return order[order.index(latest) + 1]
     # After Run All, a reader solves the task without running the last cell again.
-    return next(stop for stop in route[route.index(latest) :] if stop not in passed & ended)
+    return next(stop for stop in order[order.index(latest) :] if stop not in passed & ended)
 
 
 def _has_begun_lessons(entries: Sequence[record.Entry]) -> bool:
-    """Return whether the reader has worked in a lesson. Following one of the tour's links for a look does not count."""
+    """Return whether the reader has worked in a lesson. Following one of the tour's links for a look does not count.
+
+    A class begins in the lessons, and its tour is optional.
+    """
     has_toured = False
-    is_reading_lesson = False
+    is_reading_lesson = route.current() is not None
     for entry in entries:
         if _stop_of(entry):
             has_toured = True

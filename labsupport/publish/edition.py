@@ -15,8 +15,8 @@ from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import INCIDENT_FOLDER, write_atomically
-from labsupport.lessons import catalogue, omissions
-from labsupport.publish import conversion, glossary, lineage, structure, term, versions
+from labsupport.lessons import catalogue, omissions, route
+from labsupport.publish import conversion, glossary, lineage, navigation, structure, term, versions
 from labsupport.publish.conversion import UNEDITED
 
 ROOT = locations.COURSE
@@ -69,11 +69,12 @@ def file_of(lesson: Lesson) -> str:
     return f"lessons/{lesson.notebook}.ipynb"
 
 
-def given_out(withheld: Collection[str] = (), unassigned: Collection[str] = ()) -> dict[str, bytes]:
+def given_out(withheld: Collection[str] = (), plan: term.Term | None = None) -> dict[str, bytes]:
     """Return the files of the learners' edition by name. It has no solutions, tests or `withheld` notebooks.
 
-    The `unassigned` exercises stay in their notebooks, but do not count.
+    Its navigation follows the term `plan`, whose unassigned exercises stay in their notebooks, but do not count.
     """
+    plan = plan or term.Term()
     omitted = structure.omissions_of(ROOT / "solutions")
     files = _files_of(ROOT, FOR_LEARNERS, locations.notebooks_in(ROOT / "solutions").values())
     if checks := catalogue.extra_checks():
@@ -85,27 +86,17 @@ def given_out(withheld: Collection[str] = (), unassigned: Collection[str] = ()) 
                 )
     absent = [one for one in catalogue.lessons() if file_of(one) in withheld or one.number in omitted.lessons]
     omitted = dataclasses.replace(
-        omitted, lessons=frozenset(one.number for one in absent), unassigned=frozenset(unassigned) - omitted.deleted
+        omitted, lessons=frozenset(one.number for one in absent), unassigned=plan.unassigned - omitted.deleted
     )
     files.pop(omissions.FILE, None)
     if record := omitted.text():
         files[omissions.FILE] = record.encode()
     for notebook in map(file_of, absent):
         files.pop(notebook, None)
-    for name, data in files.items():
-        if name.endswith(".md"):
-            files[name] = without_links(data.decode(), absent).encode()
-        elif name in map(file_of, catalogue.TOUR):
-            files[name] = _notebook_without_links(data, absent)
+    _fit_to_class(files, omitted, plan.assignments)
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
     for lesson in (*catalogue.lessons(), *catalogue.TOUR):
         if file_of(lesson) in files:
-            if lesson.exercises and not omitted.applied_to(lesson).exercises:
-                raise LearnerError(
-                    f"The edition's term assigns none of the remaining exercises of lesson {lesson.number}.",
-                    do="pass the current term.toml with --term",
-                )
-            files[file_of(lesson)] = term.with_notices(files[file_of(lesson)], lesson, omitted.unassigned)
             files[f"{UNEDITED}/{lesson.notebook}.json"] = files[file_of(lesson)]
     # Record the digests of the unedited lessons. An unpacked copy of the course has no other way to tell what the
     # learner has edited.
@@ -117,19 +108,39 @@ def given_out(withheld: Collection[str] = (), unassigned: Collection[str] = ()) 
     return {name: for_learners(name, data) for name, data in files.items()}
 
 
-def without_links(markdown: str, lessons: Iterable[Lesson]) -> str:
-    """Replace each link to one of these lessons with the link's text."""
-    for lesson in lessons:
-        markdown = re.sub(rf"\[([^\[\]]+)\]\([./\w]*{re.escape(lesson.notebook)}\.ipynb[^)]*\)", r"\1", markdown)
-    return markdown
-
-
-def _notebook_without_links(data: bytes, lessons: Sequence[Lesson]) -> bytes:
-    notebook = json.loads(data)
-    for cell in notebook["cells"]:
-        if cell["cell_type"] == "markdown":
-            cell["source"] = without_links(versions.source_of(cell), lessons)
-    return conversion.learners_text(json.dumps(notebook)).encode()
+def _fit_to_class(
+    files: dict[str, bytes], omitted: omissions.Omissions, assignments: tuple[route.Assignment, ...]
+) -> None:
+    """Record the route in the files of an edition, and make its pages and notebooks follow it."""
+    absent = [one for one in catalogue.lessons() if one.number in omitted.lessons]
+    present = [one for one in catalogue.lessons() if file_of(one) in files]
+    for lesson in present:
+        if lesson.exercises and not omitted.applied_to(lesson).exercises:
+            raise LearnerError(
+                f"The edition's term assigns none of the remaining exercises of lesson {lesson.number}.",
+                do="pass the current term.toml with --term",
+            )
+    if not (absent or assignments or omitted.unassigned or catalogue.extra_checks()):
+        return
+    files[route.FILE] = route.text(assignments).encode()
+    visits = route.visits([omitted.applied_to(one) for one in present], assignments)
+    notebooks = {file_of(one): one for one in (*present, *catalogue.UNGRADED)}
+    for name, data in files.items():
+        reword = navigation.in_full_course if name.startswith("lessons/") else str
+        if name.endswith(".md"):
+            text = navigation.readme(data.decode(), visits, assignments) if name == "README.md" else data.decode()
+            files[name] = navigation.without_links(text, absent, reword).encode()
+        elif name in notebooks:
+            notebook = json.loads(data)
+            cells = notebook["cells"]
+            before = list(map(versions.source_of, cells))
+            navigation.add_directions(cells, omitted.applied_to(notebooks[name]), visits)
+            term.label_exercises(cells, notebooks[name], term.Term(assignments, omitted.unassigned))
+            for cell in cells:
+                if cell["cell_type"] == "markdown":
+                    cell["source"] = navigation.without_links(versions.source_of(cell), absent, reword)
+            if list(map(versions.source_of, cells)) != before:
+                files[name] = conversion.learners_text(json.dumps(notebook)).encode()
 
 
 def _files_of(root: pathlib.Path, entries: Sequence[str], solved: Iterable[pathlib.Path]) -> dict[str, bytes]:
@@ -180,13 +191,11 @@ def read_manifest(folder: pathlib.Path) -> dict[str, str]:
     return parse_manifest(path.read_bytes() if path.is_file() else None)
 
 
-def write(
-    folder: pathlib.Path, lessons: Collection[Lesson], unassigned: Collection[str] | None = None
-) -> dict[str, bytes]:
+def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | None = None) -> dict[str, bytes]:
     """Create or renew the learners' edition in `folder` and its zip file, and return its files.
 
     The edition has `lessons`, the first lesson, and those that it had before. Other files in the folder are kept.
-    By default, the same exercises as before are `unassigned`.
+    By default, its `plan` is the same term as before.
 
     Raises:
         LearnerError: The folder or the zip file is something else, or a file that would be replaced has been edited.
@@ -196,7 +205,7 @@ def write(
     if not previous:
         _require_unused(folder)
     withheld = {file_of(lesson) for lesson in catalogue.lessons()[1:] if lesson not in lessons} - previous.keys()
-    files = given_out(withheld, omissions.read(folder).unassigned if unassigned is None else unassigned)
+    files = given_out(withheld, plan or term.of_edition(folder))
     if any(name.startswith(OWN_CHECKS) for name in previous) and not any(name.startswith(OWN_CHECKS) for name in files):
         raise LearnerError(
             f"{folder} includes your own lessons, which learners would lose, so the edition was not renewed.",

@@ -112,7 +112,7 @@ def _term(path: Path, course: Course) -> str:
     rows: list[tuple[object, ...]] = []
     all_work: list[str] = []
     weeks = itertools.count(1)
-    for exam, work, weight in assignments(path):
+    for _, exam, work, weight in assignments(path):
         rows.append(
             ("", exam, "", weight) if exam else (next(weeks), _describe(work, course), _hours(work, course), weight)
         )
@@ -120,8 +120,8 @@ def _term(path: Path, course: Course) -> str:
     return f"{_table(('Week', 'Work', 'Hours', 'Weight'), rows)}\n\n{_summary(all_work, course)}"
 
 
-def assignments(path: Path) -> list[tuple[str, list[str], object]]:
-    """Return each assignment's title if it is an exam, its work and its weight, with the grader's defaults."""
+def assignments(path: Path) -> list[tuple[str, str, list[str], object]]:
+    """Return each assignment's name, title if it is an exam, work and weight, with the grader's defaults."""
     import tomlkit.exceptions  # The grading processes load this module without needing it.
 
     try:
@@ -137,7 +137,7 @@ def assignments(path: Path) -> list[tuple[str, list[str], object]]:
         work = [] if exam else table.get("exercises", [name])
         items = work if isinstance(work, list) else [work]
         padded = [re.sub(r"^\d\b", r"0\g<0>", str(item)) for item in items]  # The grader reads 7.1 as "07.1".
-        found.append((exam, padded, table.get("weight", default_weight)))
+        found.append((name, exam, padded, table.get("weight", default_weight)))
     return found
 
 

@@ -2,31 +2,46 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Collection
+import dataclasses
+import re
 from pathlib import Path
 
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
-from labsupport.lessons import catalogue
-from labsupport.publish import conversion, planning
+from labsupport.lessons import catalogue, omissions, route
+from labsupport.publish import conversion, navigation, planning
 from labsupport.publish.versions import source_of
 
 NOTICE = "**Exercise {id} is not assigned in this term.** You can solve it for practice, but it earns no points."
+OPTIONAL_DEPTH = re.compile(r"\*Optional depth:\* [^.\n]*your instructor assigns[^.\n]*\. ?")
 
 
-def read(path: Path) -> tuple[list[Lesson], frozenset[str]]:
-    """Return the lessons of a term, and the IDs of their exercises that no assignment includes.
+@dataclasses.dataclass(frozen=True)
+class Term:
+    """The assignments of a class in order, and the IDs of their lessons' exercises that none of them includes."""
+
+    assignments: tuple[route.Assignment, ...] = ()
+    unassigned: frozenset[str] = frozenset()
+
+
+def of_edition(folder: Path) -> Term:
+    """Return the term for which the edition in `folder` was built."""
+    return Term(route.read(folder) or (), omissions.read(folder).unassigned)
+
+
+def read(path: Path) -> tuple[list[Lesson], Term]:
+    """Return the lessons that a term file needs, and its term.
 
     Raises:
         LearnerError: The file is not a term file, or names something that the course lacks.
     """
     try:
-        work = {item for _, items, _ in planning.assignments(path) for item in items}
+        assignments = [route.Assignment(name, tuple(work)) for name, _, work, _ in planning.assignments(path) if work]
     except (OSError, ValueError) as error:
         raise LearnerError(
             f"{path} cannot be read as a term file: {error}", do="pass the term.toml of your results folder"
         ) from None
+    work = {item for one in assignments for item in one.work}
     names = [(one, {one.number, *(exercise.id for exercise in one.exercises)}) for one in catalogue.given_lessons()]
     if unknown := work.difference(*(own for _, own in names)):
         raise LearnerError(
@@ -34,23 +49,18 @@ def read(path: Path) -> tuple[list[Lesson], frozenset[str]]:
             do="remove that from the file, or pass --extra if it is one of your own lessons",
         )
     lessons = [lesson for lesson, own in names if own & work]
-    return lessons, frozenset(one.id for each in lessons if each.number not in work for one in each.exercises) - work
+    unassigned = frozenset(one.id for each in lessons if each.number not in work for one in each.exercises) - work
+    return lessons, Term(tuple(assignments), unassigned)
 
 
-def with_notices(notebook: bytes, lesson: Lesson, unassigned: Collection[str]) -> bytes:
-    """Return a learners' notebook with a notice above the statement of each unassigned exercise."""
-    exercises = [one for one in lesson.exercises if one.id in unassigned]
-    if not exercises:
-        return notebook
-    content = json.loads(notebook)
-    cells = content["cells"]
-    for exercise in exercises:
+def label_exercises(cells: list[conversion.Cell], lesson: Lesson, term: Term) -> None:
+    """Put a notice above the statement of each unassigned exercise, and stop calling the assigned ones optional."""
+    for exercise in lesson.exercises:
         starts = (conversion.states(cell, exercise.id) or source_of(cell).strip() == exercise.call for cell in cells)
-        notice = {
-            "cell_type": "markdown",
-            "id": f"unassigned-{exercise.id.replace('.', '-')}",
-            "metadata": {},
-            "source": NOTICE.format(id=exercise.id),
-        }
-        cells.insert(list(starts).index(True), notice)
-    return conversion.learners_text(json.dumps(content)).encode()
+        if exercise.id in term.unassigned:
+            cell_id = f"unassigned-{exercise.id.replace('.', '-')}"
+            cells.insert(list(starts).index(True), navigation.markdown_cell(cell_id, NOTICE.format(id=exercise.id)))
+        elif any(exercise.id in one.exercises_in(lesson) for one in term.assignments):
+            for cell in cells:
+                if conversion.states(cell, exercise.id):
+                    cell["source"] = OPTIONAL_DEPTH.sub("", source_of(cell))

@@ -39,13 +39,17 @@ class CourseMap(Table):
         self._starred = starred
         exercises = [one for lesson in standing["lessons"] for one in lesson["exercises"]]
         self._setbacks = [f"{SETBACK} {one['setback']}" for one in exercises if one.get("setback")]
-        following = f"next is {standing['continue_at']}" if standing["continue_at"] else "the course is complete"
+        following = f"next is {standing['continue_at']}" if standing["continue_at"] else _completion(standing)
+        self._has_term = any(lesson.get("assignments") for lesson in standing["lessons"])
         legend = ", ".join(f"{sign} {state}" for state, sign in SIGNS.items())
         legend += "; * needs the installed course" if starred else ""
         super().__init__(
             f"Your progress: {standing['done']} of {standing['of']} exercises, {following}",
-            ("lesson", f"exercises: {legend}"),
-            [(_name(lesson), "  ".join(map(self._label, _tasks(lesson)))) for lesson in standing["lessons"]],
+            (*(["assignment"] if self._has_term else []), "lesson", f"exercises: {legend}"),
+            [
+                (*self._assignments(lesson), _name(lesson), "  ".join(map(self._label, _tasks(lesson))))
+                for lesson in standing["lessons"]
+            ],
         )
 
     def html(self) -> str:
@@ -56,19 +60,25 @@ class CourseMap(Table):
             for exercise in _tasks(lesson):
                 link = self._link(self._label(exercise).replace(" ", "\xa0"), lesson, exercise)
                 links.append(f"<b>{link}</b>" if exercise.get("id") == self.standing["continue_at"] else link)
-            rows.append(f"<tr><td>{self._link(_name(lesson), lesson)}</td><td>{'&ensp; '.join(links)}</td></tr>")
+            cells = [*map(escape, self._assignments(lesson)), self._link(_name(lesson), lesson), "&ensp; ".join(links)]
+            rows.append(f"<tr><td>{'</td><td>'.join(cells)}</td></tr>")
         head = "".join(f'<th scope="col">{escape(name)}</th>' for name in self.header)
         caption = f"<p><b>{escape(self.caption)}</b></p>"
         caption += "".join(f"<p>{escape(line)}</p>" for line in self._setbacks)
         stops = self.standing.get("tour", {}).get("stops", ())
         if any(stop["notebook"] in self._notebooks for stop in stops):
             links = [self._link(f"{SIGNS[stop['state']]}\xa0{stop['id']}", stop) for stop in stops]
-            caption += f"<p>The tour: {'&ensp; '.join(links)}</p>"
+            name = "The tour (optional)" if self.standing.get("for_class") else "The tour"
+            caption += f"<p>{name}: {'&ensp; '.join(links)}</p>"
         return f"{caption}<table><thead><tr>{head}</tr></thead><tbody>{''.join(rows)}</tbody></table>"
 
     def text(self) -> str:
         """Return the caption and the table as plain text."""
         return "\n".join([super().text(), *self._setbacks])
+
+    def _assignments(self, lesson: Fields) -> list[str]:
+        """Return a lesson's cell in the column of assignments, which only a term has."""
+        return [", ".join(lesson["assignments"])] if self._has_term else []
 
     def _label(self, exercise: Fields) -> str:
         if "name" in exercise:
@@ -78,20 +88,23 @@ class CourseMap(Table):
             label += f" ({exercise['stages_done']} of {len(exercise['stages'])} stages)"
         return f"{label} {SETBACK}" if exercise.get("setback") else label
 
-    def _link(self, text: str, lesson: Fields, exercise: Fields | None = None) -> str:
+    def _link(self, text: str, lesson: Fields, exercise: Fields | None = None, url: str = "") -> str:
         if lesson["notebook"] not in self._notebooks:
             return escape(text)
         title = f' title="{escape(exercise["title"])}"' if exercise else ""
-        return f'<a href="{address(lesson, exercise)}"{title}>{escape(text)}</a>'
+        return f'<a href="{url or address(lesson, exercise)}"{title}>{escape(text)}</a>'
 
 
 class NextStep(Card):
-    """The line below a pass in the lesson numbered `current`, with the count and what comes next."""
+    """The line below a pass in the lesson numbered `current`, with the count and what comes next.
 
-    def __init__(self, course: CourseMap, current: str) -> None:
+    `entrance` is the URL at which the learner continues, or "" if they only have to read on.
+    """
+
+    def __init__(self, course: CourseMap, current: str, entrance: str = "") -> None:
         standing = course.standing
         count = f"{standing['done']} of {standing['of']} exercises done."
-        self._text = self._html = f"{count} The course is complete."
+        self._text = self._html = f"{count} {_completion(standing).capitalize()}."
         for lesson in standing["lessons"]:
             for exercise in lesson["exercises"]:
                 if exercise["id"] != standing["continue_at"]:
@@ -100,13 +113,18 @@ class NextStep(Card):
                 name = f"{exercise['id']} · {exercise['title']}" if is_here else f"lesson {_name(lesson)}"
                 self._text = f"{count} Next: {name}"
                 # Within a lesson, a link would skip the text that prepares the next exercise.
-                self._html = f"{count} Next: {escape(name) if is_here else course._link(name, lesson)}"
+                self._html = f"{count} Next: {course._link(name, lesson, url=entrance) if entrance else escape(name)}"
 
     def html(self) -> str:
         return f'<p class="lab-line"><b>progress:</b> <span>{self._html}</span></p>'
 
     def text(self) -> str:
         return self._text
+
+
+def _completion(standing: Fields) -> str:
+    # A class may receive more lessons next week.
+    return "nothing is left in this edition" if standing.get("for_class") else "the course is complete"
 
 
 def _tasks(lesson: Fields) -> list[Fields]:

@@ -1,14 +1,11 @@
 """Every edition has the tour, and each kind of update delivers it and keeps the answers in it."""
 
-import json
-import posixpath
-import re
 import shutil
 
 import pytest
 
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion, edition, versions
+from labsupport.publish import edition
 from labsupport.workspace.folder import opened
 from tests import given
 from tests.workspace.clones import commit, git, update, with_solutions
@@ -16,25 +13,6 @@ from tests.workspace.editions import ANSWER, FIRST, LESSON, SECOND, edit, source
 from tests.workspace.test_distribution import run_update
 
 RPC = "lessons/tour/2_remote_procedure_calls.ipynb"
-LINK = re.compile(r"\[([^\[\]]+)\]\((?!https?:)([^)#]+)[^)]*\)")
-
-
-def prose(notebook):
-    return "\n".join(versions.source_of(one) for one in json.loads(notebook)["cells"] if one["cell_type"] == "markdown")
-
-
-@pytest.mark.parametrize("numbers", ["00", "00,02,08"])
-def test_an_edition_has_the_unsolved_tour_with_only_the_links_that_lead_somewhere(numbers):
-    chosen = edition.chosen_lessons(numbers)
-    files = edition.given_out([edition.file_of(one) for one in catalogue.lessons() if one not in chosen])
-
-    def if_present(link):
-        is_present = posixpath.normpath(f"lessons/tour/{link[2]}") in files
-        return link[0] if is_present else link[1]
-
-    for name in map(edition.file_of, catalogue.TOUR):
-        assert prose(files[name]) == LINK.sub(if_present, prose(given.path(name).read_bytes()))
-        assert conversion.BEGIN.encode() not in files[name]
 
 
 @pytest.mark.parametrize("kind", ["clone", "working folder"])

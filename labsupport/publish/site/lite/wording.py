@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import nbformat
 
 from labsupport.checks.exercise import Lesson
-from labsupport.publish import edition
+from labsupport.publish import navigation
 from labsupport.publish.site.book.wording import RECORDED_PANEL
 
 # guide.js opens a link to "#site/PATH" as that page of the book, wherever the site is served.
@@ -40,7 +40,7 @@ def adapt(lesson: Lesson, recording: nbformat.NotebookNode, absent: Sequence[Les
         if cell.cell_type == "markdown":
             for original, reworded in REWORDED.get(lesson.number, {}).items():
                 cell.source = cell.source.replace(original, reworded)
-            cell.source = edition.without_links(cell.source, absent)
+            cell.source = navigation.without_links(cell.source, absent)
     unchecked = ", ".join(exercise.id for exercise in lesson.exercises if exercise.needs_servers)
     exercises = f"To check {unchecked}, install the course." if unchecked else "All checks of this lesson run here."
     text = INTRODUCTION.format(exercises=exercises, notebook=lesson.notebook)

@@ -1,0 +1,108 @@
+"""Put the exercises in the order in which a class takes them.
+
+``release`` records the term in a class's edition, and writes the edition's links from the same `visits` that
+``progress`` and ``lab`` follow. The complete course has no record, and takes its lessons by number.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+from collections.abc import Sequence
+from pathlib import Path
+from urllib.parse import quote
+
+from labsupport import locations
+from labsupport.checks.exercise import Lesson
+from labsupport.errors import LearnerError
+
+FILE = "labsupport/lessons/route.json"
+OPENING_LESSON = "00"
+
+
+@dataclasses.dataclass(frozen=True)
+class Assignment:
+    """An assignment of a term. Each item of its `work` is a lesson's number or an exercise's ID."""
+
+    name: str
+    work: tuple[str, ...]
+
+    def exercises_in(self, lesson: Lesson) -> list[str]:
+        """Return the IDs of the exercises that this assignment takes from a lesson, in the notebook's order."""
+        return [one.id for one in lesson.exercises if lesson.number in self.work or one.id in self.work]
+
+
+@dataclasses.dataclass
+class Visit:
+    """A stretch of one notebook, which the learner reads without leaving it.
+
+    Attributes:
+        resume_cell: The ID of the cell at which the learner returns to a lesson, or "" to begin at its top.
+    """
+
+    lesson: Lesson
+    exercises: list[str]
+    resume_cell: str = ""
+
+    @property
+    def address(self) -> str:
+        """The URL at which the visit begins, relative to lessons/."""
+        notebook = quote(f"{self.lesson.notebook}.ipynb")
+        return f"{notebook}#cell-id={self.resume_cell}" if self.resume_cell else notebook
+
+
+def visits(lessons: Sequence[Lesson], term: Sequence[Assignment]) -> list[Visit]:
+    """Return the route through all exercises of `lessons`.
+
+    Lessons outside the term follow it, except for the opening lesson, which explains how to use the others.
+    """
+    numbered = {lesson.number: lesson for lesson in lessons}
+    order = [
+        (number, exercise)
+        for assignment in term
+        for item in assignment.work
+        if (number := item.partition(".")[0]) in numbered
+        for exercise in assignment.exercises_in(numbered[number])
+    ]
+    others = [(each.number, one.id) for each in lessons for one in each.exercises if (each.number, one.id) not in order]
+    opening = [(number, exercise) for number, exercise in others if number == OPENING_LESSON]
+    found: list[Visit] = []
+    for number, exercise in dict.fromkeys([*opening, *order, *others]):
+        lesson = numbered[number]
+        ids = [one.id for one in lesson.exercises]
+        above = ids[: ids.index(exercise)]
+        if above and found and found[-1].exercises[-1] == above[-1]:
+            found[-1].exercises.append(exercise)
+        elif above and any(visit.lesson is lesson for visit in found):
+            found.append(Visit(lesson, [exercise], f"resume-{exercise.replace('.', '-')}"))
+        else:
+            found.append(Visit(lesson, [exercise]))
+    return found
+
+
+def text(term: Sequence[Assignment]) -> str:
+    """Return the text of the record."""
+    return json.dumps({"assignments": [dataclasses.asdict(one) for one in term]}, indent=1) + "\n"
+
+
+def read(course: Path) -> tuple[Assignment, ...] | None:
+    """Return the term of the class's edition in a folder, or None for any other copy of the course.
+
+    The term is empty if the instructor has only chosen lessons.
+    """
+    path = course / FILE
+    if not path.is_file():
+        return None
+    try:
+        assignments = json.loads(path.read_bytes())["assignments"]
+        return tuple(Assignment(str(one["name"]), tuple(map(str, one["work"]))) for one in assignments)
+    except (ValueError, TypeError, KeyError):
+        raise LearnerError(
+            f"{path} is damaged.",
+            do="delete it, and run `release` with --term as an instructor or `update` as a learner",
+        ) from None
+
+
+def current() -> tuple[Assignment, ...] | None:
+    """Return the term of the running package, as `read` does."""
+    return read(locations.PACKAGE.parent)

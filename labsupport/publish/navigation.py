@@ -1,0 +1,139 @@
+"""Rewrite an edition's links and its README, so that they follow its route and lead only to lessons that it has."""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections.abc import Callable, Iterable, Sequence
+
+from labsupport.checks.exercise import Lesson
+from labsupport.lessons import catalogue
+from labsupport.lessons.route import Assignment, Visit
+from labsupport.publish.conversion import Cell
+from labsupport.publish.versions import source_of
+
+NEXT_CELL = "next"
+NEXT_LINE = re.compile(r"^(?:\*\*)?Next:.*", re.MULTILINE)
+LEAD_IN = re.compile(r" ?The (?:next|last) lesson [^.\[\n]*\.")  # This describes the lesson with the next number.
+SECTION_STARTS = ("#", "**Sitting ")
+END = "You have reached the end of this edition's lessons."
+RESUME = "**Continue here for {exercises}.**"
+RUN_ABOVE = " In a fresh kernel, first run the cells above, from the start of the sitting or lesson."
+COURSE_SIZE = re.compile(r": a short tour, and then \d+ lessons with \d+ exercises")
+README_ROUTE = """\
+## Lessons
+
+`lab` opens the first lesson, or the place where you stopped. Take the lessons in this order:
+
+{table}
+
+```
+python3 -m labsupport pytest lessons -k {first}    # checks your saved answers to lesson {first} with testbook
+```
+
+Two introductions are optional, and carry no points. [The tour](lessons/{tour}.ipynb) shows the main ideas in seven
+short notebooks, and the [primer](lessons/primer.ipynb) explains threads, generators, callbacks and `asyncio`.
+
+"""
+
+
+def without_links(markdown: str, lessons: Iterable[Lesson], reword: Callable[[str], str] = str) -> str:
+    """Replace each link to one of these lessons with the link's text, as `reword` returns it."""
+    for lesson in lessons:
+        if lesson.notebook in markdown:
+            link = rf"\[([^\[\]]+)\]\([./\w]*{re.escape(lesson.notebook)}\.ipynb[^)]*\)"
+            markdown = re.sub(link, lambda found: reword(found[1]), markdown)
+    return markdown
+
+
+def in_full_course(text: str) -> str:
+    """Return the words that replace a link's text, so that the reader does not search the edition for the lesson."""
+    if re.fullmatch(r"[Ll]esson(?: |&nbsp;)\d+", text):
+        return f"{text} of the full course"
+    return f"{text} (full course)" if text[0].isdigit() else text
+
+
+def markdown_cell(cell_id: str, source: str) -> Cell:
+    """Return a new Markdown cell."""
+    return {"cell_type": "markdown", "id": cell_id, "metadata": {}, "source": source}
+
+
+def add_directions(cells: list[Cell], lesson: Lesson, route: Sequence[Visit]) -> None:
+    """Make a notebook's cells lead on wherever the route leaves it, and mark where the route returns."""
+    if lesson == catalogue.TOUR[-1]:
+        _end_with(cells, f"**Next:** {_link(route[0], route[0].exercises, '../')}.")
+    ids = [one.id for one in lesson.exercises]
+    for visit, following in itertools.zip_longest(route, route[1:]):
+        if visit.lesson.number != lesson.number:
+            continue
+        onward = f"Next: {_link(following, following.exercises)}." if following else END
+        last = visit.exercises[-1]
+        if last == ids[-1]:
+            is_whole = following and len(following.exercises) == len(following.lesson.exercises)
+            if not (following and is_whole and _leads_to(cells, following.address)):
+                _end_with(cells, onward)
+            continue
+        index = _end_of_section(cells, lesson.exercises[ids.index(last)].call)
+        added = [markdown_cell(f"next-{last.replace('.', '-')}", f"**Stop here after exercise {last}.** {onward}")]
+        below = next(one for one in route if ids[ids.index(last) + 1] in one.exercises)
+        if below.resume_cell:
+            text = RESUME.format(exercises=_named(below.exercises))
+            has_setup = source_of(cells[index]).startswith("**Sitting ")
+            added.append(markdown_cell(below.resume_cell, text if has_setup else text + RUN_ABOVE))
+        cells[index:index] = added
+
+
+def readme(text: str, route: Sequence[Visit], term: Sequence[Assignment]) -> str:
+    """Return the README with the route in place of its sections on the tour and on all lessons."""
+    steps = []
+    for visit in route:
+        names = {exercise: one.name for one in term for exercise in one.exercises_in(visit.lesson)}
+        for name, ids in itertools.groupby(visit.exercises, names.get):
+            steps.append((name or "none", _link(visit, list(ids), "lessons/")))
+    if term:
+        rows = ["| Assignment | Lesson |", "|---|---|", *(f"| {name} | {link} |" for name, link in steps)]
+    else:
+        rows = [f"- {link}" for _, link in steps]
+    section = README_ROUTE.format(table="\n".join(rows), first=route[0].lesson.number, tour=catalogue.TOUR[0].notebook)
+    opening, *sections = re.split(r"(?m)^(?=## )", text)
+    kept = [one for one in sections if not one.startswith(("## Start with the tour\n", "## Lessons\n"))]
+    return "".join([COURSE_SIZE.sub(", in an edition for your class", opening), section, *kept])
+
+
+def _link(visit: Visit, exercises: Sequence[str], folder: str = "") -> str:
+    """Return a link to a visit, followed by the exercises unless they are all of its lesson's."""
+    lesson = visit.lesson
+    link = f"[{lesson.number} · {lesson.title}]({folder}{visit.address})"
+    return link if len(exercises) == len(lesson.exercises) else f"{link}, {_named(exercises)}"
+
+
+def _named(exercises: Sequence[str]) -> str:
+    *others, last = exercises
+    return f"exercises {', '.join(others)} and {last}" if others else f"exercise {last}"
+
+
+def _leads_to(cells: Sequence[Cell], address: str) -> bool:
+    link = re.compile(rf"^Next: \[[^\]]+\]\({re.escape(address)}\)", re.MULTILINE)
+    return any(cell["id"] == NEXT_CELL and link.search(source_of(cell)) for cell in cells)
+
+
+def _end_with(cells: list[Cell], line: str) -> None:
+    """Replace a notebook's closing directions. An instructor's own lesson may have none yet."""
+    for cell in cells:
+        if cell["id"] == NEXT_CELL:
+            rest = LEAD_IN.sub("", NEXT_LINE.sub("", source_of(cell)))
+            cell["source"] = f"{rest.rstrip()}\n\n{line}".lstrip()
+            return
+    if line != END:
+        cells.append(markdown_cell(NEXT_CELL, line))
+
+
+def _end_of_section(cells: Sequence[Cell], check: str) -> int:
+    """Return the index after the cells that discuss an exercise, given the source of its check cell."""
+    after = [source_of(cell).strip() for cell in cells].index(check) + 1
+    for index, cell in enumerate(cells[after:], after):
+        if cell["cell_type"] == "markdown" and source_of(cell).startswith(SECTION_STARTS):
+            return index
+        if "exercise" in cell["metadata"].get("tags", ()):
+            break
+    return min(after, len(cells) - 1)
