@@ -49,6 +49,7 @@ ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # This is the earliest date that a zip file c
 # In Markdown files, these passages are removed, and links to files outside the edition become plain text.
 NOT_FOR_LEARNERS = re.compile(r"<!-- not for learners -->\n.*?<!-- for all -->\n", re.DOTALL)
 WITHHELD_LINK = re.compile(r"\[([^\]]+)\]\((?:\.\./)?(?:solutions/|tests/)[^)]*\)")
+PACKAGE_LINK = re.compile(r"\[([^\]]+)\]\(\.\./(labsupport/[^)]*)\)")  # A working folder lacks the package's files.
 
 
 def chosen_lessons(numbers: str | None) -> Sequence[Lesson]:
@@ -174,7 +175,8 @@ def for_learners(name: str, data: bytes) -> bytes:
     """Return a file's contents for the learners' edition, without instructor-only Markdown passages and links."""
     if not name.endswith(".md"):
         return data
-    return WITHHELD_LINK.sub(r"\1", NOT_FOR_LEARNERS.sub("", data.decode())).encode()
+    text = WITHHELD_LINK.sub(r"\1", NOT_FOR_LEARNERS.sub("", data.decode()))
+    return PACKAGE_LINK.sub(r"\1 (`\2`)", text).encode()
 
 
 def parse_manifest(data: bytes | None) -> dict[str, str]:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import itertools
 import re
 from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
 from labsupport.checks.exercise import Lesson
 from labsupport.lessons import catalogue
 from labsupport.lessons.route import Assignment, Visit
-from labsupport.publish.conversion import Cell
 from labsupport.publish.versions import source_of
+
+Cell = dict[str, Any]
 
 NEXT_CELL = "next"
 NEXT_LINE = re.compile(r"^(?:\*\*)?Next:.*", re.MULTILINE)

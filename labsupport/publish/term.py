@@ -53,7 +53,7 @@ def read(path: Path) -> tuple[list[Lesson], Term]:
     return lessons, Term(tuple(assignments), unassigned)
 
 
-def label_exercises(cells: list[conversion.Cell], lesson: Lesson, term: Term) -> None:
+def label_exercises(cells: list[navigation.Cell], lesson: Lesson, term: Term) -> None:
     """Put a notice above the statement of each unassigned exercise, and stop calling the assigned ones optional."""
     for exercise in lesson.exercises:
         starts = (conversion.states(cell, exercise.id) or source_of(cell).strip() == exercise.call for cell in cells)
