@@ -126,7 +126,8 @@ def test_an_adapted_course_loses_no_text_and_no_other_mark(tmp_path, monkeypatch
     assert [path for path in learner.rglob("*") if path.is_file() and SECRET.encode() in path.read_bytes()] == []
 
     standing = json.loads(run(learner, "progress", "--json"))
-    assert [one["id"] for lesson in standing["lessons"] for one in lesson["exercises"]] == list(points)
+    in_term_order = [one.id for lesson in (shortened, other) for one in lesson.exercises if one.id in points]
+    assert [one["id"] for lesson in standing["lessons"] for one in lesson["exercises"]] == in_term_order
     collected = run(learner, "lessons", "--collect-only", "-q", module="pytest")
     assert re.findall(r"test_exercise\[(.+)\]", collected) == [*(f"tour-T.{n}" for n in range(1, 8)), *points]
     packed = run(learner, "pack", "00", "01", "--out", tmp_path / "class" / "grace")
