@@ -203,6 +203,14 @@ def test_a_notebook_of_another_week_is_named_until_it_is_graded(grade):
     assert done.points == {"ann": 15} and "does not count" not in str(done.results.warnings)
 
 
+def test_unassigned_exercises_are_noted_only_if_the_command_names_no_assignment(grade):
+    named = grade({ANN: RIGHT}, "--assignment", "a", policy="[assignments.a]\nexercises = ['00.1']")
+    assert "No assignment" not in named.printed
+    unnamed = grade({ANN: RIGHT})
+    assert "No assignment in term.toml includes 00.2." in unnamed.printed
+    assert named.points == unnamed.points == {"ann": 2}
+
+
 def test_a_forgotten_assignment_option_can_be_added_and_taken_back(grade):
     policy = "[assignments.a]\nexercises = ['00.1']\n[assignments.b]\nexercises = ['00.2']"
     grade({ANN: PARTLY}, "--assignment", "a", policy=policy)

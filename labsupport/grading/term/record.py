@@ -440,7 +440,7 @@ class Term:
         if options.only and graded - self.chosen:
             others = ", ".join(sorted(graded - self.chosen))
             self._warnings.append(f"--only does not shrink an assignment, so term.toml still includes {others}.")
-        elif self._named and left_out and not options.only:
+        elif self._named and left_out and not self.chosen:
             self._warnings.append(f"No assignment in term.toml includes {', '.join(sorted(left_out))}.")
 
     def commit(self) -> None:
