@@ -103,7 +103,8 @@ def given_out(withheld: Collection[str] = (), plan: term.Term | None = None) -> 
     # learner has edited.
     known = versions.released()
     for name in [name for name in files if name.startswith("lessons/")]:
-        with contextlib.suppress(ValueError, KeyError):  # An instructor's notebook may be empty, or lack cell IDs.
+        # An instructor's notebook may be empty or damaged, or lack cell IDs.
+        with contextlib.suppress(ValueError, KeyError, TypeError):
             versions.add(known, {name: files[name]})
     files[f"labsupport/publish/{versions.RELEASED_FILE.name}"] = versions.dumps(known).encode()
     return {name: for_learners(name, data) for name, data in files.items()}
@@ -127,8 +128,8 @@ def _fit_to_class(
     visits = route.visits([omitted.applied_to(one) for one in present], assignments)
     notebooks = {file_of(one): one for one in (*present, *catalogue.UNGRADED)}
     for name, data in files.items():
-        reword = navigation.in_full_course if name.startswith("lessons/") else str
         if name.endswith(".md"):
+            reword = navigation.in_full_course if name.startswith("lessons/") else str
             text = navigation.readme(data.decode(), visits, assignments) if name == "README.md" else data.decode()
             files[name] = navigation.without_links(text, absent, reword).encode()
         elif name in notebooks:
@@ -137,11 +138,10 @@ def _fit_to_class(
             before = list(map(versions.source_of, cells))
             navigation.add_directions(cells, omitted.applied_to(notebooks[name]), visits)
             term.label_exercises(cells, notebooks[name], term.Term(assignments, omitted.unassigned))
-            for cell in cells:
-                if cell["cell_type"] == "markdown":
-                    cell["source"] = navigation.without_links(versions.source_of(cell), absent, reword)
             if list(map(versions.source_of, cells)) != before:
                 files[name] = conversion.learners_text(json.dumps(notebook)).encode()
+        if name.endswith(".ipynb"):
+            files[name] = navigation.notebook_without_links(files[name], absent)
 
 
 def _files_of(root: pathlib.Path, entries: Sequence[str], solved: Iterable[pathlib.Path]) -> dict[str, bytes]:

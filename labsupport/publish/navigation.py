@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
@@ -15,8 +16,28 @@ from labsupport.publish.versions import source_of
 Cell = dict[str, Any]
 
 NEXT_CELL = "next"
-NEXT_LINE = re.compile(r"^(?:\*\*)?Next:.*", re.MULTILINE)
-LEAD_IN = re.compile(r" ?The (?:next|last) lesson [^.\[\n]*\.")  # This describes the lesson with the next number.
+NEXT_LABEL = r"^(?:\*\*)?Next:(?:\*\*)? "
+LESSON_LINK = r"\[[^\]]+\]\((?:\.\./)?\d\d_[^)]*\.ipynb\)"
+NEXT_LINK = re.compile(rf"{NEXT_LABEL}({LESSON_LINK})", re.MULTILINE)
+NEXT_SENTENCE = re.compile(rf"{NEXT_LABEL}{LESSON_LINK}(?:\. *| *$| +(?=[A-Z]))", re.MULTILINE)
+# These passages hold only if the lessons are taken by number. A pattern would also match an instructor's words.
+PREVIEWS = (
+    " begins the full course",
+    " The next lesson shows how to elect one safely.",
+    " The next lesson shows how etcd does that.",
+    " compares Raft with two other consensus protocols, and explains how consensus differs from committing a"
+    " distributed transaction",
+    " distributes tasks among workers that can crash at any time",
+    "The last lesson of Part I combines RPC, a replicated store, leader election and a work queue in one system.",
+    " begins Part II. It runs two-phase commit on PostgreSQL, and builds a saga that survives crashes",
+    " examines what happens when a system receives more requests than it can serve",
+    ", in which you build a complete consensus implementation of your own",
+    " runs several Raft groups side by side, and moves data between them while clients keep working",
+    " examines how to order events and take snapshots without a shared log",
+    " examines how replicas and caches stay consistent when a server fails",
+    " this is the last lesson. If you came here from lesson 09, continue with",
+    ", in which the replicas choose their leader without a view service",
+)
 SECTION_STARTS = ("#", "**Sitting ")
 END = "You have reached the end of this edition's lessons."
 RESUME = "**Continue here for {exercises}.**"
@@ -29,7 +50,10 @@ README_ROUTE = """\
 
 {table}
 
+You check each exercise in its notebook. To see where you are, or to check a whole lesson again, run:
+
 ```
+python3 -m labsupport progress                # lists the exercises that you have done, and the next one
 python3 -m labsupport pytest lessons -k {first}    # checks your saved answers to lesson {first} with testbook
 ```
 
@@ -46,6 +70,21 @@ def without_links(markdown: str, lessons: Iterable[Lesson], reword: Callable[[st
             link = rf"\[([^\[\]]+)\]\([./\w]*{re.escape(lesson.notebook)}\.ipynb[^)]*\)"
             markdown = re.sub(link, lambda found: reword(found[1]), markdown)
     return markdown
+
+
+def notebook_without_links(data: bytes, lessons: Sequence[Lesson]) -> bytes:
+    """Remove the links to these lessons from any notebook. A file that has none, or is no notebook, stays as it is."""
+    has_changed = False
+    try:
+        notebook = json.loads(data)
+        for cell in notebook["cells"]:
+            text = without_links(source_of(cell), lessons, in_full_course)
+            if cell["cell_type"] == "markdown" and text != source_of(cell):
+                cell["source"] = text.splitlines(keepends=True)
+                has_changed = True
+        return (json.dumps(notebook, indent=1, ensure_ascii=False) + "\n").encode() if has_changed else data
+    except (ValueError, KeyError, TypeError):
+        return data
 
 
 def in_full_course(text: str) -> str:
@@ -114,19 +153,28 @@ def _named(exercises: Sequence[str]) -> str:
     return f"exercises {', '.join(others)} and {last}" if others else f"exercise {last}"
 
 
+def _closing_cell(cells: Sequence[Cell]) -> Cell | None:
+    """Return the cell with a notebook's closing directions. In an instructor's own lesson, it may have any ID."""
+    named = [cell for cell in cells if cell["id"] == NEXT_CELL]
+    linking = [cell for cell in cells[-1:] if cell["cell_type"] == "markdown" and NEXT_LINK.search(source_of(cell))]
+    return next(iter(named or linking), None)
+
+
 def _leads_to(cells: Sequence[Cell], address: str) -> bool:
-    link = re.compile(rf"^Next: \[[^\]]+\]\({re.escape(address)}\)", re.MULTILINE)
-    return any(cell["id"] == NEXT_CELL and link.search(source_of(cell)) for cell in cells)
+    cell = _closing_cell(cells)
+    return cell is not None and any(link.endswith(f"({address})") for link in NEXT_LINK.findall(source_of(cell)))
 
 
 def _end_with(cells: list[Cell], line: str) -> None:
-    """Replace a notebook's closing directions. An instructor's own lesson may have none yet."""
-    for cell in cells:
-        if cell["id"] == NEXT_CELL:
-            rest = LEAD_IN.sub("", NEXT_LINE.sub("", source_of(cell)))
-            cell["source"] = f"{rest.rstrip()}\n\n{line}".lstrip()
-            return
-    if line != END:
+    """Replace a notebook's link to the next lesson with `line`, and keep whatever an instructor wrote around it."""
+    if cell := _closing_cell(cells):
+        text = source_of(cell)
+        for preview in PREVIEWS:
+            text = text.replace(preview, "")
+        # If the instructor's words continue the link's sentence, they need the link as their subject.
+        text = NEXT_LINK.sub(r"See also: \1", NEXT_SENTENCE.sub("", text))
+        cell["source"] = f"{text.rstrip()}\n\n{line}".lstrip()
+    elif line != END:
         cells.append(markdown_cell(NEXT_CELL, line))
 
 

@@ -16,7 +16,7 @@ from labsupport.environment.lab import FIRST_LESSON
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue, omissions, route
 from labsupport.notebook import progress, record
-from labsupport.publish import conversion, edition, structure, term
+from labsupport.publish import conversion, edition, navigation, structure, term
 from labsupport.workspace import contents
 from tests.publish import links
 from tests.workspace.clones import write
@@ -175,6 +175,53 @@ def test_the_text_agrees_with_the_term(tmp_path):
     assert re.findall(r"Optional depth|instructor assigns|The (?:next|last) lesson\b", text) == []
     assert "(lesson 10 of the full course)" in text
     assert not re.search(r"\d+ lessons|opens the tour", files["README.md"].decode())
+
+
+def rerouted(lesson, cell_id, text):
+    """Return the ending of a lesson, or of the tour, on a route that continues with lesson 00."""
+    cells = [navigation.markdown_cell(cell_id, text)]
+    taken = [one for one in (lesson, catalogue.lesson("00")) if one.number in IDS]
+    navigation.add_directions(cells, lesson, [route.Visit(one, IDS[one.number]) for one in taken])
+    return "\n\n".join(cell["source"] for cell in cells)
+
+
+def test_rerouting_removes_our_previews_and_keeps_what_an_instructor_added():
+    added = "The next lesson is in room 4. Bring a laptop."
+    lessons = [*catalogue.lessons()[1:], catalogue.TOUR[-1]]
+    endings = [sources(edition.ROOT / edition.file_of(one))["next"] for one in lessons]
+    assert [one for one in navigation.PREVIEWS if one not in "".join(endings)] == []
+    for lesson, ending in zip(lessons, endings, strict=True):
+        text = rerouted(lesson, "next", f"{ending} {added}")
+        assert added in text
+        assert re.findall(r"(\d\d)_\w+\.ipynb", text) == ["00"]
+
+
+@pytest.mark.parametrize("cell_id", ["next", "5f3a"])
+@pytest.mark.parametrize(
+    ("ending", "kept"),
+    [
+        ("Next: [03](03_thrift.ipynb). Read chapter 4.", "Read chapter 4."),
+        ("Next: [03](03_thrift.ipynb), my favorite.", "See also: [03](03_thrift.ipynb), my favorite."),
+        ("Next: [our quiz](quiz.ipynb).", "Next: [our quiz](quiz.ipynb)."),
+    ],
+)
+def test_an_instructors_own_directions_survive(cell_id, ending, kept):
+    assert rerouted(catalogue.lesson("02"), cell_id, ending).partition("\n\nNext: [00")[0] == kept
+
+
+def test_an_instructors_notebook_loses_only_its_links_to_missing_lessons(monkeypatch):
+    text = "[Lesson 00](00_start_here.ipynb), [lesson 03](03_thrift.ipynb#Summary)"
+    code = {"cell_type": "code", "source": f"# {text}", "outputs": [{"text": "1"}]}
+    untouched = {"lessons/empty.ipynb": b"", "lessons/list.ipynb": b"[]", "lessons/plain.ipynb": b'{"cells":[]}'}
+    own = {"lessons/quiz.ipynb": json.dumps({"cells": [{"cell_type": "markdown", "source": text}, code]}).encode()}
+    read = edition._files_of
+    monkeypatch.setattr(edition, "_files_of", lambda *arguments: read(*arguments) | own | untouched)
+    files = files_of([])
+    assert json.loads(files["lessons/quiz.ipynb"])["cells"] == [
+        {"cell_type": "markdown", "source": ["[Lesson 00](00_start_here.ipynb), lesson 03 of the full course"]},
+        code,
+    ]
+    assert {name: files[name] for name in untouched} == untouched
 
 
 def test_a_renewed_edition_keeps_its_term_and_leads_on_to_the_new_lessons(tmp_path, monkeypatch):

@@ -40,7 +40,7 @@ def edit_text(path, rng):
             phrase = f"Our words {new_id}"
             position = rng.randrange(len(cells))
             if kind == "reword":
-                cell["source"] += f"\n{phrase}"  # A term replaces the line that begins with "Next:".
+                cell["source"] += phrase
             elif kind == "add":
                 cells.insert(position, text_cell(new_id, phrase))
             elif kind == "question":
