@@ -7,6 +7,7 @@ the course's only if the rest of the commit confirms it: the solved notebook, or
 
 from __future__ import annotations
 
+import functools
 import json
 import re
 from collections.abc import Iterator, Mapping
@@ -15,7 +16,8 @@ from pathlib import PurePosixPath
 from labsupport.errors import LabError
 from labsupport.publish import edition, release, versions
 from labsupport.publish.conversion import UNEDITED
-from labsupport.workspace.repository import Entry, Repository
+from labsupport.workspace import corrections
+from labsupport.workspace.repository import Entry, Repository, Revision
 
 LESSON = re.compile(r"lessons/(?:\d\d_\w+|primer|tour/\d_\w+)\.ipynb")
 LESSON_ASSETS = (
@@ -26,10 +28,12 @@ RELEASE_FOLDERS = ("labsupport", "solutions")
 
 
 class History:
-    """The course's versions of the lessons in one repository."""
+    """The course's versions of the lessons in one repository. `starters` has those of the commits read so far."""
 
     def __init__(self, repository: Repository) -> None:
         self._repository = repository
+        self._revisions = functools.cache(functools.partial(repository.revisions, "lessons"))
+        self.starters: dict[str, str] = {}
         self._lessons: dict[str, dict[str, bytes]] = {}
         self._given: versions.Versions = {}
         self._edited: set[tuple[str, str]] = set()  # The name and digest of each notebook with committed edits.
@@ -40,14 +44,14 @@ class History:
             tree = self._repository.tree(commit)
             found = {}
             for name in filter(LESSON.fullmatch, sorted(tree.keys() | self._released_names(tree))):
-                for blob in self._candidates(commit, tree, name):
-                    data = self._repository.read(blob)
-                    if self._is_courses(tree, name, blob):
+                for blob, data in self._candidates(commit, tree, name):
+                    if self._is_courses(tree, name, blob, data):
                         found[name] = data
                         break
                     if name in tree and tree[name].blob == blob:
                         self._edited.add((name, versions.digest(data)))
             versions.add(self._given, found)
+            self.starters |= corrections.starters_in(found.values())
             self._lessons[commit] = found
         return self._lessons[commit]
 
@@ -58,17 +62,26 @@ class History:
         return self.lessons(ours) | dict(self.lessons(theirs).items() - shared)
 
     def overwritten_work(self, ours: str, theirs: str) -> dict[str, bytes]:
-        """Return the notebooks that the learner pushed after `ours`, and that `theirs` replaced with unedited ones."""
+        """Return the notebooks that the learner pushed after `ours`, and that `theirs` replaced with unedited ones.
+
+        An instructor may have withdrawn a solved notebook on purpose, so the author matters. The learner's computers
+        may have different Git identities, or none. Another author therefore counts too, if a release follows their
+        commit and they have never made one.
+        """
         tree = self._repository.tree(theirs)
+        identity = self._repository.optional("var", "GIT_AUTHOR_IDENT").lower()
+        # A learner can be the author of a merge, or of the first commit of a repository created from a template.
+        releases = ("--min-parents=1", "--no-merges", theirs, "--", *RELEASE_FOLDERS)
+        instructors = {author for author in self._authors(*releases) if author not in identity}
         found = {}
         for name, lesson in self.lessons(theirs).items():
             if self._repository.content(tree.get(name)) != lesson:
                 continue
-            for commit in self._repository.commits_of(name, f"{ours}..{theirs}"):
-                data = self._repository.content(self._repository.tree(commit).get(name))
-                if not data or data == lesson or not self._is_learners(commit, theirs):
-                    continue
-                if data != self.lessons(commit).get(name, data):
+            revisions = self._revisions(f"{ours}..{theirs}").get(name, [])
+            pushed = [one for one in revisions if one.author not in instructors and one.blob != tree[name].blob]
+            for (commit, author, _), data in self._unconfirmed(name, pushed):
+                is_learners = author in identity or self._authors(f"^{commit}", *releases)
+                if is_learners and data != self.lessons(commit).get(name, data):
                     found[name] = data
                     break
         return found
@@ -87,18 +100,13 @@ class History:
             known.get(name, {}).pop(digest, None)
         versions.extend(known, self._given)
 
-    def _is_learners(self, commit: str, tip: str) -> bool:
-        """Return whether a commit is the learner's. An instructor may have withdrawn a solved notebook on purpose.
-
-        The learner's computers may have different Git identities, or none. Another author therefore counts too, if a
-        release follows their commit and they have never made one.
-        """
-        [author] = self._authors("-1", commit)
-        if author in self._repository.optional("var", "GIT_AUTHOR_IDENT").lower():
-            return True
-        # A learner can be the author of a merge, or of the first commit of a repository created from a template.
-        releases = ("--min-parents=1", "--no-merges", tip, "--", *RELEASE_FOLDERS)
-        return author not in self._authors(*releases) and bool(self._authors(f"^{commit}", *releases))
+    def _unconfirmed(self, name: str, revisions: list[Revision]) -> Iterator[tuple[Revision, bytes]]:
+        """Yield each version of a lesson that the rest of its commit does not confirm as the course's."""
+        paths = (name, _solved_name(name), edition.MANIFEST)
+        contents = [self._repository.read_each([f"{one.commit}:{path}" for one in revisions]) for path in paths]
+        for revision, data, solved, manifest in zip(revisions, *contents, strict=True):
+            if data and not _is_confirmed(name, data, solved, edition.parse_manifest(manifest)):
+                yield revision, data
 
     def _authors(self, *selection: str) -> set[str]:
         """Return the email addresses, in angle brackets, of the commits that ``git log`` selects."""
@@ -113,25 +121,36 @@ class History:
     def _manifest(self, tree: Mapping[str, Entry]) -> dict[str, str]:
         return edition.parse_manifest(self._repository.content(tree.get(edition.MANIFEST)))
 
-    def _candidates(self, commit: str, tree: Mapping[str, Entry], name: str) -> Iterator[str]:
+    def _candidates(self, commit: str, tree: Mapping[str, Entry], name: str) -> Iterator[tuple[str, bytes]]:
         if name in tree:
-            yield tree[name].blob
+            yield tree[name].blob, self._repository.read(tree[name].blob)
         # After an update from a zip file, the package's copy may be the only unedited one that was ever committed.
         inside = PurePosixPath(name).relative_to("lessons").with_suffix(".json")
         if copy := tree.get(f"{UNEDITED}/{inside}"):
-            yield copy.blob
-        yield from self._repository.versions(name, commit)
+            yield copy.blob, self._repository.read(copy.blob)
+        blobs = self._versions(name, commit)
+        yield from zip(blobs, self._repository.read_each(blobs), strict=True)
 
-    def _is_courses(self, tree: Mapping[str, Entry], name: str, blob: str) -> bool:
-        data = self._repository.read(blob)
-        if not _looks_generated(data):
-            return False
-        if solved := self._repository.content(tree.get(name.replace("lessons/", "solutions/", 1))):
-            return _is_generated_from(solved, data)
-        if manifest := self._manifest(tree):
-            return manifest.get(name) == versions.digest(data)
+    def _versions(self, name: str, selection: str) -> list[str]:
+        return list(dict.fromkeys(one.blob for one in self._revisions(selection).get(name, [])))
+
+    def _is_courses(self, tree: Mapping[str, Entry], name: str, blob: str, data: bytes) -> bool:
+        solved = self._repository.content(tree.get(_solved_name(name)))
+        manifest = self._manifest(tree)
+        if solved or manifest:
+            return _is_confirmed(name, data, solved, manifest)
         # Earlier learners' editions have no manifest. There, the notebook must at least have come from a remote.
-        return not self._released_names(tree) and blob in self._repository.versions(name, "--remotes")
+        return _looks_generated(data) and not self._released_names(tree) and blob in self._versions(name, "--remotes")
+
+
+def _solved_name(name: str) -> str:
+    return name.replace("lessons/", "solutions/", 1)
+
+
+def _is_confirmed(name: str, data: bytes, solved: bytes | None, manifest: Mapping[str, str]) -> bool:
+    if not _looks_generated(data):
+        return False
+    return _is_generated_from(solved, data) if solved else manifest.get(name) == versions.digest(data)
 
 
 def _looks_generated(notebook: bytes) -> bool:

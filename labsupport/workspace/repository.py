@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import io
 import os
 import subprocess
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -11,6 +13,7 @@ from labsupport.errors import SetupError
 
 FRESH_CLONE = "clone the course into a new folder, and run `python3 -m labsupport update --from {path}` there"
 FILE_MODE = "100644"
+BATCH_SIZE = 100  # One Git process reads this many files. A search seldom needs more, and they fit in memory.
 
 
 class Entry(NamedTuple):
@@ -23,6 +26,14 @@ class Entry(NamedTuple):
     def is_regular(self) -> bool:
         """Return False for a symbolic link or a submodule."""
         return self.mode.startswith("100")
+
+
+class Revision(NamedTuple):
+    """A version of a file: the commit that made it, its author's email in angle brackets, and its content's ID."""
+
+    commit: str
+    author: str
+    blob: str
 
 
 def is_clone(path: Path) -> bool:
@@ -107,18 +118,28 @@ class Repository:
         """Add content to the repository, without touching the index or the working tree."""
         return Entry(mode, self.run("hash-object", "-w", "--stdin", stdin=data).decode().strip())
 
-    def commits_of(self, name: str, *selection: str) -> list[str]:
-        """Return the commits that changed a file among those that ``git rev-list`` selects, newest first."""
-        return self.text("rev-list", "--full-history", "--topo-order", *selection, "--", name).split()
+    def read_each(self, names: Sequence[str]) -> Iterator[bytes]:
+        """Yield the content of each file, named by its ID or as ``COMMIT:PATH``. A missing file is empty."""
+        for start in range(0, len(names), BATCH_SIZE):
+            queries = "".join(f"{name}\n" for name in names[start : start + BATCH_SIZE])
+            output = io.BytesIO(self.run("cat-file", "--batch", stdin=os.fsencode(queries)))
+            while header := output.readline():
+                size = header.split()[-1]
+                yield output.read(int(size) + 1)[:-1] if size.isdigit() else b""
 
-    def versions(self, name: str, *selection: str) -> list[str]:
-        """Return the IDs of a file's versions in the commits that ``git rev-list`` selects, newest first."""
-        commits = self.commits_of(name, *selection)
-        if not commits:
-            return []
-        queries = os.fsencode("".join(f"{commit}:{name}\n" for commit in commits))
-        lines = self.run("cat-file", "--batch-check=%(objectname)", stdin=queries).splitlines()
-        return list(dict.fromkeys(line.decode() for line in lines if not line.endswith(b" missing")))
+    def revisions(self, folder: str, selection: str) -> dict[str, list[Revision]]:
+        """Return the versions of each file in a folder, newest first, in the commits that ``git rev-list`` selects."""
+        commits = self.run("rev-list", "--full-history", "--topo-order", selection, "--", folder)
+        options = ("--stdin", "-z", "-r", "-m", "--root", "--no-abbrev", "--diff-filter=d", "--format=%H <%ae>")
+        records = iter(os.fsdecode(self.run("diff-tree", *options, "--", folder, stdin=commits)).split("\0"))
+        found: dict[str, list[Revision]] = {}
+        commit = author = ""
+        for record in map(str.strip, records):
+            if record.startswith(":"):  # Two modes, two IDs and a status precede the record with the file's name.
+                found.setdefault(next(records), []).append(Revision(commit, author, record.split()[3]))
+            else:
+                commit, _, author = record.lower().partition(" ")
+        return found
 
     def unmerged(self, **variables: str) -> dict[str, dict[str, Entry]]:
         """Return the versions of each file with a conflict, by stage: "1" is the base, "2" ours and "3" theirs."""
