@@ -15,7 +15,18 @@ from labsupport import locations
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
 from labsupport.lessons import catalogue, omissions
-from labsupport.publish import additions, backups, conversion, edition, edits, glossary, planning, structure, term
+from labsupport.publish import (
+    additions,
+    backups,
+    conflicts,
+    conversion,
+    edition,
+    edits,
+    glossary,
+    planning,
+    structure,
+    term,
+)
 
 # Earlier releases defined these names in this module, so they can still be imported from here.
 from labsupport.publish.conversion import (  # noqa: F401
@@ -94,6 +105,7 @@ def main(args: argparse.Namespace) -> int:
     selection = None if numbers is None else ",".join(numbers)
     edition.chosen_lessons(selection)  # A mistake is reported before any file changes.
     root = checks.parents[1] if checks else ROOT
+    conflicts.require_resolved(root)
     changes = outdated()
     if getattr(args, "check", False):
         command = f"python3 -m labsupport release{f' --extra {root}' if checks else ''}"

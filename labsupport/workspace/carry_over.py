@@ -10,7 +10,8 @@ from pathlib import Path
 from labsupport import locations
 from labsupport.errors import LearnerError, SetupError
 from labsupport.publish import versions
-from labsupport.workspace import inventory, merge, trust
+from labsupport.publish.conversion import UNEDITED
+from labsupport.workspace import corrections, inventory, merge, trust
 from labsupport.workspace.folder import Folder, Record, with_label
 from labsupport.workspace.history import LESSON, History
 from labsupport.workspace.repository import Repository, is_clone
@@ -38,7 +39,7 @@ def carry_over(source: Path, folder: Folder) -> None:
     """Copy the answers, the learner's own files and the progress from the course in `source`, and name the rest."""
     folder.known = versions.released()
     for path in (folder.path, source):
-        versions.extend(folder.known, _unedited_versions(path))
+        _learn_unedited(folder, path)
     found = inventory.take(source, folder.path)
     for name in found.movable:
         old = (source / name).read_bytes()
@@ -62,9 +63,11 @@ def _key(name: str, data: bytes) -> str:
     return f"{name}:{versions.digest(data)}"  # A notebook and its duplicate have the same digest.
 
 
-def _unedited_versions(path: Path) -> versions.Versions:
+def _learn_unedited(folder: Folder, path: Path) -> None:
     """Collect what a copy knows about its unedited files. Without that, more cells count as edited."""
-    known = Record.load(path).given
+    record = Record.load(path)
+    known = record.given
+    folder.record.starters |= record.starters | shipped_starters(path)
     if is_clone(path) and locations.is_checkout(path):
         # In a clone, earlier releases recorded the files that the learner had pushed as the course's.
         known = {name: found for name, found in known.items() if LESSON.fullmatch(name)}
@@ -72,9 +75,15 @@ def _unedited_versions(path: Path) -> versions.Versions:
             history = History(Repository(path))
             history.lessons(Repository(path).commit("HEAD"))
             history.correct(known)
+            folder.record.starters |= history.starters
             versions.add(known, history.assets())
     versions.extend(known, shipped_versions(path))
-    return known
+    versions.extend(folder.known, known)
+
+
+def shipped_starters(path: Path) -> dict[str, str]:
+    """Return the starters that the package of a learners' edition contains, by their digests."""
+    return corrections.starters_in(versions.files_in(path, UNEDITED).values())
 
 
 def shipped_versions(path: Path) -> versions.Versions:

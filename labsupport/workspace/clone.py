@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import sys
 from collections.abc import Mapping
 
 from labsupport import formats
@@ -22,7 +23,7 @@ from labsupport.workspace import merge, trust
 from labsupport.workspace.folder import Folder, with_label
 from labsupport.workspace.history import LESSON_ASSETS, History
 from labsupport.workspace.repository import Entry, Repository
-from labsupport.workspace.three_way import Conflict, Merger, Result
+from labsupport.workspace.three_way import GENERATED_PAGES, Conflict, Merger, Result, merge_generated_page
 
 
 @dataclasses.dataclass
@@ -45,6 +46,7 @@ def update(folder: Folder) -> None:
     repository = Repository(folder.path)
     history = History(repository)
     if repository.unmerged():
+        _show_progress("Merging the files that have Git conflicts")
         resolve_conflicts(folder, _lessons_during_conflict(folder, repository, history))
         return
     if repository.commit("MERGE_HEAD") or repository.is_rebasing():
@@ -59,9 +61,12 @@ def update(folder: Folder) -> None:
             cause="you updated it from a zip file",
             do="run `git add --all` and `git commit`, then update again",
         )
+    _show_progress("Looking for new commits")
     repository.run("fetch", "--quiet")
     head, upstream = repository.text("rev-parse", "HEAD", "@{upstream}").split()
     count = int(repository.text("rev-list", "--count", f"{head}..{upstream}"))
+    if count:
+        _show_progress(f"Merging {count} commit(s) with your work")
     merger = Merger(folder, history.newest_lessons(head, upstream))
     overwritten = history.overwritten_work(head, upstream) if count else {}
     _learn(folder, history, head)
@@ -75,6 +80,10 @@ def update(folder: Folder) -> None:
     lessons = history.lessons(head)
     folder.assume_applied(lessons)
     folder.update(lessons)
+
+
+def _show_progress(step: str) -> None:
+    print(f"{step} ...", file=sys.stderr, flush=True)
 
 
 def finish_update(folder: Folder) -> None:
@@ -93,7 +102,8 @@ def finish_update(folder: Folder) -> None:
             notebook = merge.parse(current, name)
             given = {cell for version in folder.known.get(name, {}).values() for cell in version.values()}
             own = set(map(versions.cell_digest, notebook["cells"])) - given
-            cells = merge.with_restored_definitions(notebook["cells"], merge.parse(old, name)["cells"], own)
+            cells, warnings = merge.with_restored_definitions(notebook["cells"], merge.parse(old, name)["cells"], own)
+            folder.notes += [f"{name}: {warning}" for warning in warnings]
             if cells != notebook["cells"]:
                 merge.assign_ids(cells, course_cells=[])
                 backup = folder.replace(name, current, merge.dumps({**notebook, "cells": cells}))
@@ -115,10 +125,14 @@ def resolve_conflicts(folder: Folder, lessons: Mapping[str, bytes]) -> None:
                 f"{name} has a Git conflict that the course cannot resolve.",
                 do="resolve it or abort the operation as `git status` describes, then update again",
             )
-            if not name.endswith(".ipynb") or ours is None or theirs is None or current is None:
+            is_page = name in GENERATED_PAGES
+            if not (is_page or name.endswith(".ipynb")) or ours is None or theirs is None or current is None:
                 raise unresolved
             # Without markers, the learner or an interrupted update has already repaired the file.
-            if merge.has_conflict_markers(current):
+            if is_page:
+                if merge.has_conflict_markers(current):
+                    _write(folder, name, current, merge_generated_page(name, ancestor, ours, theirs))
+            elif merge.has_conflict_markers(current):
                 try:
                     result = Merger(folder, lessons).combine(name, ancestor, ours, theirs)
                 except Conflict:
@@ -148,6 +162,7 @@ def _learn(folder: Folder, history: History, head: str) -> None:
     history.correct(folder.record.given)
     folder.known = versions.released()
     versions.extend(folder.known, folder.record.given)
+    folder.record.starters |= history.starters
     folder.assume_applied(history.lessons(head))
 
 

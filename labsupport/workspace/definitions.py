@@ -9,6 +9,7 @@ in the old notebook. The old statement is repeated if the name is:
     left behind   bound only in an earlier sitting, so that a fresh kernel lacks it
 
 A definition that the course has rewritten or moved into a library is none of these, and the new one is used.
+Restoring the old one would break the lesson's later cells, so a change that `redefinitions` detects is only reported.
 """
 
 from __future__ import annotations
@@ -19,10 +20,9 @@ import dataclasses
 from collections.abc import Sequence
 
 from labsupport import statements
+from labsupport.workspace import redefinitions
 
 ANY_NAME = "*"  # ``from m import *`` counts as binding this name.
-# A renamed server is restored as an alias, because its old statement would start a second, empty server.
-RENAMED_SERVERS = {"etcd": "etcd_cluster"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -32,6 +32,7 @@ class CodeCell:
     source: str
     is_own: bool
     starts_sitting: bool
+    id: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,7 +55,10 @@ class Definition:
 
 
 class Namespace:
-    """The names of the notebook `new`, cell by cell, compared with those of the notebook `old`."""
+    """The names of the notebook `new`, cell by cell, compared with those of the notebook `old`.
+
+    `redefined` collects the old and the new form of each name that a cell uses, and whose meaning cannot be restored.
+    """
 
     def __init__(self, old: Sequence[CodeCell], new: Sequence[CodeCell]) -> None:
         self._old = _definitions(old)
@@ -63,6 +67,9 @@ class Namespace:
         self._new_sources = {one.source for one in self._new}
         self._new_names = {name for one in self._new for name in one.names.binds}
         self._bound: dict[str, Definition] = {}
+        self.redefined: set[tuple[str, str]] = set()
+        revised = {cell.id: cell.source for cell in new if cell.id}
+        self._renamed = [redefinitions.renamed_servers(cell.source, revised.get(cell.id, "")) for cell in old]
 
     def run(self, cell: int) -> None:
         """Bind the names of a cell of the new notebook."""
@@ -79,9 +86,38 @@ class Namespace:
         # A repeated statement may overwrite a name that was right before, so search until nothing is added.
         while (found := self._missing(needed, start, own[0].sitting, chosen)).keys() - chosen.keys():
             chosen |= found
-        restored = [dataclasses.replace(chosen[index], sitting=own[0].sitting) for index in sorted(chosen)]
+        restored = [
+            dataclasses.replace(self._with_new_names(chosen[index], index), sitting=own[0].sitting)
+            for index in sorted(chosen)
+        ]
         self._bound |= {name: one for one in restored for name in one.names.binds}
+        for name in needed.union(*(one.names.uses_now | one.names.uses_later for one in restored)):
+            self._report_redefinition(name, start)
         return [one.source for one in restored]
+
+    def _new_name(self, name: str, before: int) -> str | None:
+        """Return the present name of the server that the old statement at index `before` knew as `name`."""
+        index = self._old_binding(name, before)
+        renamed = None if index is None else self._renamed[self._old[index].cell].get(name)
+        return renamed if renamed in self._bound else None
+
+    def _with_new_names(self, old: Definition, index: int) -> Definition:
+        """Return an old statement that still reaches its servers, although their names now mean something else."""
+        for name in sorted((old.names.uses_now | old.names.uses_later) & self._bound.keys()):
+            if renamed := self._new_name(name, index):
+                old = _rewritten(old, redefinitions.with_name_replaced(old.source, name, renamed))
+        return old
+
+    def _report_redefinition(self, name: str, before: int) -> None:
+        index = self._old_binding(name, before)
+        current = self._bound.get(name)
+        if index is None or current is None or current.is_own:
+            return
+        if renamed := self._new_name(name, before):
+            if current.source != f"{name} = {renamed}":
+                self.redefined.add((name, renamed))
+        elif signatures := redefinitions.changed_signatures(self._old[index].source, current.source):
+            self.redefined.add(signatures)
 
     def _missing(
         self, needed: frozenset[str], start: int, sitting: int, chosen: dict[int, Definition]
@@ -99,9 +135,9 @@ class Namespace:
                 continue
             old = self._old[index]
             current = self._bound.get(name if name in old.names.binds else ANY_NAME)
-            if not (current or old.is_own or old.is_plain) and RENAMED_SERVERS.get(name) in self._bound:
-                alias = f"{name} = {RENAMED_SERVERS[name]}"
-                found[index] = dataclasses.replace(old, source=alias, names=statements.statements(alias)[0])
+            if not current and (renamed := self._new_name(name, before)):
+                # The old statement would start a second, empty server.
+                found[index] = _rewritten(old, f"{name} = {renamed}")
                 continue
             if current and name not in overwritten and not self._is_displaced(old, current):
                 is_left_behind = current.sitting < sitting and old.sitting == self._old[start].sitting
@@ -145,6 +181,10 @@ class Namespace:
             for other, one in enumerate(self._old[:before])
             if other > index and name in one.names.changes and (one.is_own or one.cell == binding.cell)
         ]
+
+
+def _rewritten(definition: Definition, source: str) -> Definition:
+    return dataclasses.replace(definition, source=source, names=statements.statements(source)[0])
 
 
 def _definitions(cells: Sequence[CodeCell]) -> list[Definition]:

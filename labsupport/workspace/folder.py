@@ -19,7 +19,7 @@ from labsupport import formats, locations
 from labsupport.errors import DISK_ERRORS, LearnerError, SetupError
 from labsupport.files import locked, write_atomically
 from labsupport.publish import backups, versions
-from labsupport.workspace import merge, trust
+from labsupport.workspace import corrections, merge, trust
 
 
 @dataclasses.dataclass
@@ -31,12 +31,14 @@ class Record:
         given: Every version of every file that the folder has been given.
         applied: For each file, the digest of the version that it was last updated to.
         imported: The digests of the files that were carried over from other folders.
+        starters: The source of every exercise cell that the folder has been given, by the cell's digest.
     """
 
     version: str = formats.VERSION
     given: versions.Versions = dataclasses.field(default_factory=dict)
     applied: dict[str, str] = dataclasses.field(default_factory=dict)
     imported: list[str] = dataclasses.field(default_factory=list)
+    starters: dict[str, str] = dataclasses.field(default_factory=dict)
 
     @classmethod
     def load(cls, folder: Path) -> Record:
@@ -54,7 +56,8 @@ class Record:
             given = {
                 name: {key: dict(cells) for key, cells in found.items()} for name, found in fields["given"].items()
             }
-            return cls(str(fields["version"]), given, dict(fields["applied"]), list(fields["imported"]))
+            starters = {key: str(source) for key, source in fields.get("starters", {}).items()}
+            return cls(str(fields["version"]), given, dict(fields["applied"]), list(fields["imported"]), starters)
         except (ValueError, TypeError, KeyError, AttributeError):
             command = "labsupport init ." if locations.INSTALLED else "python3 -m labsupport update"
             raise LearnerError(
@@ -92,6 +95,7 @@ class Folder:
                 versions.add(self.record.given, {name: data})
             except (ValueError, KeyError, TypeError):  # An instructor's notebook may be empty, or lack cell IDs.
                 self.record.given.setdefault(name, {})[versions.digest(data)] = {}
+        self.record.starters |= corrections.starters_in(files[name] for name in files if name.endswith(".ipynb"))
         versions.extend(self.known, self.record.given)
         self.save_record()
 
@@ -129,7 +133,7 @@ class Folder:
         """
         notebook = merge.parse(old, name)
         base = self.known[name][self._base_version(name, notebook, new)]
-        return merge.merge(notebook, merge.parse(new, name), base)
+        return merge.merge(notebook, merge.parse(new, name), base, self.record.starters)
 
     def needs_merge(self, name: str, old: bytes, new: bytes) -> bool:
         """Return whether the edited notebook `old` stems from another version than `new`, or has clashing ids."""

@@ -92,6 +92,7 @@ def update(folder: Folder, new: Download) -> None:
 def _learn_edition(folder: Folder, present: Mapping[str, str], new: Download) -> None:
     """Record the present edition's unedited files. Only its package lists them, and that is about to be replaced."""
     shipped = carry_over.shipped_versions(folder.path)
+    folder.record.starters |= carry_over.shipped_starters(folder.path)
     for name, digest in present.items():
         if not _is_in_package(name):
             folder.record.given.setdefault(name, {}).setdefault(digest, shipped.get(name, {}).get(digest, {}))

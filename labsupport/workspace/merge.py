@@ -3,11 +3,13 @@
 Each cell is compared with the version that the learner started from:
 
     untouched                               the new version of the cell
-    an exercise that the learner edited     the learner's answer
+    an exercise that the learner edited     the learner's answer, followed by any correction of its starter
     edited by the learner only              the learner's version
     edited by the learner and the course    the new version, followed by the learner's as a Markdown cell
-    added by the learner                    kept, after the same course cell as before
+    added by the learner                    kept
+    deleted by the learner                  the new version, because later cells may need it
 
+`order` places the cells, and keeps the moves of both sides.
 If the learner's code uses an import or a definition that no longer precedes it, that is restored in a cell of its own.
 The result depends only on the inputs, so merging the same notebooks twice gives the same bytes.
 """
@@ -17,12 +19,12 @@ from __future__ import annotations
 import dataclasses
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport import formats
 from labsupport.publish.versions import Cells, cell_digest, digest, source_of
-from labsupport.workspace import definitions
+from labsupport.workspace import corrections, definitions, order
 
 Cell = dict[str, Any]
 Notebook = dict[str, Any]
@@ -45,19 +47,30 @@ class Merged:
         answers: The number of edited exercise cells that were carried over.
         own_cells: The number of other cells that the learner added or edited.
         conflicts: The ids of the cells that both the learner and the course changed.
+        corrected: The exercises whose answers are now followed by a change to their starter.
+        warnings: Sentences about anything else that the learner should look at.
     """
 
     data: bytes = b""
     answers: int = 0
     own_cells: int = 0
     conflicts: list[str] = dataclasses.field(default_factory=list)
+    corrected: list[str] = dataclasses.field(default_factory=list)
+    warnings: list[str] = dataclasses.field(default_factory=list)
+
+    @property
+    def needs_attention(self) -> bool:
+        """Return whether the summary has more to report than the numbers of kept cells."""
+        return bool(self.conflicts or self.corrected or self.warnings)
 
     def summary(self) -> str:
         """Describe what was carried over. The text starts with the word "updated"."""
         text = f"updated; kept {self.answers} answer(s) and {self.own_cells} other cell(s) of yours."
         if self.conflicts:
             text += f" Your version follows each of these changed cells as text: {', '.join(self.conflicts)}."
-        return text
+        if self.corrected:
+            text += f" The starter code of {', '.join(self.corrected)} changed; the change is shown below your answer."
+        return " ".join([text, *self.warnings])
 
 
 def has_conflict_markers(data: bytes) -> bool:
@@ -91,12 +104,13 @@ def parse(data: bytes, name: str) -> Notebook:
 def base_version(notebook: Notebook, known: Mapping[str, Cells], preferred: Sequence[str]) -> str:
     """Return the key of the known version that `notebook` resembles most. Ties go to the first in `preferred`."""
     digests = {cell_digest(cell) for cell in notebook["cells"]}
-    ids = {_id_of(cell) for cell in notebook["cells"]}
+    ids = dict.fromkeys(map(_id_of, notebook["cells"]))
 
-    def resemblance(key: str) -> int:
+    def resemblance(key: str) -> tuple[int, bool]:
         identical = sum(cell in digests for cell in known[key].values())
         absent = sum(cell not in digests and cell_id not in ids for cell_id, cell in known[key].items())
-        return identical - absent
+        has_same_order = [one for one in ids if one in known[key]] == [one for one in known[key] if one in ids]
+        return identical - absent, has_same_order
 
     return max([*(key for key in preferred if key in known), *known], key=resemblance)
 
@@ -119,46 +133,72 @@ def has_work(notebook: Notebook, known: Mapping[str, Cells]) -> bool:
     return any(source_of(cell).strip() and cell_digest(cell) not in given for cell in notebook["cells"])
 
 
-def merge(old: Notebook, new: Notebook, base: Cells) -> Merged:
-    """Return `new` with the work from `old`, a notebook that the learner received as the version `base`."""
+def merge(old: Notebook, new: Notebook, base: Cells, starters: Mapping[str, str] | None = None) -> Merged:
+    """Return `new` with the work from `old`, a notebook that the learner received as the version `base`.
+
+    `starters` has the sources of earlier exercise cells, by their digests.
+    """
     result = Merged()
     new_cells = {cell["id"]: cell for cell in new["cells"]}
-    placed = {cell_id: [cell] for cell_id, cell in new_cells.items()}  # Each course cell, and the cells that follow it.
-    leading: list[Cell] = []
-    group = leading
-    learners_cells: list[Cell] = []
-    for cell_id, cell in zip(_identify(old["cells"], base, new_cells), old["cells"], strict=True):
+    placed = {cell_id: [cell] for cell_id, cell in new_cells.items()}  # Each cell, and any note that follows it.
+    old_ids = [found or f"added {index}" for index, found in enumerate(_identify(old["cells"], base, new_cells))]
+    is_same_release = _release_of(old) is not None and _release_of(old) == _release_of(new)
+    own = set()
+    for cell_id, cell in zip(old_ids, old["cells"], strict=True):
         is_untouched = cell_digest(cell) == base.get(cell_id)
         if cell_id not in new_cells:
             if not is_untouched and source_of(cell).strip():
-                group.append(cell)
-                learners_cells.append(cell)
+                placed[cell_id] = [cell]
+                own.add(cell_digest(cell))
                 result.own_cells += 1
             continue
         group = placed[cell_id]
         current = new_cells[cell_id]
-        is_exercise = "exercise" in current["metadata"].get("tags", [])
+        is_revised = cell_digest(current) != base.get(cell_id)
         if cell_digest(cell) == cell_digest(current):
             group[0] = _with_identity(cell, current)  # The old cell has the learner's outputs.
         elif is_untouched:
-            continue
-        elif is_exercise or cell_digest(current) == base.get(cell_id):
+            group[0] = _with_slide_type(current, cell)
+        elif _has_tag(current, "exercise"):
             group[0] = _with_identity(cell, current)
-            learners_cells.append(group[0])
-            result.answers += is_exercise
-            result.own_cells += not is_exercise
-        else:
-            group.append(quoted(cell, QUOTE_HEADING))
+            own.add(cell_digest(cell))
+            result.answers += 1
+            starter = (starters or {}).get(base.get(cell_id, ""))
+            if is_revised and (note := _correction(starter, current, cell, is_same_release)):
+                following = old["cells"][old_ids.index(cell_id) + 1 :]
+                group += unless_present(note, following[:1])
+                result.corrected.append(cell_id.removeprefix("x-").replace("-", "."))
+        elif is_revised:
+            group[:] = [_with_slide_type(current, cell), quoted(cell, QUOTE_HEADING)]
             result.conflicts.append(cell_id)
+        else:
+            group[0] = _with_identity(cell, current)
+            own.add(cell_digest(cell))
+            result.own_cells += 1
 
-    cells = [*leading, *(cell for group in placed.values() for cell in group)]
-    cells = with_restored_definitions(cells, old["cells"], set(map(cell_digest, learners_cells)))
-    assign_ids(cells, course_cells=[group[0] for group in placed.values()])
+    cells, result.warnings = arranged(placed, list(base), old_ids, list(new_cells))
+    cells, warnings = with_restored_definitions(cells, old["cells"], own)
+    result.warnings += warnings
+    assign_ids(cells, course_cells=[placed[cell_id][0] for cell_id in new_cells])
     # The learner's choice of kernel is kept, and the course's stamp is replaced.
     stamp = {key: value for key, value in new["metadata"].items() if key == "labsupport"}
     notebook = {**new, "cells": cells, "metadata": {**new["metadata"], **old["metadata"], **stamp}}
     result.data = dumps(notebook)
     return result
+
+
+def arranged(
+    groups: Mapping[str, list[Cell]], base: list[str], ours: list[str], theirs: list[str]
+) -> tuple[list[Cell], list[str]]:
+    """Return the cells of `groups` in the merged order of their ids, and a warning if two moves disagree."""
+    ids, disputed = order.merged(base, ours, theirs)
+    warnings = [f"The update moved cells too, so check the position of: {', '.join(disputed)}."] if disputed else []
+    return [cell for cell_id in ids for cell in groups.get(cell_id, [])], warnings
+
+
+def unless_present(note: Cell, cells: Iterable[Cell]) -> list[Cell]:
+    """Return a list with `note`, or an empty one if an earlier merge has already put it among `cells`."""
+    return [] if cell_digest(note) in map(cell_digest, cells) else [note]
 
 
 def dumps(notebook: Notebook) -> bytes:
@@ -205,15 +245,37 @@ def _with_identity(cell: Cell, current: Cell) -> Cell:
     return {**cell, "id": current["id"], "metadata": {**cell["metadata"], **current["metadata"]}}
 
 
+def _with_slide_type(current: Cell, cell: Cell) -> Cell:
+    """Return the course's current cell with the slide type that the learner gave its earlier version."""
+    kept = {key: value for key, value in cell["metadata"].items() if key == "slideshow"}
+    return {**current, "metadata": kept | current["metadata"]}
+
+
+def _release_of(notebook: Notebook) -> str | None:
+    stamp = notebook["metadata"].get("labsupport")
+    return stamp.get("version") if isinstance(stamp, dict) else None
+
+
+def _correction(starter: str | None, current: Cell, answer: Cell, is_same_release: bool) -> Cell | None:
+    change = corrections.difference(starter, source_of(current), source_of(answer), is_same_release)
+    return text_cell(f"{corrections.HEADING}\n\n{_fenced(change, 'diff')}") if change else None
+
+
 def quoted(cell: Cell, heading: str) -> Cell:
     """Return a Markdown cell that shows the learner's version of a cell. Running both versions could do harm."""
-    text = source_of(cell)
-    if cell["cell_type"] != "markdown":
-        fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", text))])
-        text = f"{fence}python\n{text}\n{fence}"
+    text = source_of(cell) if cell["cell_type"] == "markdown" else _fenced(source_of(cell), "python")
     attachments = {"attachments": cell["attachments"]} if "attachments" in cell else {}
-    source = f"{heading}\n\n{text}".splitlines(keepends=True)
-    return {"cell_type": "markdown", "metadata": {}, "source": source, **attachments}
+    return text_cell(f"{heading}\n\n{text}") | attachments
+
+
+def text_cell(text: str) -> Cell:
+    """Return a Markdown cell that has no id yet."""
+    return {"cell_type": "markdown", "metadata": {}, "source": text.splitlines(keepends=True)}
+
+
+def _fenced(code: str, language: str) -> str:
+    fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", code))])
+    return f"{fence}{language}\n{code}\n{fence}"
 
 
 def _has_tag(cell: Cell, tag: str) -> bool:
@@ -221,19 +283,19 @@ def _has_tag(cell: Cell, tag: str) -> bool:
     return isinstance(tags, list) and tag in tags
 
 
-def with_restored_definitions(cells: list[Cell], old_cells: list[Cell], own: set[str]) -> list[Cell]:
+def with_restored_definitions(cells: list[Cell], old_cells: list[Cell], own: set[str]) -> tuple[list[Cell], list[str]]:
     """Insert a cell before each check or learner's cell that lacks definitions which it had among `old_cells`.
 
-    `own` has the digests of the learner's cells.
+    `own` has the digests of the learner's cells. Return the cells, and a warning for each name whose meaning changed.
     """
     if not own:
-        return cells
+        return cells, []
 
     def code_of(cell: Cell) -> definitions.CodeCell:
         source = source_of(cell) if cell["cell_type"] == "code" else ""
         # A copy of an untouched exercise would hide the answer that the learner writes later.
         is_own = cell_digest(cell) in own or _has_tag(cell, "exercise")
-        return definitions.CodeCell(source, is_own, _has_tag(cell, "sitting"))
+        return definitions.CodeCell(source, is_own, _has_tag(cell, "sitting"), _id_of(cell))
 
     namespace = definitions.Namespace(list(map(code_of, old_cells)), list(map(code_of, cells)))
     unmatched = dict(enumerate(map(cell_digest, old_cells)))
@@ -248,7 +310,7 @@ def with_restored_definitions(cells: list[Cell], old_cells: list[Cell], own: set
                 result.append(_code_cell("\n".join([RESTORED_COMMENT, *restored])))
         namespace.run(index)
         result.append(cell)
-    return result
+    return result, [f"Your code uses `{old}`, which is now `{new}`." for old, new in sorted(namespace.redefined)]
 
 
 def _code_cell(source: str) -> Cell:

@@ -4,27 +4,37 @@ A lesson's versions are first brought to the same release, so that every remaini
 cell is then compared with the common ancestor:
 
     changed, added or deleted on one side    that side's change
-    deleted on one side, edited on the other the edited cell
+    deleted on one side, edited on the other the edited cell, followed by a note
     edited on both sides                     our version, followed by theirs as a Markdown cell
+
+In an instructor's solved notebook, edits to different lines of a cell are combined. Metadata is merged key by key, and
+`order` places the cells.
 
 Other files are merged line by line, by Git. Merging the same change a second time changes nothing.
 """
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from collections.abc import Mapping
+from typing import Any
 
 from labsupport import locations
 from labsupport.errors import SetupError
 from labsupport.processes import orphans
-from labsupport.publish.versions import cell_digest
+from labsupport.publish import conflicts, glossary, planning
+from labsupport.publish.versions import cell_digest, source_of
 from labsupport.workspace import merge
 from labsupport.workspace.folder import Folder, name_for_new_version
 from labsupport.workspace.history import LESSON_ASSETS
 from labsupport.workspace.repository import Repository
 
-QUOTE_HEADING = "**Another version of the cell above.** It came from Git, and the cell was edited here too."
+QUOTE_HEADING = f"{conflicts.HEADING} It came from Git, and the cell was edited here too."
+DELETED_HERE = "You had deleted the cell `{}`, and the incoming commits changed it."
+DELETED_THERE = "The incoming commits deleted the cell `{}`, and you had changed it."
+GENERATED_PAGES = (f"lessons/{glossary.FILE_NAME}", str(planning.PAGE))
+ABSENT = object()  # This is the value of a key that one version of the metadata lacks.
 
 
 class Conflict(Exception):
@@ -79,18 +89,14 @@ class Merger:
             merge.parse(theirs, name)
             return Result(theirs)
         try:
-            old_cells = self._comparable(name, ancestor or b"")["cells"]
+            old = self._comparable(name, ancestor or b"")[0]
         except merge.Damaged:  # Without an ancestor, every difference from the unedited lesson counts as a change.
-            old_cells = merge.parse(self.lessons[name], name)["cells"] if name in self.lessons else []
-        notebook = self._comparable(name, ours)
-        cells, conflicts = _merge_cells(old_cells, notebook["cells"], self._comparable(name, theirs)["cells"])
-        result = Result(merge.dumps({**notebook, "cells": cells, "nbformat_minor": 5}))
-        if conflicts:
-            result.note = (
-                f"{name}: these cells were edited both here and in the incoming commits: {', '.join(conflicts)}. "
-                "The incoming version follows each of them as text."
-            )
-        return result
+            old = merge.parse(self.lessons.get(name, b'{"cells": []}'), name)
+        our_notebook, notes = self._comparable(name, ours)
+        their_notebook, their_notes = self._comparable(name, theirs)
+        notebook, warnings = merge_notebooks(old, our_notebook, their_notebook, by_line=name.startswith("solutions/"))
+        notes = [*(notes or their_notes), *warnings]
+        return Result(merge.dumps(notebook), note=f"{name}: {' '.join(notes)}" if notes else "")
 
     def _is_unedited(self, name: str, data: bytes) -> bool:
         return name in self.lessons and self.folder.is_unedited(name, data)
@@ -102,64 +108,129 @@ class Merger:
         if not self.folder.needs_merge(name, data, newest):
             return Result(data)
         merged = self.folder.merged(name, data, newest)
-        return Result(merged.data, note=f"{name}: {merged.summary()}" if merged.conflicts else "")
+        return Result(merged.data, note=f"{name}: {merged.summary()}" if merged.needs_attention else "")
 
-    def _comparable(self, name: str, data: bytes) -> merge.Notebook:
-        """Return a notebook in the newest release, with a unique id on every cell."""
-        if name in self.lessons:
-            data = self.folder.merged(name, data, self.lessons[name]).data
-        notebook = merge.parse(data, name)
+    def _comparable(self, name: str, data: bytes) -> tuple[merge.Notebook, list[str]]:
+        """Return a notebook in the newest release, with a unique id on every cell, and any note about that step."""
+        merged = self.folder.merged(name, data, self.lessons[name]) if name in self.lessons else merge.Merged(data)
+        notebook = merge.parse(merged.data, name)
         merge.assign_ids(notebook["cells"], course_cells=[])
-        return notebook
+        return notebook, [merged.summary()] if merged.needs_attention else []
 
 
-def _merge_cells(
-    ancestor: list[merge.Cell], ours: list[merge.Cell], theirs: list[merge.Cell]
-) -> tuple[list[merge.Cell], list[str]]:
-    """Return the merged cells, and the ids of those that both sides edited."""
-    old_digests = {cell["id"]: cell_digest(cell) for cell in ancestor}
-    their_ids = {cell["id"] for cell in theirs}
-
-    def is_changed(cell: merge.Cell) -> bool:
-        return cell_digest(cell) != old_digests.get(cell["id"])
-
-    # Each group holds one of our cells, and the incoming cells that follow it.
-    groups = {cell["id"]: [cell] for cell in ours if cell["id"] in their_ids or is_changed(cell)}
-    leading: list[merge.Cell] = []
-    group = leading
-    conflicts = []
-    for cell in theirs:
-        group = groups.get(cell["id"], group)
-        if not is_changed(cell):
+def merge_notebooks(
+    ancestor: merge.Notebook, ours: merge.Notebook, theirs: merge.Notebook, by_line: bool
+) -> tuple[merge.Notebook, list[str]]:
+    """Return a notebook with the changes of both sides, and sentences that name the cells on which they disagree."""
+    old_cells, our_cells, their_cells = ({one["id"]: one for one in side["cells"]} for side in (ancestor, ours, theirs))
+    groups = {}
+    disputed = []
+    for cell_id, cell in (our_cells | their_cells).items():
+        old = old_cells.get(cell_id)
+        notes = []
+        if cell_id in our_cells and cell_id in their_cells:
+            cell, notes = _merge_cell(old, our_cells[cell_id], their_cells[cell_id], by_line)
+        elif old and _authored(cell) == _authored(old):
             continue
-        if cell["id"] not in groups:
-            group.append(cell)
-        elif not is_changed(group[0]):
-            group[0] = cell
-        elif cell_digest(group[0]) != cell_digest(cell):
-            conflicts.append(cell["id"])
-            quote = merge.quoted(cell, QUOTE_HEADING)
-            if not any(cell_digest(kept[0]) == cell_digest(quote) for kept in groups.values()):
-                group.append(quote)
-    cells = [*leading, *(cell for group in groups.values() for cell in group)]
+        elif old:
+            notes = [_note((DELETED_THERE if cell_id in our_cells else DELETED_HERE).format(cell_id))]
+        groups[cell_id] = [cell, *(new for note in notes for new in merge.unless_present(note, ours["cells"]))]
+        disputed += [cell_id] if notes else []
+    cells, warnings = merge.arranged(groups, list(old_cells), list(our_cells), list(their_cells))
     merge.assign_ids(cells, course_cells=[])
-    return cells, conflicts
+    if disputed:
+        warnings.append(
+            f"These cells were changed both here and in the incoming commits: {', '.join(disputed)}. "
+            "The other version follows each of them as text."
+        )
+    metadata = _merge_value(ancestor["metadata"], ours["metadata"], theirs["metadata"])
+    return {**ours, "cells": cells, "metadata": metadata, "nbformat_minor": 5}, warnings
+
+
+def _merge_cell(
+    old: merge.Cell | None, ours: merge.Cell, theirs: merge.Cell, by_line: bool
+) -> tuple[merge.Cell, list[merge.Cell]]:
+    """Return a cell with the changes of both sides, and a note for each of their changes that it cannot hold."""
+    old = old or merge.text_cell("")
+    sides = (old, ours, theirs)
+    cell = dict(ours)
+    notes = []
+    if len(set(map(cell_digest, sides))) == len(sides):
+        notes = [merge.quoted(theirs, QUOTE_HEADING)]
+        if by_line and old["cell_type"] == ours["cell_type"] == theirs["cell_type"]:
+            with contextlib.suppress(SetupError, UnicodeError):
+                text = _merge_lines(*(f"{source_of(side)}\n".encode() for side in sides)).decode()
+                cell["source"] = text.removesuffix("\n").splitlines(keepends=True)
+                notes = []
+    elif cell_digest(ours) == cell_digest(old) != cell_digest(theirs):
+        cell = dict(theirs)
+    cell["metadata"] = _merge_value(*(side["metadata"] for side in sides))
+    if _slide_type(theirs) not in (_slide_type(old), _slide_type(cell)):
+        notes.append(_note(f"The incoming slide type of `{cell['id']}` is {_slide_type(theirs) or 'empty'}."))
+    if cell["cell_type"] != "code" and any("attachments" in side for side in (ours, theirs)):
+        cell["attachments"] = _merge_value(*(side.get("attachments", {}) for side in sides))
+    return cell, notes
+
+
+def _merge_value(old: Any, ours: Any, theirs: Any, key: str = "") -> Any:
+    """Merge dictionaries by key, and tags as sets. If both sides changed any other value, ours stays."""
+    if ours == old or theirs in (old, ours):
+        return theirs if ours == old else ours
+    kind = list if key == "tags" else dict
+    sides = [kind() if side is ABSENT else side for side in (old, ours, theirs)]
+    if not all(isinstance(side, kind) for side in sides):
+        return theirs if ours in (ABSENT, "") else ours  # JupyterLab writes an empty slide type by itself.
+    old, ours, theirs = sides
+    if kind is list:
+        kept = [tag for tag in ours if tag in theirs or tag not in old]
+        return kept + [tag for tag in theirs if tag not in old + ours]
+    merged = {
+        name: _merge_value(old.get(name, ABSENT), ours.get(name, ABSENT), theirs.get(name, ABSENT), name)
+        for name in ours | theirs
+    }
+    return {name: value for name, value in merged.items() if value is not ABSENT}
+
+
+def _authored(cell: merge.Cell) -> tuple[object, ...]:
+    """Return the parts of a cell that do not change when somebody only views or runs it."""
+    return cell_digest(cell), cell["metadata"].get("tags", []), _slide_type(cell), cell.get("attachments", {})
+
+
+def _slide_type(cell: merge.Cell) -> str:
+    slideshow = cell["metadata"].get("slideshow")
+    return slideshow.get("slide_type", "") if isinstance(slideshow, dict) else ""
+
+
+def _note(text: str) -> merge.Cell:
+    return merge.text_cell(f"{conflicts.HEADING} {text}")
 
 
 def _merge_text(name: str, ancestor: bytes, ours: bytes, theirs: bytes) -> Result:
-    sides = {"ours": ours, "ancestor": ancestor, "theirs": theirs}
-    if b"\r\n" not in ancestor + theirs:  # Git for Windows converts the line endings of the working files.
-        sides["ours"] = ours.replace(b"\r\n", b"\n")
+    # Git for Windows converts the line endings of the working files.
+    comparable = ours if b"\r\n" in ancestor + theirs else ours.replace(b"\r\n", b"\n")
     options = ["--union"] if name.endswith(locations.PROGRESS_FILE) else []
-    scratch = orphans.private_directory("merge")
     try:
-        for side, data in sides.items():
-            (scratch / side).write_bytes(data)
-        return Result(Repository(scratch).run("merge-file", "--stdout", *options, *sides))
+        return Result(_merge_lines(ancestor, comparable, theirs, *options))
     except SetupError:
         if not name.startswith(LESSON_ASSETS):
             raise Conflict(f"You and the incoming commits changed the same part of {name}") from None
         beside = name_for_new_version(name, theirs)
         return Result(ours, {beside: theirs}, f"{name}: kept, because you edited it. The new version is {beside}.")
+
+
+def _merge_lines(ancestor: bytes, ours: bytes, theirs: bytes, *options: str) -> bytes:
+    """Merge three texts with Git, or raise a `SetupError` if both sides changed the same lines."""
+    sides = {"ours": ours, "ancestor": ancestor, "theirs": theirs}
+    scratch = orphans.private_directory("merge")
+    try:
+        for side, data in sides.items():
+            (scratch / side).write_bytes(data)
+        return Repository(scratch).run("merge-file", "--stdout", *options, *sides)
     finally:
         orphans.discard(scratch)
+
+
+def merge_generated_page(name: str, ancestor: bytes | None, ours: bytes, theirs: bytes) -> Result:
+    """Merge one of `GENERATED_PAGES`. The incoming lines win a conflict, because ``release`` writes them again."""
+    note = f"{name}: took the incoming version of the lines that both sides changed. `release` generates this page."
+    return Result(_merge_lines(ancestor or b"", ours, theirs, "--theirs"), note=note)

@@ -10,7 +10,7 @@ import pytest
 
 from labsupport import statements
 from labsupport.publish import release
-from labsupport.workspace import folder, merge
+from labsupport.workspace import corrections, folder, merge
 from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.rerun import opened_lesson
@@ -35,6 +35,7 @@ def update(solved, work, added=None):
     answers = tagged(nbformat.read(solved, 4).cells, "exercise")
     received = release.learners_text(solved.read_text("utf-8"))
     lesson = nbformat.reads(received, 4)
+    lesson.metadata.labsupport.version = solved.parent.name  # Today's conversion has stamped it with today's release.
     for cell in lesson.cells:
         cell.source = answers.get(cell.id, cell.source)
     for cell_id, source in (added or {}).items():
@@ -88,6 +89,11 @@ def test_an_added_cell_gets_a_renamed_server_and_not_a_second_one(version, tmp_p
     cells = nbformat.read(update(files_of(version) / "14_order_system.ipynb", tmp_path, added), 4).cells
     restored = [cell.source for cell in cells if cell.source.startswith(merge.RESTORED_COMMENT)]
     assert [text for text in restored if "etcd = " in text] == [f"{merge.RESTORED_COMMENT}\netcd = etcd_cluster"]
+
+
+def test_the_reworded_starters_since_1_4_0_get_no_note(tmp_path):
+    for solved in files_of("26eb0237").glob("*.ipynb"):
+        assert corrections.HEADING not in update(solved, tmp_path / solved.stem).read_text("utf-8")
 
 
 @pytest.mark.long

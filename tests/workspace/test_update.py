@@ -15,7 +15,7 @@ import pytest
 from labsupport import locations
 from labsupport.errors import LearnerError, SetupError
 from labsupport.publish import release, versions
-from labsupport.workspace import carry_over, commands, definitions, merge
+from labsupport.workspace import carry_over, commands, corrections, definitions, merge
 from labsupport.workspace.folder import opened
 from tests.given import path as unedited
 from tests.releases.stored import files_of
@@ -345,7 +345,8 @@ def test_answers_and_notes_of_release_1_0_follow_their_cells_into_the_current_le
         if cell_id in answers:
             expected.append((f"note-{cell_id}", "My note"))
     found = sources(tmp_path / name).items()
-    assert [(cell_id, text) for cell_id, text in found if not text.startswith(merge.RESTORED_COMMENT)] == expected
+    inserted = (merge.RESTORED_COMMENT, corrections.HEADING)
+    assert [(cell_id, text) for cell_id, text in found if not text.startswith(inserted)] == expected
 
 
 def test_a_name_is_restored_although_its_guard_tested_one_that_still_exists():

@@ -16,7 +16,7 @@ import pytest
 from labsupport import cli, environment, locations
 from labsupport.publish import edition, versions
 from labsupport.publish.conversion import UNEDITED
-from labsupport.workspace import carry_over, commands, download
+from labsupport.workspace import carry_over, commands, corrections, download
 from tests.workspace.clones import commit, git, write
 from tests.workspace.editions import ANSWER, FIRST, IDL, LESSON, OTHER_LESSON, SECOND, edit, notebook, snapshot, sources
 
@@ -227,7 +227,8 @@ def test_generated_terms_keep_every_answer_and_deliver_every_correction(seed, ho
             continue
         assert update(path) == 0
         for name, cells in lessons.items():
-            assert sources(home / name) == cells | typed.get(name, {})
+            found = {key: text for key, text in sources(home / name).items() if corrections.HEADING not in text}
+            assert found == cells | typed.get(name, {})
         assert [path.stem for path in home.glob("labsupport/week*")] == [f"week{week}"]
         assert {name: (home / name).read_bytes() for name in OWN} == OWN
 

@@ -1,0 +1,33 @@
+"""Keep the unresolved conflicts of a merge from reaching learners.
+
+``update`` puts a Markdown cell below each cell on which two sides disagree. Deleting it marks the conflict as resolved.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from labsupport import locations
+from labsupport.errors import LearnerError
+from labsupport.publish import conversion
+
+HEADING = "**Another version of the cell above.**"
+GIT_MARKERS = re.compile(r"^<{7} .*^>{7} ", re.MULTILINE | re.DOTALL)
+
+
+def require_resolved(root: Path) -> None:
+    """Raise a `LearnerError` that lists the conflicts in `root`/solutions, if there are any."""
+    found = []
+    for name, path in locations.notebooks_in(root / "solutions").items():
+        cells = conversion.shared_cells(path)
+        for index, cell in enumerate(cells):
+            if cell["source"].startswith(HEADING):
+                found.append(f"solutions/{name}: below {conversion.describe(cells[max(index - 1, 0)])}")
+            elif GIT_MARKERS.search(cell["source"]):
+                found.append(f"solutions/{name}: Git's markers in {conversion.describe(cell)}")
+    if found:
+        raise LearnerError(
+            "\n  ".join(["A merge has left conflicts, so nothing was generated:", *found]),
+            do=f"edit each cell as you want it, and delete the cell below it that begins “{HEADING.strip('*.')}”",
+        )
