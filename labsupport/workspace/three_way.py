@@ -156,12 +156,11 @@ def _merge_cell(
     cell = dict(ours)
     notes = []
     if len(set(map(cell_digest, sides))) == len(sides):
-        notes = [merge.quoted(theirs, QUOTE_HEADING)]
-        if by_line and old["cell_type"] == ours["cell_type"] == theirs["cell_type"]:
-            with contextlib.suppress(SetupError, UnicodeError):
-                text = _merge_lines(*(f"{source_of(side)}\n".encode() for side in sides)).decode()
-                cell["source"] = text.removesuffix("\n").splitlines(keepends=True)
-                notes = []
+        text = _merge_source(old, ours, theirs) if by_line else None
+        if text is None:
+            notes.append(merge.quoted(theirs, QUOTE_HEADING))
+        else:
+            cell["source"] = text.splitlines(keepends=True)
     elif cell_digest(ours) == cell_digest(old) != cell_digest(theirs):
         cell = dict(theirs)
     cell["metadata"] = _merge_value(*(side["metadata"] for side in sides))
@@ -170,6 +169,23 @@ def _merge_cell(
     if cell["cell_type"] != "code" and any("attachments" in side for side in (ours, theirs)):
         cell["attachments"] = _merge_value(*(side.get("attachments", {}) for side in sides))
     return cell, notes
+
+
+def _merge_source(*sides: merge.Cell) -> str | None:
+    """Return the merged source of a cell's ancestor, our version and theirs, or None if the edits overlap."""
+    kinds = {side["cell_type"] for side in sides}
+    if len(kinds) > 1:
+        return None
+    old, ours, theirs = (f"\n{source_of(side).rstrip()}\n" for side in sides)
+    with contextlib.suppress(SetupError, UnicodeError):
+        return _merge_lines(old.encode(), ours.encode(), theirs.encode()).decode()[1:-1]
+    # Git also refuses edits to adjacent lines, but a paragraph added above or below the text survives its rewording.
+    if kinds == {"markdown"} and old.strip():
+        if theirs in ours and theirs not in old:
+            return ours[1:-1]
+        if old in ours:
+            return ours.replace(old, theirs, 1)[1:-1]
+    return None
 
 
 def _merge_value(old: Any, ours: Any, theirs: Any, key: str = "") -> Any:

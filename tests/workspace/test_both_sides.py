@@ -127,6 +127,14 @@ def test_a_moved_section_takes_the_other_sides_changes_along():
         assert order.merged("abcdefg", *sides) == (list("defgbaNc"), [])
 
 
+@pytest.mark.parametrize("incoming", ["New", "Old\n\nMore"])
+def test_an_instructors_added_paragraph_survives_the_rewording_of_its_cell(incoming):
+    old, ours, theirs = (json.loads(notebook(text=source)) for source in ("Old", "Old\n\nOurs", incoming))
+    for _ in range(2):
+        ours, warnings = three_way.merge_notebooks(old, ours, theirs, by_line=True)
+        assert (list(map(source_of, ours["cells"])), warnings) == ([f"{incoming}\n\nOurs"], [])
+
+
 @pytest.mark.parametrize("pulls_first", [False, True])
 def test_an_adapted_clone_gets_the_new_order_and_its_conflict_blocks_the_release(tmp_path, pulls_first):
     def course(page, **cells):
