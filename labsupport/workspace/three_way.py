@@ -127,7 +127,7 @@ def merge_notebooks(
     disputed = []
     for cell_id, cell in (our_cells | their_cells).items():
         old = old_cells.get(cell_id)
-        notes = []
+        notes: list[merge.Cell] = []
         if cell_id in our_cells and cell_id in their_cells:
             cell, notes = _merge_cell(old, our_cells[cell_id], their_cells[cell_id], by_line)
         elif old and _authored(cell) == _authored(old):
