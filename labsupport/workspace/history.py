@@ -79,7 +79,8 @@ class History:
                 continue
             revisions = self._revisions(f"{ours}..{theirs}").get(name, [])
             pushed = [one for one in revisions if one.author not in instructors and one.blob != tree[name].blob]
-            for (commit, author, _), data in self._unconfirmed(name, pushed):
+            for commit, author, blob in self._unconfirmed(name, pushed):
+                data = self._repository.read(blob)
                 is_learners = author in identity or self._authors(f"^{commit}", *releases)
                 if is_learners and data != self.lessons(commit).get(name, data):
                     found[name] = data
@@ -100,13 +101,17 @@ class History:
             known.get(name, {}).pop(digest, None)
         versions.extend(known, self._given)
 
-    def _unconfirmed(self, name: str, revisions: list[Revision]) -> Iterator[tuple[Revision, bytes]]:
-        """Yield each version of a lesson that the rest of its commit does not confirm as the course's."""
+    def _unconfirmed(self, name: str, revisions: list[Revision]) -> list[Revision]:
+        """Return the versions of a lesson that the commit which introduced them does not confirm as the course's."""
+        first_commits = {one.blob: one.commit for one in revisions}  # Each merge repeats the versions that it brings.
         paths = (name, _solved_name(name), edition.MANIFEST)
-        contents = [self._repository.read_each([f"{one.commit}:{path}" for one in revisions]) for path in paths]
-        for revision, data, solved, manifest in zip(revisions, *contents, strict=True):
-            if data and not _is_confirmed(name, data, solved, edition.parse_manifest(manifest)):
-                yield revision, data
+        contents = [self._repository.read_each([f"{one}:{path}" for one in first_commits.values()]) for path in paths]
+        blobs = {
+            blob
+            for blob, data, solved, manifest in zip(first_commits, *contents, strict=True)
+            if data and not _is_confirmed(name, data, solved, edition.parse_manifest(manifest))
+        }
+        return [one for one in revisions if one.blob in blobs]
 
     def _authors(self, *selection: str) -> set[str]:
         """Return the email addresses, in angle brackets, of the commits that ``git log`` selects."""
@@ -163,6 +168,7 @@ def _looks_generated(notebook: bytes) -> bool:
         return False
 
 
+@functools.lru_cache(maxsize=128)  # Neighboring commits share most of their notebooks.
 def _is_generated_from(solved: bytes, notebook: bytes) -> bool:
     try:
         cells = json.loads(solved)["cells"]

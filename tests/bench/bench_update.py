@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from labsupport import statements
+from labsupport.workspace import history
 from tests import given
 from tests.workspace import clones, histories
 
@@ -39,7 +40,8 @@ def _seconds(commits: int) -> float:
     lessons = {f"lessons/{path.name}": path.read_bytes() for path in sorted(given.lessons().glob("[0-9]*.ipynb"))}
     with tempfile.TemporaryDirectory() as root:
         work = histories.clone_behind(Path(root), lessons, commits)
-        statements.statements.cache_clear()  # The second update must not profit from the first one's analysis.
+        for cached in (statements.statements, history._is_generated_from):  # A real update starts with empty caches.
+            cached.cache_clear()
         start = time.perf_counter()
         clones.update(work)
         elapsed = time.perf_counter() - start

@@ -24,6 +24,7 @@ def clone_behind(root: Path, lessons: Mapping[str, bytes], commits: int, author:
         name = list(lessons)[number % len(lessons)]
         stream.append(_commit(with_solutions({name: with_text(lessons[name], 0, f"Revision {number}")}), author))
     _import(root / "origin", b"".join(stream))
+    git(root / "origin", "repack", "-adf")  # A Git server stores versions as differences, and an import does not.
     return root / "work"
 
 

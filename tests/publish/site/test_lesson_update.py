@@ -30,6 +30,7 @@ def answer(notebook, cell_id="x-00-1"):
 def test_a_notebook_from_the_site_of_release_1_0_is_merged(capsys):
     solved = (files_of("aa70063") / NAME).read_text("utf-8")
     saved = nbformat.reads(release.learners_text(solved), 4)
+    saved.metadata.labsupport.version = "1.0.0"
     answer(saved)
     published = nbformat.read(given.path(f"lessons/{NAME}"), 4)
     published.cells[0].source += " A correction."
