@@ -4,14 +4,16 @@ import itertools
 import logging
 import time
 import uuid
+from pathlib import Path
 
 import grpc
 import settings
 
+from labsupport.environment import protos
 from labsupport.incidents import backend
 
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", datefmt="%H:%M:%S")
-messages, services = grpc.protos_and_services("checkout.proto")
+messages, services = protos.load(Path(__file__).with_name("checkout.proto"))
 depot = services.DepotStub(grpc.insecure_channel(settings.DEPOT_ADDRESS, settings.CHANNEL_OPTIONS))
 
 client_id = f"{settings.REGION}-{uuid.uuid4().hex[:6]}"

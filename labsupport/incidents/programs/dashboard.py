@@ -3,12 +3,15 @@
 import logging
 import threading
 import time
+from pathlib import Path
 
 import grpc
 import settings
 
+from labsupport.environment import protos
+
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", datefmt="%H:%M:%S")
-messages, services = grpc.protos_and_services("depot.proto")
+messages, services = protos.load(Path(__file__).with_name("depot.proto"))
 depot = services.DepotStub(grpc.insecure_channel(settings.DEPOT_ADDRESS, settings.CHANNEL_OPTIONS))
 
 

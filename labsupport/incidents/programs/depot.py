@@ -4,16 +4,18 @@ import logging
 import random
 import threading
 from concurrent import futures
+from pathlib import Path
 
 import grpc
 import settings
 from grpc_health.v1 import health, health_pb2_grpc
 from grpc_reflection.v1alpha import reflection
 
+from labsupport.environment import protos
 from labsupport.incidents import backend
 
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", datefmt="%H:%M:%S")
-messages, services = grpc.protos_and_services("depot.proto")
+messages, services = protos.load(Path(__file__).with_name("depot.proto"))
 
 
 class Depot:

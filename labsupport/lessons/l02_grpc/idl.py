@@ -16,9 +16,8 @@ import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 from labsupport.checks.rpc import once
-from labsupport.errors import SetupError
+from labsupport.environment import protos
 from labsupport.observe.child import BESIDE
-from labsupport.processes import orphans
 
 KINDS = {
     "SayHello": "unary",
@@ -48,21 +47,9 @@ def idl() -> SimpleNamespace:
     >>> idl().Number(value=3).value
     3
     """
-    from grpc_tools import protoc  # The compiler is large, and child processes never need it.
-
     source = BESIDE / "greeter.proto"
-    if not source.exists():
-        raise SetupError(f"{source} is missing", do="restore the file from a fresh copy of the course")
-    directory = orphans.private_directory("idl")
-    directory.chmod(0o755)  # The files contain no secrets, and the sandbox user has to read them.
-    descriptor_file = directory / "greeter.bin"
-    outputs = f"--python_out={directory}", f"--grpc_python_out={directory}", f"-o{descriptor_file}"
-    if protoc.main(["protoc", f"-I{BESIDE}", *outputs, source.name]):
-        raise SetupError(
-            f"{source} cannot be compiled",
-            cause="the file has been modified",
-            do="restore the original file, because the checks depend on it",
-        )
+    directory = protos.generate(source)
+    descriptor_file = directory / protos.DESCRIPTORS
     pool = descriptor_pool.DescriptorPool()
     pool.Add(descriptor_pb2.FileDescriptorSet.FromString(descriptor_file.read_bytes()).file[0])
     file = pool.FindFileByName(source.name)

@@ -6,8 +6,8 @@ import sys
 import time
 
 import grpc
+from hello_stubs import messages, services
 
-messages, services = grpc.protos_and_services("hello.proto")
 port = sys.argv[1] if len(sys.argv) > 1 else 50051
 options = [("grpc.max_reconnect_backoff_ms", 1000)]  # Try to reconnect about once per second.
 
