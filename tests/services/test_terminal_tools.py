@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -15,15 +16,27 @@ from pathlib import Path
 import psutil
 import pytest
 
-from labsupport import Cassandra, Etcd, Kafka, PostgreSQL, RabbitMQ, Redis, RedisCluster, ZooKeeper, server_url
+from labsupport import (
+    Cassandra,
+    Etcd,
+    Kafka,
+    PostgreSQL,
+    RabbitMQ,
+    Redis,
+    RedisCluster,
+    ZooKeeper,
+    locations,
+    server_url,
+)
 from labsupport.environment import programs, terminal
 from labsupport.errors import ServiceError
 from labsupport.processes import orphans, reaper, tool_launchers
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services import rabbitmq_management
+from labsupport.services.commands import tool
 from labsupport.services.install import tools
-from labsupport.services.lifecycle import records
-from labsupport.services.lifecycle.operator_tool import ELSEWHERE
+from labsupport.services.lifecycle import choice, default_address, records
+from labsupport.services.lifecycle.operator_tool import ELSEWHERE, Invocation
 from labsupport.services.probes import NotYet, http
 from tests import other_user
 from tests.kernels import lab_variables, started_kernel
@@ -125,7 +138,8 @@ def test_redis_cli_finds_the_primary_the_sentinels_and_a_cluster(shell, offer):
 def test_tools_of_etcd(shell, offer):
     assert "run the lesson's cell" in shell("etcdctl get key", status=1)
     assert "USAGE" in shell("etcdctl --help").upper()
-    etcd = offer(Etcd())
+    etcd = offer(Etcd(nodes=3))
+    assert "Snapshot saved" in shell("etcdctl snapshot save backup.db")
     assert shell("printf value | etcdctl put key && etcdctl get key | tail -1") == "OK\nvalue\n"
     interrupt(etcd, "etcdctl", "watch", "key", "--rev=1")
     with Etcd() as own:
@@ -276,6 +290,71 @@ def test_the_choice_among_servers_is_never_a_guess(offer, monkeypatch):
     first.stop()
     with pytest.raises(ServiceError, match="unset LAB_REDIS_NODE"):
         server_url("redis")
+
+
+def record_of(kind, origin, ports, **fields):
+    nodes = [records.NodeRecord(f"node-{port}", f"url-{port}", "127.0.0.1", port, "", None) for port in ports]
+    return records.ServerRecord(kind.pin.system, "", -ports[0], origin, records.network(), nodes, {}, **fields)
+
+
+def test_an_incident_comes_before_older_servers_and_the_advice_names_all_of_the_newest(monkeypatch):
+    servers = [record_of(Etcd, "08", [1], offered_at=1), record_of(Etcd, "09", [2], offered_at=2, is_incident=True)]
+    monkeypatch.setattr(records, "read", lambda system: servers)
+    assert choice.choose(Etcd.pin, "etcdctl").origin == "09"
+    newest = record_of(Etcd, "10", [3, 4, 5], offered_at=4)
+    servers += [newest, record_of(Etcd, "11", [6], offered_at=3)]
+    with pytest.raises(ServiceError) as several:
+        choice.choose(Etcd.pin, "etcdctl")
+    monkeypatch.setenv(*re.search(r"(LAB_\w+)=(\S+)", str(several.value)).groups())
+    assert choice.choose(Etcd.pin, "etcdctl") == newest
+
+
+@pytest.mark.parametrize(
+    ("kind", "line", "is_default"),
+    [
+        (Kafka, "--list --bootstrap-server localhost:9092", True),
+        (Kafka, "--producer-props bootstrap.servers=127.0.0.1:9092", True),
+        (Kafka, "--bootstrap-server db.example:9092", False),
+        (Etcd, "--endpoints=http://localhost:2379,localhost:22379 get key", True),
+        (Etcd, "--endpoints localhost:23790 put key localhost:2379", False),
+        (Redis, "-h localhost ping", True),
+        (Redis, "-p 6379 ping", True),
+        (Redis, "-u redis://ann:secret@[::1]/0", True),
+        (Redis, "-h localhost -p 6380", False),
+        (Redis, "-h localhost.example -p 6379", False),
+        (PostgreSQL, "-hlocalhost", True),
+        (PostgreSQL, "postgresql://ann@localhost:5432/shop", True),
+        (PostgreSQL, "--host=localhost --port=5433", False),
+        (ZooKeeper, "-server 127.0.0.1:2181 ls /", True),
+        (Cassandra, "-h localhost repair -pr", True),
+        (RabbitMQ, "-n rabbit@localhost status", True),
+        (RabbitMQ, "-n other@localhost status", False),
+    ],
+)
+def test_the_default_address_gets_a_line_of_advice_and_is_not_replaced(kind, line, is_default, monkeypatch, capsys):
+    """No tool runs, because the user may have a server at that address."""
+
+    def stand_in(name, arguments, server, variables):
+        assert server is None
+        return Invocation(arguments, {})
+
+    def lines_of_advice(*ports):
+        monkeypatch.setattr(records, "read", lambda system: [record_of(kind, "a notebook", [port]) for port in ports])
+        assert tool._invocation(kind.tool, line.split()).argv == line.split()
+        return capsys.readouterr().err.count("Leave out the address")
+
+    monkeypatch.setattr(kind, "_invocation", stand_in)
+    assert lines_of_advice(20000) == is_default
+    assert lines_of_advice() == 0
+    external = record_of(kind, "a notebook", [default_address.DEFAULTS[kind.pin.system].port])
+    assert default_address.advice(line.split(), [external]) == ""
+
+
+def test_a_cell_of_an_editors_kernel_has_the_courses_python_and_tools(tmp_path):
+    (tmp_path / locations.RECORD_FILE).touch()
+    with started_kernel(tmp_path, lab_variables(tmp_path) | {"PATH": os.defpath}) as kernel:
+        python, psql = kernel.run("!command -v python; command -v psql").stdout.splitlines()
+    assert python == str(Path(sys.prefix, "bin", "python")) and tool_launchers.FOLDER_PREFIX in psql
 
 
 def test_a_cell_prefers_its_kernels_server_and_a_killed_kernels_record_is_ignored(shell, tmp_path):

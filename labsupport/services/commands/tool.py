@@ -16,7 +16,7 @@ from labsupport.environment import programs
 from labsupport.errors import LabError, LearnerError
 from labsupport.processes import orphans, tool_launchers
 from labsupport.services.install import tools
-from labsupport.services.lifecycle import choice, records
+from labsupport.services.lifecycle import choice, default_address, records
 from labsupport.services.lifecycle.operator_tool import Invocation, ServiceWithTool
 
 
@@ -69,9 +69,12 @@ def _invocation(tool: str, arguments: list[str]) -> Invocation:
     [name] = [name for name, names in tool_launchers.TOOLS.items() if tool in names]
     kind: type[ServiceWithTool] = getattr(services, name)
     target = kind._target(arguments, os.environ)
-    is_elsewhere = target and not any(server.only(target) for server in records.read(kind.pin.system))
+    servers = records.read(kind.pin.system)
+    is_elsewhere = target and not any(server.only(target) for server in servers)
     if is_elsewhere and not kind._target(arguments, {}):
         print(f"(Your environment variables name the server that {tool} uses.)", file=sys.stderr)
+    elif is_elsewhere and (advice := default_address.advice(arguments, servers)):
+        print(advice, file=sys.stderr, flush=True)
     if is_elsewhere or " ".join(arguments) in kind._help_arguments:
         return kind._invocation(tool, arguments, None, os.environ)
     return kind._invocation(tool, arguments, choice.choose(kind.pin, tool, target), os.environ)

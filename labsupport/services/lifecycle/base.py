@@ -133,6 +133,7 @@ class Service:
         self._cell, self._run = notebook_errors.this_run()
         self._is_from_cell = is_called_from_cell()
         self._is_incident = False
+        self._offered_at = 0.0
         self._record_directory: Path | None = None  # It exists while the service is offered to tools.
         self._nodes: list[ServiceNode] = []
         # These are the supporting processes that are not nodes, such as Redis sentinels or Erlang's port mapper.
@@ -553,11 +554,13 @@ class Service:
         This is automatic for a service that a notebook's cell creates.
 
         Args:
-            incident: Whether the service belongs to an incident, and so comes before the notebook's other servers.
+            incident: Whether the service belongs to an incident, and so comes before older servers and the
+                notebook's other ones.
         """
         with self._life:
             self._must_run()
             self._is_incident = incident
+            self._offered_at = time.time()
             self._record_directory = self._record_directory or orphans.private_directory("record")
             self._update_record()
 
@@ -593,6 +596,7 @@ class Service:
             nodes=nodes,
             details={} if is_external else self._details_for_tools(),
             is_incident=self._is_incident,
+            offered_at=self._offered_at,
         )
 
     def _details_for_tools(self) -> dict[str, str]:

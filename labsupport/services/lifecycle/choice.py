@@ -1,10 +1,10 @@
 """Choose the running server that a tool or a program in a terminal should use.
 
-The choice is never a guess between notebooks, because a tool can delete data. These rules narrow it down, in order:
+A tool can delete data, so the user must choose if these rules, in order, leave more than one server:
 
-1. A variable such as LAB_KAFKA_NODE names a node.
+1. A variable such as LAB_KAFKA_NODE names a node, or several with commas between them.
 2. A process that a kernel has started prefers that kernel's servers.
-3. An incident's server comes before the other servers of the same kernel.
+3. An incident's server comes before the other servers of the same kernel, and before all older servers.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ def choose(pin: Pin, command: str, node: str = "") -> ServerRecord:
             do=f"run the lesson's cell that starts {pin.title}, or pass the address of a server of your own",
         )
     named = "" if node.isdigit() else os.environ.get(variable, "")
-    matching = [server for server in servers if not named or server.only(named)]
+    matching = [server for server in servers if not named or server.only(*named.split(","))]
     if not matching:
         raise ServiceError(
             f"{variable} is {named}, which is not a node of a running {pin.title} server:\n{_listed(servers)}",
@@ -53,14 +53,16 @@ def choose(pin: Pin, command: str, node: str = "") -> ServerRecord:
         )
     servers = _preferred(reachable)
     if len(servers) > 1:
-        example = f"{variable}={servers[0].nodes[0].port} {command} ..."
+        newest = max(servers, key=lambda server: server.offered_at)
+        ports = ",".join(str(each.port) for each in newest.nodes if not each.is_helper)
         raise ServiceError(
             f"{len(servers)} {pin.title} servers are running:\n{_listed(servers)}",
-            do=f"stop those that you no longer need, or choose one by its port, as in: {example}",
+            do="stop those that you no longer need, or choose one by its ports. "
+            f"For the newest, from {newest.origin}, run: {variable}={ports} {command} ...",
         )
     if len(reachable) > 1 and servers[0].is_incident:
         print(f"(Using the incident's {pin.title} server.)", file=sys.stderr)
-    return servers[0].only(node or named) or servers[0]
+    return servers[0].only(*(node or named).split(",")) or servers[0]
 
 
 def _preferred(servers: list[ServerRecord]) -> list[ServerRecord]:
@@ -68,8 +70,12 @@ def _preferred(servers: list[ServerRecord]) -> list[ServerRecord]:
 
     ancestors = {os.getpid(), *(parent.pid for parent in psutil.Process().parents())}
     servers = [server for server in servers if server.owner in ancestors] or servers
-    owners_with_incident = {server.owner for server in servers if server.is_incident}
-    return [server for server in servers if server.is_incident or server.owner not in owners_with_incident]
+    incidents = [server for server in servers if server.is_incident]
+    return [server for server in servers if not any(_comes_before(incident, server) for incident in incidents)]
+
+
+def _comes_before(incident: ServerRecord, other: ServerRecord) -> bool:
+    return incident.offered_at > other.offered_at or (incident.owner == other.owner and not other.is_incident)
 
 
 def _listed(servers: list[ServerRecord]) -> str:

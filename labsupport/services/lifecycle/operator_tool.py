@@ -14,6 +14,7 @@ from labsupport.environment import programs
 from labsupport.errors import LearnerError, ServiceError, SetupError
 from labsupport.processes import orphans
 from labsupport.processes.owned import OwnedProcess
+from labsupport.services.lifecycle import default_address
 from labsupport.services.lifecycle.base import Service
 from labsupport.services.lifecycle.node import environment
 from labsupport.services.lifecycle.records import ServerRecord
@@ -79,6 +80,8 @@ class ServiceWithTool(Service):
             record = self._record(home)
             target = self._target(arguments, {})
             server = record.only(target) if target else record
+            if server is None and (advice := default_address.advice(arguments, [record])):
+                print(advice, flush=True)
             _run(command, self._invocation(tool, arguments, server, {}), home, timeout_s)
         except SetupError as error:
             print(error)

@@ -44,6 +44,7 @@ class ServerRecord(NamedTuple):
         nodes: The server's processes.
         details: Values that only this system's tools understand.
         is_incident: Whether the server belongs to an incident.
+        offered_at: The Unix time at which the server became available to the tools.
     """
 
     system: str
@@ -54,6 +55,7 @@ class ServerRecord(NamedTuple):
     nodes: list[NodeRecord]
     details: dict[str, str]
     is_incident: bool = False
+    offered_at: float = 0.0
 
     def running(self) -> list[NodeRecord]:
         """Return the nodes that are neither stopped nor paused, or raise a `ServiceError` if there is none."""
@@ -67,9 +69,10 @@ class ServerRecord(NamedTuple):
         """Return the addresses of the running nodes, as in "127.0.0.1:9092,127.0.0.1:9093"."""
         return ",".join(f"{node.host}:{node.port}" for node in self.running())
 
-    def only(self, name_or_port: str) -> ServerRecord | None:
-        """Return this record with only the given node, or None if the server has no such node."""
-        nodes = [node._replace(is_helper=False) for node in self.nodes if name_or_port in (node.name, str(node.port))]
+    def only(self, *names_or_ports: str) -> ServerRecord | None:
+        """Return this record with only the given nodes, or None if the server has none of them."""
+        wanted = set(names_or_ports)
+        nodes = [node._replace(is_helper=False) for node in self.nodes if wanted & {node.name, str(node.port)}]
         return self._replace(nodes=nodes) if nodes else None
 
     def _state_of(self, node: NodeRecord) -> str:

@@ -1,0 +1,53 @@
+"""Recognize a command that misses the course's server because it has the address from the system's own manual.
+
+The user may have a server of their own at that address. So the course only gives advice, and never changes the command.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from labsupport.services.lifecycle.records import ServerRecord
+
+LOCAL_HOSTS = ("localhost", "127.0.0.1", "0.0.0.0", "[::1]")
+ADDRESS = r"(?:\w+://)?(?:[^\s@/]*@)?(?P<host>\[::1\]|[^\s:,/]*)(?::(?P<port>\d+))?"
+
+
+class Default(NamedTuple):
+    """A system's usual port, and patterns for the text before an address and before a separate port in a command."""
+
+    port: int
+    before_address: str
+    before_port: str = ""
+
+
+DEFAULTS = {
+    "cassandra": Default(7199, "-h |--host[ =]", "-p |--port[ =]"),
+    "etcd": Default(2379, "--endpoints[ =]"),
+    "kafka": Default(9092, r"--bootstrap-server[ =]|bootstrap\.servers="),
+    "postgresql": Default(5432, "-h ?|--host[ =]|host=|(?=postgres(?:ql)?://)", "-p ?|--port[ =]|port="),
+    "rabbitmq": Default(5672, "(?:-n |--node[ =])(?=rabbit@)"),
+    "redis": Default(6379, "-[hu] ", "-p "),
+    "zookeeper": Default(2181, "-server "),
+}
+
+
+def advice(arguments: Sequence[str], servers: Sequence[ServerRecord]) -> str:
+    """Return a line of advice if the arguments name the default address and none of one system's `servers` has it."""
+    default = DEFAULTS.get(servers[0].system) if servers else None
+    if default is None or not _is_named(default, " ".join(arguments)):
+        return ""
+    if any(server.only(str(default.port)) for server in servers):  # Docker Compose's servers can have it.
+        return ""
+    return "(Leave out the address to use your notebook's server, which is not at the default address.)"
+
+
+def _is_named(default: Default, line: str) -> bool:
+    address = re.search(rf"(?:^|[ =])(?:{default.before_address}){ADDRESS}", line)
+    if address and address["host"] not in LOCAL_HOSTS:
+        return False
+    if default.before_port and (port := re.search(rf"(?:^|[ =])(?:{default.before_port})(\d+)", line)):
+        return int(port[1]) == default.port
+    return address is not None and address["port"] in (None, str(default.port))
