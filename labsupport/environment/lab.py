@@ -21,6 +21,10 @@ from labsupport.processes import private_network
 FIRST_LESSON = "00_start_here.ipynb"
 HOST = "127.0.0.1"
 CONFIGURATION = Path(__file__).parent / "jupyter"
+ONLY_THE_TOUR = (
+    "JupyterLab was started in the tour's folder, so it cannot open the lessons, the figures or the course map. "
+    "Start it in the course's folder instead."
+)
 DISABLED_EXTENSIONS = (
     "notebook_shim",  # It would load the server extensions that the user once enabled for the classic Notebook.
     "jupyter_labsupport",  # It would repeat what `main` does.
@@ -67,7 +71,7 @@ def main(
         _serve_map(app, course_map)
     if add_pages:
         add_pages(app)
-    terminal.configure(app)
+    terminal.configure(app, lessons)
     app.log.addFilter(lambda record: "To access the server" not in record.getMessage())  # our own line says it
     # A closed terminal stops the course as Ctrl-C does; kernels end with it.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
@@ -81,13 +85,17 @@ def main(
 def extend(server: Any, lessons: Path, course_map: Callable[[str], str]) -> None:
     """Add the course's defaults and its map to a server that the user has started, and keep their configuration."""
     _add_defaults(os.environ)
-    terminal.configure(server)
+    terminal.configure(server, lessons)
     manager = server.kernel_manager
     is_configured = any("transport_encryption" in server.config.get(name, {}) for name in manager.section_names())
     if manager.has_trait("transport_encryption") and not is_configured:
         manager.transport_encryption = "auto"
-    folder = lessons.relative_to(Path(server.root_dir).resolve())
-    _serve_map(server, course_map, "".join(f"{part}/" for part in folder.parts))
+    root = Path(server.root_dir).resolve()
+    if lessons.is_relative_to(root):
+        _serve_map(server, course_map, "".join(f"{part}/" for part in lessons.relative_to(root).parts))
+    else:
+        _serve_map(server, lambda notebook: f"<p>{ONLY_THE_TOUR}</p>")
+        server.log.warning(ONLY_THE_TOUR)
     for problem in _problems(lessons):
         server.log.warning(problem)
 

@@ -17,14 +17,15 @@ from labsupport.processes import tool_launchers
 STARTUP_FILES = Path(__file__).parent / "jupyter" / "terminal"
 
 
-def configure(server: Any) -> None:
-    """Offer the tools in a Jupyter server's kernels and terminals."""
+def configure(server: Any, lessons: Path) -> None:
+    """Offer the tools in a Jupyter server's kernels and terminals, and open terminals beside the lessons."""
     launchers = tool_launchers.add_to_path()
 
     def change_shell() -> None:
-        if launchers and (manager := server.web_app.settings.get("terminal_manager")):
-            manager.shell_command = shell_command(manager.shell_command, launchers)
-            manager.term_settings.setdefault("cwd", server.root_dir)  # The File menu's command names no folder.
+        if manager := server.web_app.settings.get("terminal_manager"):
+            manager.term_settings.setdefault("cwd", str(lessons))  # The File menu's command names no folder.
+            if launchers:
+                manager.shell_command = shell_command(manager.shell_command, launchers)
 
     server.io_loop.add_callback(change_shell)  # The terminals' extension may not have been loaded yet.
 

@@ -10,6 +10,7 @@ import contextlib
 import os
 import shlex
 import sys
+import sysconfig
 import zlib
 from pathlib import Path
 
@@ -60,13 +61,19 @@ def without_launchers(path: str) -> list[str]:
 
 
 def add_to_path() -> Path | None:
-    """Put the launchers first on this process's PATH, and return their folder, or None if they cannot be written."""
+    """Put the launchers first on this process's PATH, and return their folder, or None if they cannot be written.
+
+    An editor may start a kernel without activating its environment, so this also adds the folder that `!python` needs.
+    """
     from jupyter_core.paths import jupyter_runtime_dir
 
     # Unlike the environment and the cache, this directory is writable wherever Jupyter runs.
     with contextlib.suppress(OSError):
         folder = write(Path(jupyter_runtime_dir()).absolute())
-        os.environ["PATH"] = os.pathsep.join([str(folder), *without_launchers(os.environ.get("PATH", os.defpath))])
+        inherited = without_launchers(os.environ.get("PATH", os.defpath))
+        if (scripts := sysconfig.get_path("scripts")) not in inherited:
+            inherited.insert(0, scripts)
+        os.environ["PATH"] = os.pathsep.join([str(folder), *inherited])
         return folder
     return None
 

@@ -277,7 +277,7 @@ def test_lab_creates_the_working_folder_and_later_updates_it(from_wheel, tmp_pat
     assert sources(lesson)["setup"] == sources(given.path(LESSON))["setup"]
 
 
-@pytest.mark.parametrize("folder", ["my work", "another project"])
+@pytest.mark.parametrize("folder", ["my work", "my work/lessons/tour", "another project"])
 def test_plain_jupyter_lab_is_changed_only_if_it_serves_the_lessons(from_wheel, work, tmp_path, folder):
     (tmp_path / folder).mkdir(exist_ok=True)
     [port] = ports.draw(1)
@@ -306,7 +306,7 @@ def test_plain_jupyter_lab_is_changed_only_if_it_serves_the_lessons(from_wheel, 
                 child.kill()
             server.kill()
             ports.give_back([port])
-    assert changes == [folder == work.name] * len(changes)
+    assert changes == [folder.startswith(work.name)] * len(changes)
 
 
 def test_commands_report_a_missing_working_folder_or_missing_solutions(from_wheel, tmp_path):

@@ -1,4 +1,4 @@
-"""Give a plain ``jupyter lab`` the course's settings and the course map, if it serves the lessons.
+"""Give a plain ``jupyter lab`` the course's settings and the course map, if it serves the lessons or the tour.
 
 Every Jupyter server of the environment loads this extension. It is installed beside the package, because importing
 `labsupport` sets environment variables, which must not reach another project's kernels. Jupyter loads extensions in
@@ -22,8 +22,8 @@ def _load_jupyter_server_extension(server: Any) -> None:
         return
     root = Path(server.root_dir).resolve()
     checkout = Path(package.origin).resolve().parents[1]
-    for folder in (root, root.parent, root / "distributed-systems", checkout):
+    for folder in (root, root.parent, root.parent.parent, root / "distributed-systems", checkout):
         lessons = folder / "lessons"
-        if lessons.is_relative_to(root) and (lessons / "00_start_here.ipynb").is_file():
+        if (lessons / "tour").is_relative_to(root) and (lessons / "00_start_here.ipynb").is_file():
             importlib.import_module("labsupport.cli.lab").extend_server(server, lessons)
             return
