@@ -82,9 +82,13 @@ def run_all(book, stop, outcome):
     code = [cell for cell in book.nb.cells if cell.cell_type == "code"]
     book._display_id_map.clear()  # Otherwise nbclient would update the outputs of the previous run.
     book.execute_cell([book.nb.cells.index(cell) for cell in code])
+    assert_as_described(code, stop, outcome)
+
+
+def assert_as_described(code, stop, outcome):
     assert complaints(code) == []
     assert list(verdicts(code).values()) == [outcome]
-    shown = {cell.id: text_of(cell) for cell in code}
+    shown = {cell["id"]: text_of(cell) for cell in code}
     for name, pattern in CLAIMS[stop.exercises[0].id].items():
         assert re.search(pattern, shown[name], re.DOTALL), f"{name} shows: {shown[name]}"
 

@@ -42,6 +42,7 @@ TESTED_IN = {
     "labsupport/processes/tree.py": "testing",
     "labsupport/testing/": "lessons/test_examples.py",
     "lessons/examples/": "lessons/test_examples.py",
+    "lessons/examples/two_terminals/": "view/in_jupyterlab/test_instructions.py",
     "lessons/conftest.py": "notebook_tests",
     "lessons/test_exercises.py": "notebook_tests",
     "labsupport/workspace/templates/": "notebook_tests",

@@ -8,10 +8,14 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 import sys
+from collections.abc import Iterator
+from typing import Any
 
 from labsupport.processes.owned import OwnedProcess
+from labsupport.services.network import ports
 from tests import given
 from tests.waiting import until
 
@@ -30,44 +34,54 @@ class Computer:
     def __init__(self, folder: pathlib.Path, settings: dict[str, dict]) -> None:
         self.folder = folder
         self.course = given.copy_course(folder / "course", "tests/")
-        (folder / "config").mkdir()
-        (folder / "config" / "jupyter_lab_config.py").write_text("c.LabApp.expose_app_in_browser = True\n")
-        for name, value in settings.items():
-            file = folder / "settings" / name
-            file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_text(json.dumps(value))
         self.environment = {
             **os.environ,
-            "JUPYTER_CONFIG_DIR": str(folder / "config"),
-            "JUPYTER_DATA_DIR": str(folder / "data"),
-            "JUPYTER_RUNTIME_DIR": str(folder / "runtime"),
-            "JUPYTERLAB_SETTINGS_DIR": str(folder / "settings"),
-            "JUPYTERLAB_WORKSPACES_DIR": str(folder / "workspaces"),
-            "IPYTHONDIR": str(folder / "ipython"),
+            **configure(folder, settings),
             "PYTHONUNBUFFERED": "1",
             "LAB_PROGRESS_FILE": str(folder / "progress.jsonl"),
         }
 
-    @contextlib.contextmanager
     def serve(self, module: str, *arguments: str):
-        """Run a Jupyter server, yield the address that it prints, and stop it with Ctrl-C."""
-        log = self.folder / "server.log"
-        with log.open("wb") as sink:
-            process = OwnedProcess(
-                [sys.executable, "-m", module, *arguments, "--no-browser"],
-                cwd=self.course,
-                env=self.environment,
-                stdin=subprocess.DEVNULL,
-                stdout=sink,
-                stderr=sink,
-            )
-        try:
-            until(lambda: ADDRESS.search(log.read_text()) or process.poll() is not None, "the server's address")
-            found = ADDRESS.search(log.read_text())
-            assert found, f"no address was printed:\n{log.read_text()}"
-            yield found[1]
-        finally:
-            process.send_signal(signal.SIGINT)
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                process.wait(60)
-            process.end()
+        command = [sys.executable, "-m", module, *arguments]
+        return serving(command, self.folder / "server.log", cwd=self.course, env=self.environment)
+
+
+def configure(folder: pathlib.Path, settings: dict[str, dict]) -> dict[str, str]:
+    """Write Jupyter's settings into a folder, and return the variables that make Jupyter keep its files there."""
+    (folder / "config").mkdir(parents=True)
+    (folder / "config" / "jupyter_lab_config.py").write_text("c.LabApp.expose_app_in_browser = True\n")
+    for name, value in settings.items():
+        file = folder / "settings" / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(json.dumps(value))
+    return {
+        "JUPYTER_CONFIG_DIR": str(folder / "config"),
+        "JUPYTER_DATA_DIR": str(folder / "data"),
+        "JUPYTER_RUNTIME_DIR": str(folder / "runtime"),
+        "JUPYTERLAB_SETTINGS_DIR": str(folder / "settings"),
+        "JUPYTERLAB_WORKSPACES_DIR": str(folder / "workspaces"),
+        "IPYTHONDIR": str(folder / "ipython"),
+    }
+
+
+@contextlib.contextmanager
+def serving(command: list[str], log: pathlib.Path, **options: Any) -> Iterator[str]:
+    """Run a Jupyter server, yield the address that it prints, and stop it with Ctrl-C."""
+    [port] = ports.draw(1)
+    with log.open("wb") as sink:
+        process = OwnedProcess(
+            [*command, "--no-browser", f"--port={port}"], stdin=subprocess.DEVNULL, stdout=sink, stderr=sink, **options
+        )
+    try:
+        until(lambda: ADDRESS.search(log.read_text()) or process.poll() is not None, "the server's address")
+        found = ADDRESS.search(log.read_text())
+        assert found, f"no address was printed:\n{log.read_text()}"
+        # A plain Jupyter server prints its address before it listens.
+        until(lambda: socket.create_connection((ports.HOST, port)), "the server to listen", errors=(OSError,)).close()
+        yield found[1]
+    finally:
+        process.send_signal(signal.SIGINT)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(60)
+        process.end()
+        ports.give_back([port])

@@ -18,6 +18,7 @@ from playwright.sync_api import expect, sync_playwright
 from tests.browsing import PAUSE_ENDLESS_ANIMATIONS
 from tests.machine import chromium_program
 from tests.view.in_jupyterlab.computer import Computer
+from tests.view.in_jupyterlab.newcomer import installed
 from tests.view.walk import POLL_INTERVAL_MS
 
 CHROMIUM_OPTIONS = [
@@ -51,6 +52,19 @@ def lab(tmp_path_factory):
     with computer.serve("labsupport", "lab") as address:
         url, token = re.match(r"(http://[^/]+/).*token=(\w+)", address).groups()
         yield {"url": url, "token": token, "course": computer.course}
+
+
+@pytest.fixture(scope="package")
+def installation():
+    with installed() as newcomer:
+        yield newcomer
+
+
+@pytest.fixture
+def newcomer(installation):
+    """Return the learner of the journeys, who has unedited lessons. All journeys share one installation."""
+    installation.start_afresh({"@jupyterlab/docmanager-extension/plugin.jupyterlab-settings": {"autosave": False}})
+    return installation
 
 
 @pytest.fixture(scope="package")
@@ -153,7 +167,8 @@ def open_notebook(lab, new_context):
         page = context.new_page()
         page.on("pageerror", lambda error: errors.append(f"{error}\n{error.stack}"))
         page.on("console", heard)
-        page.goto(f"{lab['url']}{'lab' if has_tabs else 'doc'}/tree/{file.name}?token={lab['token']}")
+        path = lab.get("folder", "") + file.relative_to(lab["course"] / "lessons").as_posix()
+        page.goto(f"{lab['url']}{'lab' if has_tabs else 'doc'}/tree/{path}?token={lab['token']}")
         notebook = NotebookPage(page, file)
         notebook.ready()
         opened.append(notebook)

@@ -9,7 +9,6 @@ from playwright.sync_api import expect
 from labsupport.lessons import catalogue
 from tests import climbing
 from tests.machine import skip_if_a_program_is_missing
-from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.in_jupyterlab.conftest import PATIENT
 from tests.view.walk import Learner
 
@@ -17,18 +16,17 @@ EXERCISE = catalogue.find("12.1")
 
 
 @pytest.mark.long
-def test_each_card_shows_the_finished_stages_and_the_next_failure(new_context, tmp_path):
+def test_each_card_shows_the_finished_stages_and_the_next_failure(new_context, newcomer):
     skip_if_a_program_is_missing("12")
     sources = [*climbing.steps(EXERCISE)[:-1], catalogue.solution_of(EXERCISE)]
     titles = list(EXERCISE.stages)
-    computer = Computer(tmp_path, {})
     with (
         new_context(viewport={"width": 1366, "height": 768}) as context,
-        computer.serve("labsupport", "lab") as address,
+        newcomer.jupyter_lab() as jupyter,
     ):
         context.add_init_script(PATIENT)
         page = context.new_page()
-        page.goto(address_of("12_work_queues.ipynb", address))
+        page.goto(jupyter.address_of("12_work_queues.ipynb"))
         learner = Learner(page, "climb")
         learner.wait_for_kernel()
         learner.scroll_to("title").click()

@@ -6,10 +6,8 @@ import nbformat
 import pytest
 from playwright.sync_api import expect
 
-from labsupport.processes import orphans
 from tests import given
 from tests.machine import skip_if_a_program_is_missing
-from tests.view.in_jupyterlab.computer import Computer
 from tests.view.walk import PANEL, Learner
 
 LAPTOP = {"width": 1366, "height": 768}
@@ -22,22 +20,16 @@ SCREEN = f"""() => {{
 
 
 @pytest.fixture
-def lab(tmp_path):
-    """Start a JupyterLab with its own temporary directory, so that its terminal finds no broker of another test."""
-    computer = Computer(tmp_path, {"@jupyterlab/docmanager-extension/plugin.jupyterlab-settings": {"autosave": False}})
-    temporary = orphans.private_directory("lab")
-    computer.environment["TMPDIR"] = str(temporary)
-    with computer.serve("labsupport", "lab") as address:
-        url, token = re.match(r"(http://[^/]+/).*token=(\w+)", address).groups()
-        yield {"url": url, "token": token, "course": computer.course}
-    orphans.discard(temporary)
+def lab(newcomer):
+    with newcomer.jupyter_lab(left_running="RabbitMQ") as jupyter:
+        yield {"url": jupyter.url, "token": jupyter.token, "course": newcomer.course, "folder": "lessons/"}
 
 
-def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(lab, open_notebook, screenshot):
+def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(newcomer, open_notebook, screenshot):
     skip_if_a_program_is_missing("12")
     lesson = nbformat.read(given.path("lessons/12_work_queues.ipynb"), 4)
     lesson.cells = [cell for cell in lesson.cells if cell.id.startswith(("a-12-incident", "summary"))]
-    nbformat.write(lesson, lab["course"] / "lessons" / "on_call.ipynb")
+    newcomer.save("on_call", lesson)
     notebook = open_notebook(name="on_call", has_tabs=True)
     page = notebook.page
     page.set_viewport_size(LAPTOP)
@@ -110,6 +102,6 @@ def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(lab, open
     headline.evaluate("tag => tag.scrollIntoView({block: 'center'})")
     learner.sees("resolved", headline)
 
-    files = [path for path in (lab["course"] / "lessons" / "incident-files").rglob("*") if path.is_file()]
+    files = [path for path in (newcomer.lessons / "incident-files").rglob("*") if path.is_file()]
     stored = "".join([nbformat.writes(notebook.saved()), *(path.read_text() for path in files)])
     assert not re.search(r"://\w+:\w+@", stored)

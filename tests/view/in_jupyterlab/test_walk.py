@@ -34,33 +34,15 @@ def page(new_context):
 
 
 @pytest.mark.parametrize("theme", ["light", pytest.param("dark", marks=pytest.mark.long)])
-def test_the_walk_through_lesson_00_in_jupyterlab(page, tmp_path, theme):
-    computer = Computer(tmp_path, THEMES[theme])
+def test_the_walk_through_lesson_00_and_the_course_map_in_a_plain_jupyter_lab(page, newcomer, theme):
+    newcomer.start_afresh(THEMES[theme])
     learner = Learner(page, f"jupyterlab-{theme}")
-    with computer.serve("labsupport", "lab") as address:
-        page.goto(address_of(lab.FIRST_LESSON, address))
+    with newcomer.jupyter_lab() as jupyter:
+        page.goto(jupyter.address_of(lab.FIRST_LESSON))
         learner.work_and_save()
         page.goto("about:blank")
-    with computer.serve("labsupport", "lab") as address:
-        page.goto(address)
-        learner.wait_for_kernel()
-        learner.sees("return", page.get_by_role("heading", name="Exercise 00.1"))
-        learner.find_earlier_work()
-
-
-@pytest.mark.long
-def test_the_walk_and_the_course_map_in_a_plain_jupyter_lab_at_the_top_of_the_course(page, tmp_path):
-    computer = Computer(tmp_path, {})
-    computer.environment["PYTHONPATH"] = str(computer.course)
-    learner = Learner(page, "plain")
-    options = ["--ip=127.0.0.1", "--allow-root", "-y"]
-    lesson = f"/lab/tree/lessons/{lab.FIRST_LESSON}"
-    with computer.serve("jupyterlab", *options) as address:
-        page.goto(address.replace("/lab?", f"{lesson}?"))
-        learner.work_and_save()
-        page.goto("about:blank")
-    with computer.serve("jupyterlab", *options) as address:
-        page.goto(address.replace("/lab?", f"{lesson}?") + "#cell-id=x-00-1")
+    with newcomer.jupyter_lab() as jupyter:
+        page.goto(jupyter.address_of(lab.FIRST_LESSON) + "#cell-id=x-00-1")
         learner.wait_for_kernel()
         learner.sees("return", page.get_by_role("heading", name="Exercise 00.1"))
         learner.find_earlier_work()
@@ -186,7 +168,6 @@ def test_a_result_moves_the_page_only_for_a_waiting_learner_and_stale_views_expl
         learner.sees("dead-panel", panel.get_by_text("the first code cell under “Sitting 2 of 2”"))
 
 
-@pytest.mark.long
 def test_a_newcomer_starts_on_the_tour_follows_its_map_and_returns_to_the_next_stop(page, tmp_path):
     def arrives_at(notebook):
         learner.wait(f"{PANEL}?.context?.path.startsWith('{notebook}')")
