@@ -4,13 +4,9 @@ import nbformat
 import pytest
 
 from labsupport.lessons import catalogue
-from tests.lessons.test_tour import assert_as_described
+from tests.lessons.test_tour import assert_as_described, every_stop
 
-# The default tier runs the whole tour through testbook. The last stop uses all of its systems.
-STOPS = [
-    pytest.param(stop, id=stop.exercises[0].id, marks=() if stop is catalogue.TOUR[-1] else pytest.mark.long)
-    for stop in catalogue.TOUR
-]
+pytestmark = pytest.mark.long  # The default tier runs the whole tour through testbook.
 
 
 @pytest.fixture
@@ -19,7 +15,7 @@ def lab(newcomer):
         yield {"url": jupyter.url, "token": jupyter.token, "course": newcomer.course, "folder": "lessons/"}
 
 
-@pytest.mark.parametrize("stop", STOPS)
+@every_stop
 def test_a_solved_stop_shows_what_its_text_says_and_passes(newcomer, open_notebook, stop):
     newcomer.save(stop.notebook, nbformat.read(catalogue.solved_notebook(stop), 4))
     notebook = open_notebook(name=stop.notebook)
