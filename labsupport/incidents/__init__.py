@@ -11,6 +11,8 @@ compare those two records, so neither depends on a metric that the learner's pro
     folder       keeps that folder beside the notebook, and the learner's edits in it
     deployment   runs the programs, the server and the traffic as one service
     watch        decides whether the system has recovered
+    invariants/  observes what else each lesson demands, such as a single leader
+    job_tap      records what the workers of lesson 12 do with each job
     faults       injects the lesson's faults into the recovered system
     verdict      judges the repair and the diagnosis
     cards        the alert, the runbook and the account

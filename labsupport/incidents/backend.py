@@ -10,6 +10,7 @@ import contextlib
 import json
 import os
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -21,6 +22,7 @@ STATE_VARIABLE = "SHOP_BACKEND"
 ORDERS = "orders.jsonl"
 LEDGER = "ledger.jsonl"
 REQUESTS = "requests.jsonl"
+ATTEMPTS = "attempts.jsonl"  # Each line has an order, and the request IDs that were looked up before it was prepared.
 CATCHES = "catches.jsonl"
 TOKEN_FILE = "highest_token.txt"  # This file is in the learner's folder, so that an operator can correct it.
 
@@ -33,6 +35,8 @@ PAYMENT_DELAYS_S = {"transfer": 0.5, "voucher": 24 * 60 * 60}
 
 Order = dict[str, Any]
 Step = Literal["prepare", "complete", "error"]
+
+_lookups: dict[int, list[str]] = {}  # These are each thread's unknown request IDs since its last `prepare`.
 
 
 class Parcel(NamedTuple):
@@ -157,6 +161,8 @@ def waiting_orders(source: str) -> list[Order]:
 
 def prepare(order: Order, keep_going: Callable[[], object] = lambda: True) -> Parcel:
     """Prepare an order, which takes `ITEM_S` per item. Stop with `Abandoned` once `keep_going()` is false."""
+    if request_ids := _lookups.pop(threading.get_ident(), None):
+        append(_state(ATTEMPTS), [order["id"], request_ids])
     delay_s = PAYMENT_DELAYS_S.get(order.get("payment", ""))
     attempted = _state(f"attempted-{order['id']}")
     if delay_s and not attempted.exists():
@@ -181,6 +187,7 @@ def complete(parcel: Parcel, token: int | None = None) -> None:
         raise ConnectionError("the ledger is temporarily unavailable")
     token_file = Path(sys.argv[0]).with_name(TOKEN_FILE)
     with _trap_point("complete", parcel.order_id, token), files.locked(_state("lock")):
+        highest = 0
         if token_file.exists():
             highest = int(token_file.read_text("utf-8").strip() or 0)
             if token is None or token < highest:
@@ -188,7 +195,7 @@ def complete(parcel: Parcel, token: int | None = None) -> None:
             if token > highest:
                 files.write_atomically(token_file, f"{token}\n", durable=False)
         entry = {"id": parcel.order_id, "items": parcel.items, "at": time.time(), "by": sys.argv[-1], "token": token}
-        append(_state(LEDGER), entry)
+        append(_state(LEDGER), {**entry, "highest": highest})
 
 
 def build_report() -> None:
@@ -198,7 +205,10 @@ def build_report() -> None:
 
 def was_handled(request_id: str) -> bool:
     """Return whether the deduplication table, which survives restarts, has this request ID."""
-    return request_id in entries(_state(REQUESTS))
+    is_known = request_id in entries(_state(REQUESTS))
+    if not is_known:
+        _lookups.setdefault(threading.get_ident(), []).append(str(request_id))
+    return is_known
 
 
 def remember(request_id: str) -> None:

@@ -49,6 +49,19 @@ class Page(Card):
         return "\n".join([self.headline, *(part if isinstance(part, str) else part.text() for part in self.parts)])
 
 
+class _List(Card):
+    def __init__(self, title: str, lines: Sequence[str]) -> None:
+        self.title = title
+        self.lines = lines
+
+    def html(self) -> str:
+        items = "".join(f"<li>{prose(line)}</li>" for line in self.lines)
+        return f'<p><b>{self.title}</b></p><ul style="max-width:60em">{items}</ul>'
+
+    def text(self) -> str:
+        return "\n".join([f"{self.title}:", *(f"- {line}" for line in self.lines)])
+
+
 class Account(Card):
     """The explanation of a cause, with the evidence that distinguishes it from the other candidates."""
 
@@ -57,17 +70,16 @@ class Account(Card):
 
     def html(self) -> str:
         cause = self.cause
-        evidence = "".join(f"<li>{prose(line)}</li>" for line in cause.evidence)
         link = f'<a href="{escape(cause.report)}" target="_blank" rel="noopener">{escape(cause.report)}</a>'
         return (
             f"<p><b>Cause: {escape(cause.name)}.</b> {prose(cause.story)}</p>"
-            f'<p><b>Evidence</b></p><ul style="max-width:60em">{evidence}</ul>'
+            f"{_List('Evidence', cause.evidence).html()}"
             f"<p><b>Repair.</b> {prose(cause.repair)}</p><p><b>A related public report:</b> {link}</p>"
         )
 
     def text(self) -> str:
         cause = self.cause
-        lines = [f"Cause: {cause.name}. {cause.story}", "Evidence:", *(f"- {line}" for line in cause.evidence)]
+        lines = [f"Cause: {cause.name}. {cause.story}", _List("Evidence", cause.evidence).text()]
         return "\n".join([*lines, f"Repair: {cause.repair}", f"A related public report: {cause.report}"])
 
 
@@ -183,6 +195,7 @@ def runbook(scenario: Scenario, folder: IncidentFolder, address: str) -> Page:
     rows = [(call.format(program=scenario.programs[0].name), effect) for call, effect in COMMANDS]
     parts: list[str | Card] = [
         scenario.description,
+        _List("After your repair, these requirements must hold", scenario.requirements),
         "The module `backend` stands in for the shop's other systems, and you cannot change its code. `prepare` takes "
         "5 ms per item, and `complete` is idempotent. Orders arrive slowly while you investigate.",
         _Links("Files", [folder.shown(folder.path / name) for name in file_names(folder.path)]),

@@ -98,6 +98,12 @@ class Deployment(Service):
         return {node.name: node for node in self.nodes if isinstance(node, Program)}
 
     @property
+    def pids(self) -> list[int]:
+        """The process IDs of the programs and of the server's nodes."""
+        server = self.scenario.server
+        return [pid for node in (*self.nodes, *(server.nodes if server else ())) if (pid := node.pid)]
+
+    @property
     def is_running(self) -> bool:
         """Whether neither this service nor its server has been stopped. Individual nodes may still be down."""
         return all(service._phase == "running" for service in (self, self.scenario.server) if service is not None)
@@ -194,6 +200,7 @@ class Deployment(Service):
         if self.traffic is not None:
             self.traffic.stop()
         super()._clean_up()
+        self.scenario.tear_down()
         if self.files is not None:
             self.files.release()
         if self.scenario.server is not None:

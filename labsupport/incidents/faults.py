@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from labsupport.incidents.backend import Step, Trap
+from labsupport.incidents.backend import ATTEMPTS, Step, Trap, entries
 from labsupport.incidents.deployment import Deployment, Program
 from labsupport.incidents.scenario import FAILOVER_S, Fault
 from labsupport.incidents.watch import BUSY, NEW_ORDERS, POLL_INTERVAL_S, Observation, watch
@@ -23,10 +23,11 @@ from labsupport.node.verdict import Outcome
 PROBE_ORDERS = 3  # These reach every Kafka partition, and are too few to include a cause's trigger.
 AUTO_COMMIT_S = 6.0  # This is longer than Kafka's default auto.commit.interval.ms.
 CLOCK_TICKS_PER_S = (1, 10**3, 10**6, 10**9)
+WRITTEN_OFF = "Orders lost to this fault do not count against your next attempt."
 
 
 class Trial(NamedTuple):
-    """The result of one fault.
+    """The result of one step of a verdict, such as a fault.
 
     Attributes:
         text: What was done to which program and order, and what followed.
@@ -125,6 +126,10 @@ def _hung_call(system: Deployment) -> Trial:
             f"{action} A retry succeeded, but {server.name} kept working on the first call.",
             "Each such call occupies a thread. Stop the work once `context.is_active()` is false.",
         )
+    attempts = [ids for order_id, ids in entries(system.traffic.state / ATTEMPTS) if order_id == trap.order_id]
+    if seen.outcome is Outcome.PASS and attempts and set(attempts[0]).isdisjoint(attempts[-1]):
+        harm = f"It looked that call up as {attempts[0][-1]}, and its retry as {attempts[-1][-1]}."
+        return Trial(Outcome.FAIL, f"{action} {harm} After a lost response, it would ship the order twice.")
     advice = f"Give every call a deadline of at most {FAILOVER_S:g} s, and retry a call that exceeds it."
     return _audit(system, action, seen, advice)
 
@@ -203,6 +208,6 @@ def _audit(system: Deployment, action: str, seen: Observation, advice: str = "")
     orders = ", ".join(seen.waiting)
     if seen.is_working:
         harm = f"Later orders were completed, but the system lost {orders}."
-        return Trial(Outcome.FAIL, f"{action} {harm}", advice or system.scenario.loss_advice)
+        return Trial(Outcome.FAIL, f"{action} {harm}", f"{advice or system.scenario.loss_advice} {WRITTEN_OFF}")
     harm = f"Work did not resume: {orders} still waited after {seen.stalled_s:.0f} s."
-    return Trial(Outcome.FAIL, f"{action} {harm}", advice or system.scenario.stall_advice)
+    return Trial(Outcome.FAIL, f"{action} {harm}", f"{advice or system.scenario.stall_advice} {WRITTEN_OFF}")

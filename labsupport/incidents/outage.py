@@ -135,7 +135,7 @@ class Incident(Card):
     def resolve(self, cause: str | None = None) -> Card:
         """Watch the system recover, inject the lesson's faults, and return the verdict, which is truthy for a pass.
 
-        A repair that clears the alert but does not survive a fault is only mitigated, which is not a pass.
+        A repair that clears the alert but breaks a requirement of the runbook is only mitigated, which is not a pass.
 
         Programs whose files have changed are restarted first.
 

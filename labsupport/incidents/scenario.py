@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import random
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, ClassVar
 
@@ -19,6 +19,8 @@ TRIGGER_STEP = 4
 CUSTOMERS = ("ann", "ida", "bob", "eve", "val", "dan")
 # Work must resume this soon after a fault. Common defaults fit, such as Kafka's session timeout of 45 s.
 FAILOVER_S = 60.0
+# Periodic work, such as a commit or a stock update, may follow the last order by this long.
+SETTLE_S = 30.0
 
 
 class Fault(enum.Enum):
@@ -74,6 +76,7 @@ class Scenario:
 
     Attributes:
         description: How the system works, for the runbook.
+        requirements: What a repair must keep true, for the runbook. The lesson's `Invariant` and `faults` test it.
         tools: Example commands for a terminal, for the runbook. `{address}` stands for the server's host and port.
         other_files: The files in programs/ that are copied besides the programs.
         candidates: The description of each cause that the learner may name, including some that never occur.
@@ -86,6 +89,7 @@ class Scenario:
 
     lesson: ClassVar[str]
     description: ClassVar[str]
+    requirements: ClassVar[tuple[str, ...]]
     tools: ClassVar[str]
     programs: ClassVar[tuple[ProgramSpec, ...]]
     other_files: ClassVar[tuple[str, ...]] = ()
@@ -136,13 +140,12 @@ class Scenario:
         """Return how many messages have been set aside on the server, or raise `OSError` if it does not respond."""
         return 0
 
-    def objection(self, completions: Sequence[Mapping[str, Any]]) -> str:
-        """Return what is still wrong although no order is waiting, or "". It must not name the cause.
-
-        Args:
-            completions: The ledger's entries for the orders that the verdict submitted.
-        """
+    def objection(self) -> str:
+        """Return what is still stuck on the server although no order is waiting, or "". It must not name the cause."""
         return ""
+
+    def tear_down(self) -> None:
+        """Release whatever `set_up` has opened."""
 
 
 def write_address(folder: Path, name: str, value: str | list[str]) -> None:

@@ -46,6 +46,7 @@ class Traffic:
 
     Attributes:
         error: Why the server is not accepting the current order, or "".
+        latest_burst: The result of the last call of `burst`.
         state: The backend's directory.
     """
 
@@ -56,15 +57,15 @@ class Traffic:
         self.state = state
         self._accepted: list[tuple[float, backend.Order]] = []
         self._written_off_at: dict[str, float] = {}
-        self._burst = Burst(0)
+        self.latest_burst = Burst(0)
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._run, name="incident traffic", daemon=True)
         self._thread.start()
 
     def burst(self, size: int) -> Burst:
         """Begin to submit `size` orders, in place of any unfinished burst."""
-        self._burst = Burst(size)
-        return self._burst
+        self.latest_burst = Burst(size)
+        return self.latest_burst
 
     def write_off(self) -> None:
         """End the burst, and stop waiting for the unfinished orders, which a verdict's own fault may have destroyed."""
@@ -112,7 +113,7 @@ class Traffic:
     def _run(self) -> None:
         last_at = time.monotonic()
         while not self._stopping.wait(BURST_INTERVAL_S):
-            burst = self._burst
+            burst = self.latest_burst
             is_due = time.monotonic() - last_at >= TRICKLE_INTERVAL_S and len(self._accepted) < MAX_TRICKLE_ORDERS
             if burst.is_submitted and not is_due:
                 continue

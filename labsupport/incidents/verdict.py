@@ -8,12 +8,18 @@ from labsupport.errors import ServiceError
 from labsupport.incidents import cards
 from labsupport.incidents.deployment import Deployment
 from labsupport.incidents.faults import Trial, inject
-from labsupport.incidents.watch import BUSY, watch_recovery
+from labsupport.incidents.invariants.base import Invariant, judge_after_faults, judge_recovery
+from labsupport.incidents.invariants.election import OneLeader
+from labsupport.incidents.invariants.pipeline import OneGroup
+from labsupport.incidents.invariants.rpc import ShippedOnce
+from labsupport.incidents.invariants.work_queue import NoJobAtRisk
+from labsupport.incidents.watch import BUSY
 from labsupport.node.verdict import Outcome
 from labsupport.notebook.progress import record_activity
 from labsupport.view.cards import Card
 from labsupport.view.looks import BLUE, GREY, OLIVE, ORANGE
 
+_INVARIANTS: dict[str, type[Invariant]] = {"02": ShippedOnce, "05": OneGroup, "09": OneLeader, "12": NoJobAtRisk}
 _LOOK = {
     Outcome.PASS: (BLUE, "✓ Resolved"),
     Outcome.FAIL: (ORANGE, "✗ Not resolved"),
@@ -22,7 +28,7 @@ _LOOK = {
 }
 _MITIGATED = "△ Mitigated, but not resolved"
 _SUMMARIES = {
-    Outcome.PASS: "Your repair works, and it lasts.",
+    Outcome.PASS: "Your repair passed the tests below.",
     Outcome.FAIL: "The system is not repaired.",
     Outcome.UNKNOWN: "Your repair could not be judged.",
 }
@@ -34,7 +40,7 @@ class Resolution(cards.Page):
 
     Attributes:
         outcome: The verdict as an `Outcome`.
-        is_mitigated: Whether the system recovered, but then did not survive a fault. The outcome is then a failure.
+        is_mitigated: Whether the system recovered, but then broke a requirement. The outcome is then a failure.
     """
 
     def __init__(self, outcome: Outcome, parts: Sequence[str | Card], *, is_mitigated: bool = False) -> None:
@@ -63,10 +69,11 @@ def judge(system: Deployment, named: str, *, account: Sequence[str | Card], rema
     outcome = Outcome.FAIL if repair is Outcome.PASS and not is_diagnosed else repair
 
     diagnosis = "Your diagnosis is right." if is_diagnosed else f'Your diagnosis is wrong: the cause is not "{named}".'
-    summary = "Your repair cleared the alert, but did not last." if is_mitigated else _SUMMARIES[repair]
-    parts: list[str | Card] = [f"{diagnosis} {summary}", *(f"{_MARKS[each.outcome]} {each.text}" for each in trials)]
+    summary = "Your repair cleared the alert, but broke a requirement." if is_mitigated else _SUMMARIES[repair]
+    parts: list[str | Card] = [f"{diagnosis} {summary}"]
+    parts += [f"{_MARKS[each.outcome]} {each.text}" for each in trials if each.text]
     if is_mitigated:
-        parts.append(f"{trials[-1].advice} Orders lost to this fault do not count against your next attempt.".strip())
+        parts.append(trials[-1].advice or "`outage.runbook()` lists the requirements.")
         parts += remarks
     elif repair is Outcome.FAIL:
         parts += [*remarks, cards.chart(system.traffic)]
@@ -80,17 +87,19 @@ def judge(system: Deployment, named: str, *, account: Sequence[str | Card], rema
 
 
 def _try_repair(system: Deployment) -> list[Trial]:
-    """Return the result of the recovery and then of each fault, up to the first that is not a pass."""
+    """Return the results of the recovery, the invariant and each fault, up to the first that is not a pass."""
     trials = []
     try:
         print("Submitting new orders. Each step can take about a minute if orders wait.", flush=True)
-        recovery = watch_recovery(system)
-        trials.append(Trial(recovery.outcome, recovery.text))
+        invariant = _INVARIANTS[system.scenario.lesson](system)
+        trials += judge_recovery(invariant)
         for fault in system.scenario.faults:
             if trials[-1].outcome is not Outcome.PASS:
                 break
             print(f"Injecting {fault.value}.", flush=True)
             trials.append(inject(system, fault))
+        if trials[-1].outcome is Outcome.PASS:
+            trials.append(judge_after_faults(invariant))
     except (OSError, ServiceError) as error:
         trials.append(Trial(Outcome.UNKNOWN, f"The system did not respond to the audit: {error}\n{BUSY}"))
     return trials

@@ -75,9 +75,7 @@ def watch(
     if down := _down(system, paused):
         return Observation(Outcome.FAIL, down)
     dead_letters = scenario.dead_letters() if is_recovery else 0
-    nodes = [*system.nodes, *(scenario.server.nodes if scenario.server else ())]
-    pids = [os.getpid(), *(pid for node in nodes if (pid := node.pid))]
-    timer = StallMonitor(*pids)
+    timer = StallMonitor(os.getpid(), *system.pids)
     backlog = list(traffic.waiting())
     burst = traffic.burst(new_orders)
     deadline = time.monotonic() + TIMEOUT_S
@@ -96,7 +94,7 @@ def watch(
         objection = ""
         if is_submitted and (not waiting or until()):
             if is_recovery:
-                objection = scenario.objection([entry for entry in traffic.completions() if entry["id"] in new])
+                objection = scenario.objection()
             if not objection:
                 text = f"The system has recovered: it completed its backlog and {len(new)} new orders."
                 return Observation(Outcome.PASS, text, is_working)

@@ -1,4 +1,4 @@
-"""A repair is resolved only if it survives the lesson's faults, and no verdict spoils the next one.
+"""A repair is resolved only if it keeps the invariant and survives the faults, and no verdict spoils the next one.
 
 The mistakes and the repairs are model-written.
 """
@@ -19,6 +19,7 @@ LOST = r"the system lost order-\d+"
 STALLED = r"Work did not resume: order-\d+"
 ACK = "channel.basic_ack(method.delivery_tag)"
 LAST_ACK = r"\n    channel.basic_ack.*"
+TOKEN_FILE = '__file__.replace("scheduler.py", "highest_token.txt")'
 WORK = r"backend.complete\(backend.prepare\(job\)\)"
 
 # Each mistake is made on top of the right repair. It has the expected harm, and then (file, pattern, replacement)s.
@@ -29,6 +30,44 @@ MISTAKES = {
         "no retry": (f"hung.*{LOST}", ("checkout.py", r"time.sleep\(settings.RETRY_DELAY_S\)", "return")),
         "no cancellation": ("kept working", ("depot.py", ", keep_going=context.is_active", "")),
         "ID stored first": (f"killed.*{LOST}", ("depot.py", r"( +backend.complete.*\n)(.*\n)", r"\2\1")),
+    },
+    ("02", "thread pool exhausted"): {
+        "no deduplication": ("twice.*2 times", ("depot.py", r"not backend.was_handled.*:", "True:")),
+        "IDs in memory": (
+            "after its restart.*2 times",
+            ("depot.py", "class Depot", "seen = set()\nclass Depot"),
+            ("depot.py", r"not backend.was_handled.*:", "request.request_id not in seen:"),
+            ("depot.py", "backend.remember", "seen.add"),
+        ),
+        "new ID for a retry": ("its retry as", ("checkout.py", r"depot.Ship\(", r'request.request_id += "+"; \g<0>')),
+        "fewer products": ("no stock for", ("settings.py", "PRODUCTS = .*", r"\g<0>[:2]")),
+    },
+    ("05", "open transaction"): {
+        "a group each": ("billing-2 in `billing-2`", ("billing.py", '"client.id"', r'"group.id": sys.argv[1], \g<0>')),
+        "no commit": ("committed offset of `billing`", ("billing.py", "consumer.commit.*", "pass")),
+    },
+    ("09", "lease expires during work"): {
+        "a key each": ("did not exist", ("scheduler.py", "me = .*", r"\g<0>; settings.LEADER_KEY += me")),
+        "eviction at the start": (
+            "restarted once, the leader lost",
+            ("scheduler.py", "known_leader = None", r"\g<0>; delete(url, settings.LEADER_KEY)"),
+        ),
+        "expiry ignored": (
+            "the leader lost",
+            ("settings.py", "LEASE_TTL_S = .*", "LEASE_TTL_S = 2"),
+            ("scheduler.py", "if not keep_alive.*", "if False:"),
+        ),
+        "token reset by each leader": (
+            "highest token fell",
+            ("settings.py", "LEASE_TTL_S = .*", "LEASE_TTL_S = 8"),
+            ("scheduler.py", r"def lead.*\n", rf'\g<0>    open({TOKEN_FILE}, "w").close()\n'),
+        ),
+    },
+    ("12", "blocked delay queue"): {
+        "ack before the retry": (
+            "after it had acknowledged",
+            ("worker.py", r"retry_later\(channel, body, error.*", rf"{ACK}; \g<0>; return"),
+        ),
     },
     ("05", "rebalance loop"): {
         "commit first": (
@@ -42,14 +81,10 @@ MISTAKES = {
     ("09", "tokens went backward"): {
         "huge lease": (STALLED, ("settings.py", "LEASE_TTL_S = .*", "LEASE_TTL_S = 86400")),
         "delete first": (LOST, ("scheduler.py", r"( +backend.complete.*\n)(.*\n)", r"\2\1")),
-        "constant token": ("accepted its write|same fencing", ("scheduler.py", "parcel, token", "parcel, 10**7")),
+        "constant token": ("accepted its write", ("scheduler.py", "parcel, token", "parcel, 10**7")),
         "token from the backend": (
             "held the same token",
-            (
-                "scheduler.py",
-                "parcel, token",
-                'parcel, 1 + int(open(__file__.replace("scheduler.py", "highest_token.txt")).read())',
-            ),
+            ("scheduler.py", "parcel, token", f"parcel, 1 + int(open({TOKEN_FILE}).read())"),
         ),
         "token from the clock": ("a timestamp", ("scheduler.py", "parcel, token", "parcel, int(time.time())")),
         "no fencing": ("accepted its write", ("highest_token.txt", None, None)),
@@ -177,7 +212,7 @@ def test_the_stop_button_leaves_every_program_running(lesson, cause, method, mon
             patch.setattr(Program, method, inject_and_press_stop)
             verdict(outage, cause)
         assert_undisturbed(outage)
-        assert "Your diagnosis is right. Your repair works" in repr(verdict(outage, cause))
+        assert "Your diagnosis is right. Your repair passed" in repr(verdict(outage, cause))
 
 
 @pytest.mark.long
@@ -237,6 +272,19 @@ def test_a_dead_letter_topic_loses_no_order():
         change(outage, "billing.py", "import Consumer", "import Producer, Consumer")
         change(outage, "billing.py", "consumer.seek.*", save)
         assert_resolved(outage, "poison message")
+
+
+@pytest.mark.long
+def test_a_queue_that_is_not_durable_and_a_dropped_report_are_only_mitigations():
+    cause = "unlimited prefetch"
+    with alerting("12", cause) as outage:
+        REPAIRS["12"][cause](outage)
+        with amqp_channel(outage) as channel:
+            channel.queue_delete("invoices.dead")
+            channel.queue_declare("invoices.dead")
+        assert_mitigated(outage, cause, "`invoices.dead` is not durable")
+        change(outage, "worker.py", "backend.build_report.*", "pass")
+        assert_mitigated(outage, cause, "no work queue holds it")
 
 
 @pytest.mark.long

@@ -19,7 +19,7 @@ class Script:
     def __init__(self, order_s, starved_share=0.0, accept_s=0.0, poll_gap_s=0.0, objection=""):
         self.now = 0.0
         self.order_s, self.starved_share, self.accept_s, self.poll_gap_s = order_s, starved_share, accept_s, poll_gap_s
-        self.objection = lambda completions: objection
+        self.objection = lambda: objection
         self.orders = ["old-1", "old-2"]
 
     def sleep(self, seconds):
@@ -35,9 +35,6 @@ class Script:
 
     def dead_letters(self):
         return 0
-
-    def completions(self):
-        return []
 
 
 NEVER = float("inf")
@@ -104,4 +101,4 @@ def deploy(script, monkeypatch, is_logging=False):
     monkeypatch.setattr("labsupport.processes.stalls.time", watch.time)
     monkeypatch.setattr("labsupport.processes.platforms.CpuWait", CpuWait)
     monkeypatch.setattr(watch, "_silence_s", lambda system: 0 if is_logging else NEVER)
-    return SimpleNamespace(scenario=script, traffic=script, nodes=[], programs={})
+    return SimpleNamespace(scenario=script, traffic=script, pids=[], programs={})

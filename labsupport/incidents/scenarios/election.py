@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 from labsupport.incidents import backend
 from labsupport.incidents.scenario import FAILOVER_S, TRIGGER_STEP, Cause, Fault, ProgramSpec, Scenario, write_address
@@ -95,8 +94,13 @@ class Election(Scenario):
         "The web shop stores each order in a three-member etcd cluster, under `orders/`. The schedulers elect a leader "
         "with the key `scheduler/leader`. The leader completes each order and deletes its key. The backend checks the "
         "leader's fencing token, which is the revision at which it created the leader key. The backend keeps the "
-        "highest token in highest_token.txt, which you can edit. Only an elected leader may work, and another "
-        "scheduler must take over if the leader pauses."
+        "highest token in highest_token.txt, which you can edit."
+    )
+    requirements = (
+        "One scheduler holds `scheduler/leader` with a lease, and only that scheduler works.",
+        "A healthy leader stays the leader, even during a large order or the restart of a standby.",
+        "If the leader pauses, another scheduler takes over, and the backend rejects the old leader's writes.",
+        "No program lowers the backend's highest token.",
     )
     tools = (
         "etcdctl endpoint health\n"
@@ -124,6 +128,11 @@ class Election(Scenario):
     )
     _member = 0  # This is the index of the member that receives the orders.
 
+    @property
+    def url(self) -> str:
+        """The address of a member that is not isolated."""
+        return self.server.urls[self._member]
+
     def new_server(self) -> Etcd:
         return Etcd(nodes=MEMBERS, partitions=True)
 
@@ -147,9 +156,8 @@ class Election(Scenario):
         # This write also waits for the election that the partition may have caused.
         key = LEADER_KEY if self.cause is NO_LEASE else "scheduler/last-maintenance-by"
         value = choose(self.programs).name if self.cause is NO_LEASE else "ann"
-        url = self.server.urls[self._member]
         poll_until(
-            lambda: etcd_client.put(url, key, value),
+            lambda: etcd_client.put(self.url, key, value),
             what="etcd to accept a write",
             timeout_s=SETUP_TIMEOUT_S,
             check_alive=lambda: None,
@@ -164,15 +172,7 @@ class Election(Scenario):
 
     def submit(self, order: backend.Order, number: int, step: int | None) -> None:
         try:
-            etcd_client.put(self.server.urls[self._member], f"orders/{order['id']}", json.dumps(order))
+            etcd_client.put(self.url, f"orders/{order['id']}", json.dumps(order))
         except OSError:
             self._member = (self._member + 1) % MEMBERS
             raise
-
-    def objection(self, completions: Sequence[Mapping[str, Any]]) -> str:
-        holders = {(entry["token"], entry["by"]) for entry in completions}
-        if len(holders) > len({token for token, _ in holders}):
-            return "Every order is complete, but two schedulers worked with the same fencing token."
-        if any(entry["token"] is None for entry in completions):
-            return "Every order is complete, but the backend no longer checks fencing tokens."
-        return ""

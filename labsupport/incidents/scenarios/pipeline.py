@@ -3,12 +3,21 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
 from labsupport.incidents.backend import Order
-from labsupport.incidents.scenario import FAILOVER_S, TRIGGER_STEP, Cause, Fault, ProgramSpec, Scenario, write_address
+from labsupport.incidents.scenario import (
+    FAILOVER_S,
+    SETTLE_S,
+    TRIGGER_STEP,
+    Cause,
+    Fault,
+    ProgramSpec,
+    Scenario,
+    write_address,
+)
 from labsupport.services.kafka import Kafka
 
 TOPIC = "orders"
@@ -113,8 +122,14 @@ class Pipeline(Scenario):
     description = (
         "The web shop writes orders to the topic `orders`, which has three partitions, and `importer` adds those of a "
         "partner shop. `billing-1` and `billing-2` share the topic in the group `billing`, and complete the orders. "
-        "`analytics` reads the topic for statistics. A message that is not an order may be skipped. No order may be "
-        "lost if a consumer crashes or the backend fails temporarily."
+        "`analytics` reads the topic for statistics. A message that is not an order may be skipped."
+    )
+    requirements = (
+        "The two billing consumers are the only members of one group, and `analytics` reads in another.",
+        "While nothing fails, both stay in their group, and each order is billed once.",
+        f"The group commits each billed order's offset within {SETTLE_S:g} s.",
+        "A new consumer with default settings can read every billed order from the topic.",
+        "No order is lost if a consumer crashes or the backend fails temporarily.",
     )
     tools = (
         "kafka-consumer-groups.sh --list\n"
@@ -220,7 +235,7 @@ class Pipeline(Scenario):
         except KafkaException as error:
             raise ConnectionError(str(error)) from None
 
-    def objection(self, completions: Sequence[Mapping[str, Any]]) -> str:
+    def objection(self) -> str:
         def is_orders(topic: str) -> bool:
             return topic == TOPIC
 

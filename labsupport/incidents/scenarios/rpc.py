@@ -7,7 +7,16 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from labsupport.incidents import backend
-from labsupport.incidents.scenario import TRIGGER_STEP, Cause, Fault, ProgramSpec, Scenario, plant, write_address
+from labsupport.incidents.scenario import (
+    SETTLE_S,
+    TRIGGER_STEP,
+    Cause,
+    Fault,
+    ProgramSpec,
+    Scenario,
+    plant,
+    write_address,
+)
 
 PRODUCTS = ("tea", "jam", "oil", "rice", "salt", "flour", "honey", "cocoa", "beans", "oats")
 LARGE_ORDER_ITEMS = 400
@@ -92,8 +101,13 @@ class Rpc(Scenario):
     description = (
         "`checkout` sends each accepted order to `depot` with the unary call `Ship`, one at a time. The depot "
         "deduplicates requests, completes the order and logs `shipped`. `dashboard` shows the depot's stock. After a "
-        "restart, the checkout sends every unfinished order again. The system must survive a call that hangs, and a "
-        "crash of the depot or the checkout."
+        "restart, the checkout sends every unfinished order again."
+    )
+    requirements = (
+        "Only the depot ships orders. It recognizes a retry, and ships a repeated request once, even after a restart.",
+        "The depot stops working on a call that has ended.",
+        f"The dashboard logs the stock of each of its original products at least every {SETTLE_S:g} s.",
+        "No order is lost if a call hangs, or if the depot or the checkout crashes.",
     )
     tools = "grpcurl -plaintext -max-time 5 {address} grpc.health.v1.Health/Check"
     programs = (
@@ -123,7 +137,7 @@ class Rpc(Scenario):
     def set_up(self, folder: Path, state: Path, ports: Mapping[str, int]) -> None:
         choose = self.random.choice
         workers = choose([6, 7, 8])
-        products = self.random.sample(PRODUCTS, workers - (0 if self.cause is THREADS else 2))
+        self.products = self.random.sample(PRODUCTS, workers - (0 if self.cause is THREADS else 2))
         region = choose(["east", "west", "north"])
         release = f"r{self.random.randint(210, 290)}"
         settings = SETTINGS.format(
@@ -132,7 +146,7 @@ class Rpc(Scenario):
             workers=workers,
             timeout_s=choose([0.8, 1.0, 1.2]),
             retry_delay_s=choose([0.5, 0.8, 1.0]),
-            products=json.dumps(products),
+            products=json.dumps(self.products),
             stock_interval_s=choose([10, 15, 20]),
         )
         (folder / "settings.py").write_text(settings, "utf-8")

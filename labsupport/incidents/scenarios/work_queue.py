@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,15 @@ DEAD_LETTERS_TO = {QUEUE: DEAD_QUEUE, RETRY_QUEUE: QUEUE}
 BAD_MESSAGES = 4  # This many messages fill the prefetch windows of both workers.
 TRANSFER_EVERY = 3
 TIMEOUT_S = 30
+REPORT = "yearly-sales"
+
+# The broker evaluates these in milliseconds, whereas rabbitmqctl takes seconds.
+QUEUES = """
+[{binary_to_list(element(4, amqqueue:get_name(Q))), amqqueue:is_durable(Q)} || Q <- rabbit_amqqueue:list(<<"/">>)]
+"""
+UNLIMITED_CONSUMERS = """
+length([C || C <- rabbit_amqqueue:consumers_all(<<"/">>), proplists:get_value(prefetch_count, C) == 0])
+"""
 
 SETTINGS = '''\
 """The settings of both workers."""
@@ -94,8 +104,13 @@ class WorkQueue(Scenario):
     description = (
         "The web shop publishes a job for each order to the queue `invoices`, and two workers complete the orders. A "
         "job whose payment has not cleared waits in `invoices.retry`, and is safe to try again at any time. Rejected "
-        "messages go to `invoices.dead`. The queue also carries a few other jobs, which need not finish for you. "
-        "No order may be lost if a worker crashes or the backend fails temporarily."
+        "messages go to `invoices.dead`. The queue also carries a few other jobs."
+    )
+    requirements = (
+        "The broker holds every valid job until it is finished, as a confirmed, persistent message in a durable queue.",
+        "While nothing fails, each order is completed once, and no valid job goes to `invoices.dead`.",
+        "`invoices` and `invoices.retry` drain. Only a report need not finish, but it must not hold up orders.",
+        "No order is lost if a worker crashes or the backend fails temporarily.",
     )
     tools = (
         "rabbitmqctl list_queues name messages_ready messages_unacknowledged consumers | expand -t 25\n"
@@ -119,12 +134,16 @@ class WorkQueue(Scenario):
         "The broker redelivers only unacknowledged jobs, so acknowledge a job after its order is complete. With "
         "`auto_ack=True`, a job counts as acknowledged as soon as the broker sends it."
     )
+    tap: Any = None  # The workers connect through this `JobTap`.
     _channel: Any = None
 
     def new_server(self) -> RabbitMQ:
         return RabbitMQ()
 
     def set_up(self, folder: Path, state: Path, ports: Mapping[str, int]) -> None:
+        from labsupport.incidents.job_tap import JobTap
+
+        self.tap = JobTap(self.server.url)
         # The queues are declared only here, so that the learner can replace one with a queue of another type.
         with self._connect() as connection:
             channel = connection.channel()
@@ -138,7 +157,11 @@ class WorkQueue(Scenario):
         (folder / "settings.py").write_text(settings, "utf-8")
 
     def variables(self) -> dict[str, str]:
-        return {"BROKER_URL": self.server.url}
+        return {"BROKER_URL": self.tap.url}
+
+    def tear_down(self) -> None:
+        if self.tap is not None:
+            self.tap.close()
 
     def order(self, number: int, step: int | None) -> Order:
         payment = "transfer" if number % TRANSFER_EVERY == 0 else "card"
@@ -153,7 +176,7 @@ class WorkQueue(Scenario):
         if self.cause is POISON and number == TRIGGER_STEP:
             bodies = [f"<heartbeat sequence='{index}'/>" for index in range(BAD_MESSAGES)]
         if self.cause is PREFETCH and number == TRIGGER_STEP:
-            bodies = [json.dumps({"id": "yearly-sales", "kind": "report"})]
+            bodies = [json.dumps({"id": REPORT, "kind": "report"})]
         for body in [*bodies, json.dumps(order)]:
             self._publish(body)
 
@@ -191,9 +214,21 @@ class WorkQueue(Scenario):
         except pika.exceptions.AMQPError as error:
             raise ConnectionError(repr(error)) from None
 
-    def objection(self, completions: Sequence[Mapping[str, Any]]) -> str:
-        held = sum(self.server.queue_depth(QUEUE, TIMEOUT_S))
-        running_reports = 1 if self.cause is PREFETCH else 0
-        if held <= running_reports:
-            return ""
-        return f"Every order is complete, but `{QUEUE}` does not drain. Messages that stay in it: {held}."
+    def queues(self) -> dict[str, bool]:
+        """Return whether each of the broker's queues is durable, by name."""
+        return {name: flag == "true" for name, flag in re.findall(r'"([^"]+)",\s*(true|false)', self._query(QUEUES))}
+
+    def unlimited_consumers(self) -> int:
+        """Return the number of consumers without a prefetch limit."""
+        return int(self._query(UNLIMITED_CONSUMERS))
+
+    def _query(self, expression: str) -> str:
+        return self.server._ask(self.server.nodes[0], expression, TIMEOUT_S)
+
+    def objection(self) -> str:
+        for queue in sorted(self.queues().keys() & {QUEUE, RETRY_QUEUE}):
+            held = sum(self.server.queue_depth(queue, TIMEOUT_S))
+            running_reports = 1 if self.cause is PREFETCH and queue == QUEUE else 0
+            if held > running_reports:
+                return f"Every order is complete, but `{queue}` does not drain. Messages that stay in it: {held}."
+        return ""

@@ -1,0 +1,1 @@
+"""One module per lesson, which observes whether the running system meets the requirements of its runbook."""
