@@ -109,7 +109,8 @@ class WorkQueue(Scenario):
     requirements = (
         "The broker holds every valid job until it is finished, as a confirmed, persistent message in a durable queue.",
         "While nothing fails, each order is completed once, and no valid job goes to `invoices.dead`.",
-        "`invoices` and `invoices.retry` drain. Only a report need not finish, but it must not hold up orders.",
+        "`invoices` and `invoices.retry` drain. A report need not finish, but a worker that builds one must not hold "
+        "up any order.",
         "No order is lost if a worker crashes or the backend fails temporarily.",
     )
     tools = (
