@@ -16,7 +16,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import INCIDENT_FOLDER, write_atomically
 from labsupport.lessons import catalogue, omissions, route
-from labsupport.publish import conversion, glossary, lineage, navigation, structure, term, versions
+from labsupport.publish import conventions, conversion, glossary, lineage, navigation, structure, term, versions
 from labsupport.publish.conversion import UNEDITED
 
 ROOT = locations.COURSE
@@ -40,7 +40,7 @@ LESSON_PAGES = (glossary.FILE_NAME, "SOURCE_DOCUMENT.md", "TOOLS.md")
 LESSON_TESTS = ("conftest.py", "test_exercises.py")  # With these in lessons/, pytest checks the answers.
 OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
 NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
-SIGN_OF_ANSWERS = re.compile(rb'BEGIN SOLUTION|"instructor-only"|"x-(?:\d\d|T)(?:-\d+)?"|"solution": ?true')
+SIGN_OF_ANSWERS = re.compile(rb'BEGIN SOLUTION|"x-(?:\d\d|T)(?:-\d+)?"')
 WORKFLOW = ".github/workflows/classroom.yml"
 WORKFLOW_TEMPLATE = locations.PACKAGE / "workspace" / "templates" / "classroom.yml"
 REQUIRED_LINE = re.compile(rb"^ *LAB_REQUIRED:.*$", re.MULTILINE)  # The instructor edits this line of the workflow.
@@ -163,7 +163,9 @@ def may_hold_answers(path: pathlib.Path, root: pathlib.Path) -> bool:
     lessons = (*catalogue.lessons(), *catalogue.UNGRADED)
     if not path.is_relative_to(root / "lessons") or path.relative_to(root).as_posix() in map(file_of, lessons):
         return False
-    if path.suffix in (".ipynb", ".md") and SIGN_OF_ANSWERS.search(path.read_bytes()):
+    if path.suffix in (".ipynb", ".md") and (
+        SIGN_OF_ANSWERS.search(path.read_bytes()) or conventions.has_markers(path)
+    ):
         return True
     return any(
         path.name == lesson.project_file or (path.suffix in (".ipynb", ".zip") and lesson.notebook in path.stem)

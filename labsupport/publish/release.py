@@ -163,10 +163,10 @@ def _write_edition(
 ) -> None:
     if root != ROOT:
         _compare_course()
-    lessons, unassigned = term.read(term_file) if term_file else ([], None)
+    lessons, plan = term.read(term_file) if term_file else ([], None)
     if selection is not None or not term_file:
         lessons += edition.chosen_lessons(selection)
-    files = edition.write(folder, lessons, unassigned)
+    files = edition.write(folder, lessons, plan)
     print(f"wrote {len(files)} files to {folder} and {folder}.zip")
     if selection is not None or term_file:
         included = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]

@@ -7,7 +7,7 @@ import nbformat
 import pytest
 
 from labsupport.errors import LabError
-from labsupport.publish import conventions, conversion
+from labsupport.publish import conventions, conversion, edition
 
 KINDS = ("code", "markdown", "raw")
 SOLUTION = "### BEGIN SOLUTION\nSecret\n### END SOLUTION"
@@ -126,3 +126,4 @@ def test_a_marked_file_is_not_copied_for_learners(tmp_path, source):
     (lessons / "plain.ipynb").write_text(solved("code", "x = 1"))
     site = shutil.copytree(lessons, tmp_path / "site", copy_function=conventions.copy_unless_marked)
     assert [path.name for path in site.iterdir()] == ["plain.ipynb"]
+    assert [path.name for path in lessons.iterdir() if not edition.may_hold_answers(path, tmp_path)] == ["plain.ipynb"]

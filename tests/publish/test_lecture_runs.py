@@ -24,11 +24,7 @@ def test_a_lecture_runs_in_a_fresh_kernel(number, tmp_path):
     lesson = solved(number)
     lecture, _ = lecture_of(lesson)
     parts = list(blocks.split(json.dumps(lesson)))
-    [poll] = [
-        one
-        for one in polls.find(parts, pytest.fail)
-        if any("demo" in block.tags for block in parts[parts.index(one.asked_in) : parts.index(one.answered_in)])
-    ]
+    [poll] = [one for one in polls.find(parts, pytest.fail) if any("demo" in block.tags for block in one.experiment)]
     # The lesson's own cell shows the result, which `contradictions` compares with the key.
     lecture.cells.insert(-1, cell(lesson, poll.answered_in.cell_id))
     nbformat.write(lecture, tmp_path / "lecture.ipynb")

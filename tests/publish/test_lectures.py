@@ -70,7 +70,7 @@ def test_a_lecture_is_complete_and_has_no_solution(number):
     assert [line for line in secret if any(line in one.source for one in lecture.cells)] == []
     assert "**The question:**" in texts(lecture)[0]
     assert set(cell(lesson, "summary").source.split()) - set(shown.split()) <= set(re.findall(r"\S*[\[\]]\S*", source))
-    assert code_ids(lecture)[:-1]
+    assert "".join(texts(lecture, "notes")).count("After the vote, run the demonstration") == 1
     assert lecture.cells[-1].source.endswith("clean_up()")
 
 
@@ -111,6 +111,19 @@ def test_every_cell_appears_once_and_in_order_where_its_slide_type_says(seed):
         found = re.findall(r"word\w+", " ".join(texts(lecture, slide_type)))
         assert found == [word for words in expected[slide_type] for word in words]
     assert len(projected(lecture)) == 1 + len(expected["slide"]) + len(expected["subslide"])
+
+
+def test_a_demonstration_uses_code_above_the_title_but_no_skipped_private_cell():
+    private = {"tags": ["instructor-only"], "slideshow": {"slide_type": "skip"}}
+    cells = [
+        new_code_cell("x = 0", id="public"),
+        new_markdown_cell("# Title\n\nThe question."),
+        new_code_cell("x = 1", metadata=private),
+        new_code_cell("print(x)", id="shown", metadata={"tags": ["demo"]}),
+    ]
+    lecture, _ = lecture_of(new_notebook(cells=cells))
+    assert projected(lecture)[0] == cells[1].source
+    assert code_ids(lecture)[:-1] == ["public", "shown"]
 
 
 def test_a_poll_can_quote_the_lesson():

@@ -1,7 +1,7 @@
 """Split a lesson into the paragraphs and code cells from which its lecture is made.
 
 The text is converted as for learners, so a lecture contains no solution. A cell tagged ``instructor-only`` is included
-only if it has a slide type, which is how a lesson holds the slides that were written for its lecture.
+only if it has a slide type other than Skip. That is how a lesson holds the slides that were written for its lecture.
 """
 
 from __future__ import annotations
@@ -66,13 +66,14 @@ class Block:
 
 def split(solved: str) -> Iterator[Block]:
     """Yield the blocks of a solved notebook, given as JSON text, without its solutions and collapsed boxes."""
+    conversion.learners_text(solved)  # A lesson that cannot be released gets no lecture either.
     notebook = json.loads(solved)
     metadata = {cell.get("id"): cell["metadata"] for cell in notebook["cells"]}
     for cell in notebook["cells"]:
-        if _slide_type(cell["metadata"]):
+        if _slide_type(cell["metadata"]) not in ("", "skip"):
             tags = conversion.tags_of(cell) - {"instructor-only"}
             cell["metadata"] = cell["metadata"] | {"tags": sorted(tags)}
-    given = json.loads(conversion.learners_text(json.dumps(notebook)))["cells"]
+    given = conversion.converted(json.dumps(notebook))["cells"]
     for cell in given:
         is_code = cell["cell_type"] == "code"
         for text in [source_of(cell)] if is_code else _paragraphs(cell):

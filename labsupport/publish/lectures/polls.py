@@ -34,6 +34,7 @@ class Poll:
 
     asked_in: Block
     answered_in: Block
+    experiment: Sequence[Block]
     context: list[str]
     question: str
     options: str
@@ -70,10 +71,12 @@ def find(blocks: Sequence[Block], warn: Callable[[str], None]) -> list[Poll]:
                     'Name one of its options in the cell\'s metadata, as in "poll": {"answer": ["yes"]}.'
                 )
                 answers = []
+            experiment = blocks[index : blocks.index(answered_in)]
             poll = Poll(
                 asked_in=block,
                 answered_in=answered_in,
-                context=_context(block, blocks[:index], blocks[index : blocks.index(answered_in)], warn),
+                experiment=experiment,
+                context=_context(block, blocks[:index], experiment, warn),
                 question=f"**{_as_markdown(str(call['question']).strip())}**",
                 options="> " + "  \n> ".join(lines.values()),
                 key=", or ".join(lines[answer] for answer in answers),

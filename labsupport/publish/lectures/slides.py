@@ -72,10 +72,11 @@ def _sections(lesson: Sequence[Block]) -> Iterator[tuple[str, list[Block]]]:
     for block in lesson:
         is_within_slide = "instructor-only" in block.tags or (section and _continues(block, section[-1]))
         if block.heading and not is_within_slide:
-            if title or section:
+            if title or any(not one.is_code for one in section):
                 yield title, section
+                section = []
             title = block.heading
-            section = [block] if block.slide_type in PROJECTED else []
+            section += [block] if block.slide_type in PROJECTED else []
         elif block.is_code or _suits_a_lecture(block, title):
             section.append(block)
     yield title, section
@@ -91,13 +92,16 @@ def _suits_a_lecture(block: Block, title: str) -> bool:
 def _parts(lesson: Sequence[Block], questions: Sequence[polls.Poll], demo: Sequence[Block]) -> list[Part]:
     parts: list[Part] = []
     for title, section in _sections(lesson):
-        opens_with_slide = section and title and section[0].heading == title
+        opens_with_slide = title and any(
+            block.heading == title for block in section if "instructor-only" not in block.tags
+        )
         if (not parts or title == "Summary") and not opens_with_slide:
             # The cell that opens such a section becomes its slides, and any further cells are treated as usual.
-            opening = [block for block in section if block.cell_id == section[0].cell_id]
-            paragraphs = [block.text for block in opening if not (block.is_code or block.slide_type)]
+            text = [block for block in section if not block.is_code]
+            opening = [block for block in text if block.cell_id == text[0].cell_id and not block.slide_type]
+            paragraphs = [block.text for block in opening]
             parts += _summary(paragraphs) if parts else [_title_slide(title, paragraphs)]
-            section = section[len(paragraphs) :]
+            section = [block for block in section if block not in opening]
         own, prose = _section(title, section, questions, demo)
         parts += own
         if prose:
@@ -144,8 +148,10 @@ def _parts_of(block: Block, title: str, questions: Sequence[polls.Poll], demo: S
 
     asked = [poll for poll in questions if poll.asked_in is block]
     for poll in asked:
-        key = [f"Key: {poll.key}"] if poll.key else []
-        yield Part([*heading(f"Poll: {title}"), *poll.context, poll.question, poll.options], slide_type, notes=key)
+        notes = [f"Key: {poll.key}"] if poll.key else []
+        if any(demonstration.SHOWN in cell.tags and cell in demo for cell in poll.experiment):
+            notes.append("After the vote, run the demonstration in the notebook. Then reveal the answer.")
+        yield Part([*heading(f"Poll: {title}"), *poll.context, poll.question, poll.options], slide_type, notes=notes)
         if answer := "  \n".join(filter(None, [poll.key, poll.explanation])):
             yield Part([f"Answer: {answer}"], "fragment", is_answer=True)
     if block in demo:
@@ -156,7 +162,7 @@ def _parts_of(block: Block, title: str, questions: Sequence[polls.Poll], demo: S
 
 def _as_markdown(block: Block) -> str:
     """Return a block as text. Only the demonstration's code can run, because other cells lack their prerequisites."""
-    if block.heading:
+    if block.heading and block.text.startswith("###"):
         return f"## {block.heading}"
     return f"````python\n{block.text}\n````" if block.is_code else block.text
 
