@@ -188,8 +188,9 @@ def runbook(scenario: Scenario, folder: IncidentFolder, address: str) -> Page:
         _Links("Files", [folder.shown(folder.path / name) for name in file_names(folder.path)]),
         _Links("Logs", logs),
         *(_WebPage(title, url) for title, url in pages.items()),
-        "The editor does not refresh a log. In JupyterLab's terminal (File > New > Terminal), you can follow the logs "
-        "until you press Ctrl-C, and use the system's own tools. In any editor, they also work in a cell after a `!`:",
+        "The editor does not refresh a log. In JupyterLab's terminal (File > New > Terminal), from this notebook's "
+        "folder, you can follow the logs until you press Ctrl-C, and use the system's own tools. The tools also work "
+        "in a cell, after a `!`.",
         _Code(f"tail -f {shlex.quote(str(logs[0].parent))}/*\n{tools}"),
         Table("", ("In a cell", "Effect"), rows),
     ]

@@ -309,6 +309,23 @@ def test_an_incident_comes_before_older_servers_and_the_advice_names_all_of_the_
     assert choice.choose(Etcd.pin, "etcdctl") == newest
 
 
+def test_an_incident_comes_neither_before_another_one_nor_before_a_cells_own_server(monkeypatch):
+    servers = [record_of(Etcd, "09", [number], offered_at=number, is_incident=True) for number in (2, 3)]
+    monkeypatch.setattr(records, "read", lambda system: servers)
+    with pytest.raises(ServiceError, match="2 etcd servers"):
+        choice.choose(Etcd.pin, "etcdctl")
+    servers.append(record_of(Etcd, "08", [1], offered_at=1)._replace(owner=os.getpid()))
+    assert choice.choose(Etcd.pin, "etcdctl").origin == "08"
+
+
+def test_no_advice_leads_to_the_server_that_an_environment_variable_names(monkeypatch, capsys):
+    monkeypatch.setattr(records, "read", lambda system: [record_of(PostgreSQL, "a notebook", [20000])])
+    monkeypatch.setattr(PostgreSQL, "_invocation", lambda *arguments: None)
+    monkeypatch.setenv("PGHOST", "db.example")
+    tool._invocation("psql", ["-h", "localhost"])
+    assert capsys.readouterr().err == ""
+
+
 @pytest.mark.parametrize(
     ("kind", "line", "is_default"),
     [

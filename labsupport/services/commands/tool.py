@@ -73,7 +73,8 @@ def _invocation(tool: str, arguments: list[str]) -> Invocation:
     is_elsewhere = target and not any(server.only(target) for server in servers)
     if is_elsewhere and not kind._target(arguments, {}):
         print(f"(Your environment variables name the server that {tool} uses.)", file=sys.stderr)
-    elif is_elsewhere and (advice := default_address.advice(arguments, servers)):
+    # With a variable such as PGHOST, leaving out the address would lead to that variable's server.
+    elif is_elsewhere and not kind._target([], os.environ) and (advice := default_address.advice(arguments, servers)):
         print(advice, file=sys.stderr, flush=True)
     if is_elsewhere or " ".join(arguments) in kind._help_arguments:
         return kind._invocation(tool, arguments, None, os.environ)

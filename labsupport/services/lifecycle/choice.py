@@ -4,7 +4,7 @@ A tool can delete data, so the user must choose if these rules, in order, leave 
 
 1. A variable such as LAB_KAFKA_NODE names a node, or several with commas between them.
 2. A process that a kernel has started prefers that kernel's servers.
-3. An incident's server comes before the other servers of the same kernel, and before all older servers.
+3. An incident's server comes before older servers and those of the same kernel, but not before another incident's.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ def choose(pin: Pin, command: str, node: str = "") -> ServerRecord:
             f"For the newest, from {newest.origin}, run: {variable}={ports} {command} ...",
         )
     if len(reachable) > 1 and servers[0].is_incident:
-        print(f"(Using the incident's {pin.title} server.)", file=sys.stderr)
+        print(f"(Using the {pin.title} server of the incident in {servers[0].origin}.)", file=sys.stderr)
     return servers[0].only(*(node or named).split(",")) or servers[0]
 
 
@@ -75,7 +75,7 @@ def _preferred(servers: list[ServerRecord]) -> list[ServerRecord]:
 
 
 def _comes_before(incident: ServerRecord, other: ServerRecord) -> bool:
-    return incident.offered_at > other.offered_at or (incident.owner == other.owner and not other.is_incident)
+    return not other.is_incident and (incident.owner == other.owner or incident.offered_at > other.offered_at)
 
 
 def _listed(servers: list[ServerRecord]) -> str:

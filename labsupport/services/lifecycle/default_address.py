@@ -41,7 +41,7 @@ def advice(arguments: Sequence[str], servers: Sequence[ServerRecord]) -> str:
         return ""
     if any(server.only(str(default.port)) for server in servers):  # Docker Compose's servers can have it.
         return ""
-    return "(Leave out the address to use your notebook's server, which is not at the default address.)"
+    return "(Leave out the address if you meant your notebook's server, which has a different one.)"
 
 
 def _is_named(default: Default, line: str) -> bool:

@@ -68,7 +68,9 @@ def configure(folder: pathlib.Path, settings: dict[str, dict]) -> dict[str, str]
 def serving(command: list[str], log: pathlib.Path, **options: Any) -> Iterator[str]:
     """Run a Jupyter server, yield the address that it prints, and stop it with Ctrl-C."""
     [port] = ports.draw(1)
-    with log.open("wb") as sink:
+    with log.open("wb") as sink, contextlib.ExitStack() as stack:
+        # A test run in the background ignores SIGINT, and the server and its terminals would inherit that.
+        stack.callback(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
         process = OwnedProcess(
             [*command, "--no-browser", f"--port={port}"], stdin=subprocess.DEVNULL, stdout=sink, stderr=sink, **options
         )

@@ -26,6 +26,7 @@ from tests.view.in_jupyterlab.jupyter_api import JupyterApi
 UID = 60_123  # Graders use higher IDs, and kill all processes that have one of theirs.
 AS_LEARNER: dict[str, Any] = {"user": UID, "group": UID, "extra_groups": []} if other_user.CAN_SWITCH_USER else {}
 NO_PINGS = "--ServerApp.tornado_settings={'ws_ping_interval': 0}"  # `JupyterApi` responds only while it reads.
+MIRRORS = ("LAB_CONDA_FORGE_URL", "LAB_MAVEN_URL")
 EARLIER_NOTEBOOK = "01_why_distributed.ipynb"
 
 
@@ -39,7 +40,8 @@ class Newcomer:
         self.venv = self.course.with_name("env")
         self._jupyter = self.home / "jupyter"
         own = ("PYTHON", "PYTEST", "JUPYTER", "IPYTHON", "LAB_", "XDG_", "VIRTUAL_ENV")
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith(own)} | {
+        inherited = {name: value for name, value in os.environ.items() if name in MIRRORS or not name.startswith(own)}
+        self.environment = inherited | {
             "HOME": str(self.home),
             "USER": "zoe",
             "SHELL": "/bin/bash",
