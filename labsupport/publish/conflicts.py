@@ -20,7 +20,10 @@ def require_resolved(root: Path) -> None:
     """Raise a `LearnerError` that lists the conflicts in `root`/solutions, if there are any."""
     found = []
     for name, path in locations.notebooks_in(root / "solutions").items():
-        cells = conversion.shared_cells(path)
+        try:
+            cells = conversion.cells_of(path.read_text("utf-8"))
+        except conversion.DAMAGED:  # The conversion reports this.
+            continue
         for index, cell in enumerate(cells):
             if cell["source"].startswith(HEADING):
                 found.append(f"solutions/{name}: below {conversion.describe(cells[max(index - 1, 0)])}")

@@ -11,7 +11,7 @@ from pathlib import Path
 from labsupport import formats, locations
 from labsupport.errors import LabError, LearnerError
 from labsupport.locations import HOST_FOLDER_VARIABLE
-from labsupport.publish import edition, release
+from labsupport.publish import conversion, edition
 from labsupport.workspace import carry_over, clone, contents, download, in_place
 from labsupport.workspace.folder import Folder, Record, opened, version_numbers
 from labsupport.workspace.repository import Repository, is_clone
@@ -139,8 +139,14 @@ def _update_from_package(folder: Folder) -> None:
 
 def _learn_checkout(folder: Folder) -> None:
     """Record a checkout's lessons as the course made them. The learners' edition lists its own versions."""
-    solved = locations.notebooks_in(folder.path / "solutions").items()
-    folder.learn({f"lessons/{name}": release.learners_text(path.read_text("utf-8")).encode() for name, path in solved})
+    import nbformat  # This import is slow, and `lab` does not need it.
+
+    lessons = {}
+    for name, path in locations.notebooks_in(folder.path / "solutions").items():
+        # `learners_text` would refuse conventions that earlier releases accepted.
+        notebook = nbformat.from_dict(conversion.converted(path.read_text("utf-8")))
+        lessons[f"lessons/{name}"] = f"{nbformat.writes(notebook)}\n".encode()
+    folder.learn(lessons)
 
 
 def _report(folder: Folder) -> int:

@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from labsupport import statements
 from labsupport.publish.versions import cell_digest, source_of
 
-HEADING = "**The starter code of the cell above has changed.** Your answer was left as it is, so copy what you need."
+HEADING = "**The starter code of this exercise has changed.** Your answer was left as it is, so copy what you need."
 
 
 def starters_in(notebooks: Iterable[bytes]) -> dict[str, str]:

@@ -17,12 +17,14 @@ The result depends only on the inputs, so merging the same notebooks twice gives
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport import formats
+from labsupport.publish.conversion import WRITTEN_ANSWER, describe
 from labsupport.publish.versions import Cells, cell_digest, digest, source_of
 from labsupport.workspace import corrections, definitions, order
 
@@ -30,6 +32,10 @@ Cell = dict[str, Any]
 Notebook = dict[str, Any]
 
 VALID_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
+# A folder's record has no tags, so the course's are told from the learner's by name. The last two name an exercise.
+COURSE_TAG = re.compile(
+    rf"check|demo|demo-setup|exercise|folded|practice|replay|setup|sitting|{WRITTEN_ANSWER}|x-[\w-]+|\w+\.\d+"
+)
 QUOTE_HEADING = "**Your version of the cell above.** An update changed that cell, and you had edited it."
 RESTORED_COMMENT = "# Your code below uses these definitions from the previous version of this lesson."
 
@@ -144,13 +150,14 @@ def merge(old: Notebook, new: Notebook, base: Cells, starters: Mapping[str, str]
     old_ids = [found or f"added {index}" for index, found in enumerate(_identify(old["cells"], base, new_cells))]
     is_same_release = _release_of(old) is not None and _release_of(old) == _release_of(new)
     own = set()
+    notes: dict[str, list[Cell]] = {}  # Each correction, by the id of the cell that it follows.
     for cell_id, cell in zip(old_ids, old["cells"], strict=True):
         is_untouched = cell_digest(cell) == base.get(cell_id)
         if cell_id not in new_cells:
             if not is_untouched and source_of(cell).strip():
                 placed[cell_id] = [cell]
                 own.add(cell_digest(cell))
-                result.own_cells += 1
+                result.own_cells += not _is_correction(cell)
             continue
         group = placed[cell_id]
         current = new_cells[cell_id]
@@ -158,24 +165,26 @@ def merge(old: Notebook, new: Notebook, base: Cells, starters: Mapping[str, str]
         if cell_digest(cell) == cell_digest(current):
             group[0] = _with_identity(cell, current)  # The old cell has the learner's outputs.
         elif is_untouched:
-            group[0] = _with_slide_type(current, cell)
+            group[0] = _with_labels(current, cell)
         elif _has_tag(current, "exercise"):
             group[0] = _with_identity(cell, current)
             own.add(cell_digest(cell))
             result.answers += 1
             starter = (starters or {}).get(base.get(cell_id, ""))
             if is_revised and (note := _correction(starter, current, cell, is_same_release)):
-                following = old["cells"][old_ids.index(cell_id) + 1 :]
-                group += unless_present(note, following[:1])
+                index = old_ids.index(cell_id)
+                earlier = list(itertools.takewhile(_is_correction, old["cells"][index + 1 :]))
+                notes[old_ids[index + len(earlier)]] = unless_present(note, earlier[-1:])
                 result.corrected.append(cell_id.removeprefix("x-").replace("-", "."))
         elif is_revised:
-            group[:] = [_with_slide_type(current, cell), quoted(cell, QUOTE_HEADING)]
+            group[:] = [_with_labels(current, cell), quoted(cell, QUOTE_HEADING)]
             result.conflicts.append(cell_id)
         else:
             group[0] = _with_identity(cell, current)
             own.add(cell_digest(cell))
             result.own_cells += 1
 
+    placed = {cell_id: group + notes.get(cell_id, []) for cell_id, group in placed.items()}
     cells, result.warnings = arranged(placed, list(base), old_ids, list(new_cells))
     cells, warnings = with_restored_definitions(cells, old["cells"], own)
     result.warnings += warnings
@@ -190,9 +199,15 @@ def merge(old: Notebook, new: Notebook, base: Cells, starters: Mapping[str, str]
 def arranged(
     groups: Mapping[str, list[Cell]], base: list[str], ours: list[str], theirs: list[str]
 ) -> tuple[list[Cell], list[str]]:
-    """Return the cells of `groups` in the merged order of their ids, and a warning if two moves disagree."""
+    """Return the cells of `groups` in the merged order of their ids, and warnings about our moves.
+
+    A move may be an accident that puts a cell above what it needs, so even an undisputed one is reported.
+    """
     ids, disputed = order.merged(base, ours, theirs)
     warnings = [f"The update moved cells too, so check the position of: {', '.join(disputed)}."] if disputed else []
+    if moved := [one for one in order.moved(theirs, ids) if one in groups and one not in disputed]:
+        others = f" and {len(moved) - 1} more" if moved[1:] else ""
+        warnings.append(f"Kept your order, which differs from the update's at {describe(groups[moved[0]][0])}{others}.")
     return [cell for cell_id in ids for cell in groups.get(cell_id, [])], warnings
 
 
@@ -242,18 +257,24 @@ def _identify(cells: Sequence[Cell], base: Cells, new_cells: Mapping[str, Cell])
 
 def _with_identity(cell: Cell, current: Cell) -> Cell:
     """Return the learner's cell with the id and the metadata of the course's current cell."""
-    return {**cell, "id": current["id"], "metadata": {**cell["metadata"], **current["metadata"]}}
+    return {**cell, "id": current["id"], "metadata": cell["metadata"] | _with_labels(current, cell)["metadata"]}
 
 
-def _with_slide_type(current: Cell, cell: Cell) -> Cell:
-    """Return the course's current cell with the slide type that the learner gave its earlier version."""
-    kept = {key: value for key, value in cell["metadata"].items() if key == "slideshow"}
-    return {**current, "metadata": kept | current["metadata"]}
+def _with_labels(current: Cell, cell: Cell) -> Cell:
+    """Return the course's current cell with the slide type and the tags that the learner gave its earlier version."""
+    metadata = {key: value for key, value in cell["metadata"].items() if key == "slideshow"} | current["metadata"]
+    if own := [tag for tag in _tags_of(cell) if not (_has_tag(current, tag) or COURSE_TAG.fullmatch(str(tag)))]:
+        metadata["tags"] = _tags_of(current) + own
+    return {**current, "metadata": metadata}
 
 
 def _release_of(notebook: Notebook) -> str | None:
     stamp = notebook["metadata"].get("labsupport")
     return stamp.get("version") if isinstance(stamp, dict) else None
+
+
+def _is_correction(cell: Cell) -> bool:
+    return source_of(cell).startswith(corrections.HEADING)
 
 
 def _correction(starter: str | None, current: Cell, answer: Cell, is_same_release: bool) -> Cell | None:
@@ -278,9 +299,13 @@ def _fenced(code: str, language: str) -> str:
     return f"{fence}{language}\n{code}\n{fence}"
 
 
-def _has_tag(cell: Cell, tag: str) -> bool:
+def _tags_of(cell: Cell) -> list[str]:
     tags = cell["metadata"].get("tags")
-    return isinstance(tags, list) and tag in tags
+    return tags if isinstance(tags, list) else []
+
+
+def _has_tag(cell: Cell, tag: str) -> bool:
+    return tag in _tags_of(cell)
 
 
 def with_restored_definitions(cells: list[Cell], old_cells: list[Cell], own: set[str]) -> tuple[list[Cell], list[str]]:

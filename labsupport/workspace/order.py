@@ -25,6 +25,14 @@ def merged(base: Sequence[str], ours: Sequence[str], theirs: Sequence[str]) -> t
     return result, disputed
 
 
+def moved(before: Sequence[str], after: Sequence[str]) -> list[str]:
+    """Return the ids that have changed places, in the order of `after`."""
+    before, after = [one for one in before if one in after], [one for one in after if one in before]
+    blocks = difflib.SequenceMatcher(None, before, after, autojunk=False).get_matching_blocks()
+    unmoved = {cell_id for start, _, size in blocks for cell_id in before[start : start + size]}
+    return [cell_id for cell_id in after if cell_id not in unmoved]
+
+
 def _with_both_moves(base: list[str], ours: list[str], theirs: list[str]) -> tuple[list[str], list[str]]:
     """Merge three orders of the same ids, by inserting each one that we moved into their order."""
     positions = [{cell_id: index for index, cell_id in enumerate(side)} for side in (base, ours, theirs)]
@@ -33,13 +41,10 @@ def _with_both_moves(base: list[str], ours: list[str], theirs: list[str]) -> tup
         in_base, in_ours, in_theirs = (side[first] < side[second] for side in positions)
         return in_theirs if in_ours == in_base else in_ours
 
-    blocks = difflib.SequenceMatcher(None, base, ours, autojunk=False).get_matching_blocks()
-    unmoved = {cell_id for start, _, size in blocks for cell_id in base[start : start + size]}
-    result = [cell_id for cell_id in theirs if cell_id in unmoved]
+    our_moves = moved(base, ours)
+    result = [cell_id for cell_id in theirs if cell_id not in our_moves]
     disputed = []
-    for cell_id in ours:
-        if cell_id in unmoved:
-            continue
+    for cell_id in our_moves:
         # For each position, count the cells that would be on the wrong side of this one.
         steps = [-1 if precedes(other, cell_id) else 1 for other in result]
         misplaced = list(itertools.accumulate(steps, initial=steps.count(-1)))

@@ -25,7 +25,7 @@ from labsupport.errors import SetupError
 from labsupport.processes import orphans
 from labsupport.publish import conflicts, glossary, planning
 from labsupport.publish.versions import cell_digest, source_of
-from labsupport.workspace import merge
+from labsupport.workspace import merge, splits
 from labsupport.workspace.folder import Folder, name_for_new_version
 from labsupport.workspace.history import LESSON_ASSETS
 from labsupport.workspace.repository import Repository
@@ -123,6 +123,8 @@ def merge_notebooks(
 ) -> tuple[merge.Notebook, list[str]]:
     """Return a notebook with the changes of both sides, and sentences that name the cells on which they disagree."""
     old_cells, our_cells, their_cells = ({one["id"]: one for one in side["cells"]} for side in (ancestor, ours, theirs))
+    if by_line:
+        old_cells, our_cells = splits.repeated(old_cells, our_cells, their_cells)
     groups = {}
     disputed = []
     for cell_id, cell in (our_cells | their_cells).items():

@@ -11,7 +11,8 @@ import pytest
 from labsupport.errors import LearnerError
 from labsupport.publish import conflicts, release
 from labsupport.publish.versions import cell_digest, source_of
-from labsupport.workspace import merge, order, three_way
+from labsupport.workspace import commands, merge, order, three_way
+from labsupport.workspace.folder import opened
 from tests.workspace.clones import commit, git, update, with_solutions, write
 from tests.workspace.editions import LESSON, notebook, sources
 
@@ -114,12 +115,67 @@ def test_a_learner_keeps_their_text_and_moves_and_gets_the_whole_new_lesson():
         for name, cell in by_id(theirs).items():
             assert cell["source"] in by_id(result)[name]["source"]
             expected = by_id(ours).get(name, cell)["metadata"] | cell["metadata"]
-            assert by_id(result)[name]["metadata"] == expected
+            tags = cell["metadata"]["tags"] + by_id(ours).get(name, cell)["metadata"]["tags"]
+            assert by_id(result)[name]["metadata"] == expected | {"tags": list(dict.fromkeys(tags))}
         for name, cell in by_id(ours).items():
             if "ours" in cell["source"]:
                 assert cell["source"].encode() in merged.data
             else:
                 assert (name in by_id(result)) == (name in by_id(theirs))
+
+
+def test_a_learners_tag_stays_and_one_that_the_course_withdrew_goes():
+    ours, theirs = (
+        BASE | {"cells": [text("a") | {"metadata": {"tags": tags}}]} for tags in (["sitting", "04.1", "ask"], ["setup"])
+    )
+    [cell] = json.loads(merge.merge(ours, theirs, {"a": cell_digest(text("a"))}).data)["cells"]
+    assert cell["metadata"]["tags"] == ["setup", "ask"]
+
+
+def test_a_dragged_cell_is_named_and_a_move_by_the_course_is_not():
+    base = {name: cell_digest(cell) for name, cell in by_id(BASE).items()}
+    dragged = BASE | {"cells": BASE["cells"][-1:] + BASE["cells"][:-1]}
+    assert "at the cell c11 " in merge.merge(dragged, BASE, base).summary()
+    assert "at the cell c11 " in three_way.merge_notebooks(BASE, dragged, BASE, by_line=True)[1][0]
+    assert merge.merge(BASE, dragged, base).warnings == []
+
+
+@pytest.mark.parametrize(
+    ("edited", "expected"),
+    [
+        ({"a": "A\n\nB\n\nC Ours"}, ["A", "Slide", "B", "C Ours"]),
+        ({"a": "A\n\nB\n\nOurs\n\nC"}, ["A", "Slide", "B\n\nOurs", "C"]),
+        ({"a": "A\n\nB\n\nC", "ours": "Ours"}, ["A", "Slide", "B", "C", "Ours"]),
+        ({}, ["Slide"]),
+    ],
+)
+def test_an_instructors_change_follows_the_text_of_a_cell_that_was_split(edited, expected):
+    old, ours, theirs = (
+        BASE | {"cells": [text(name) | {"source": source} for name, source in side.items()]}
+        for side in ({"a": "A\n\nB\n\nC"}, edited, {"a": "A", "slide": "Slide", "b": "B", "c": "C"})
+    )
+    for _ in range(2):
+        ours, warnings = three_way.merge_notebooks(old, ours, theirs, by_line=True)
+        assert (list(map(source_of, ours["cells"])), warnings) == (expected, [])
+
+
+def test_a_conflict_names_a_cell_that_only_instructors_see(tmp_path):
+    cells = [text("a"), text("slide") | {"metadata": {"tags": ["instructor-only"]}}, merge.text_cell(conflicts.HEADING)]
+    write(tmp_path, {SOLVED: merge.dumps({"cells": cells})})
+    with pytest.raises(LearnerError, match="below the cell slide "):
+        conflicts.require_resolved(tmp_path)
+
+
+def test_an_update_recognizes_a_lesson_that_release_refuses(tmp_path):
+    solved = notebook(demo="### BEGIN PLAIN CODE\nassert True\n### END PLAIN CODE")
+    given = release.learners_text(solved.decode()).encode()
+    solved, given = (data.replace(b"PLAIN CODE", b"HIDDEN TESTS") for data in (solved, given))
+    with pytest.raises(LearnerError):
+        release.learners_text(solved.decode())
+    write(tmp_path, {SOLVED: solved})
+    with opened(tmp_path) as folder:
+        commands._learn_checkout(folder)
+    assert folder.is_unedited(LESSON, given)
 
 
 def test_a_moved_section_takes_the_other_sides_changes_along():

@@ -52,6 +52,16 @@ def test_a_correction_is_shown_below_the_answer_once(tmp_path, place):
     assert snapshot(work / "lessons") == before
 
 
+def test_corrections_are_listed_in_the_order_in_which_to_apply_them(tmp_path):
+    update(tmp_path, course("1", task=STARTER))
+    edit(tmp_path / LESSON, task=ANSWER)
+    for limit in "2123":
+        said = update(tmp_path, course("1", task=STARTER.replace("1", limit)))
+        assert "0 other cell(s)" in said
+    _, *notes = sources(tmp_path / LESSON).values()
+    assert [note.partition("+LIMIT = ")[2][0] for note in notes] == list("2123")
+
+
 @pytest.mark.parametrize(
     ("old", "new", "is_new_code"),
     [
