@@ -6,6 +6,7 @@ part, away from the text that it comments on.
 
 from __future__ import annotations
 
+from labsupport.publish.conversion import is_for_learners
 from labsupport.publish.versions import source_of
 from labsupport.workspace.merge import Cell, text_cell
 
@@ -13,17 +14,18 @@ CellsById = dict[str, Cell]
 
 
 def repeated(old: CellsById, ours: CellsById, theirs: CellsById) -> tuple[CellsById, CellsById]:
-    """Return `old` and `ours`, split wherever a new cell of `theirs` begins with a line taken from the cell above."""
-    above = ""
-    for cell_id, cell in theirs.items():
+    """Return `old` and `ours`, split wherever a new cell of `theirs` begins with a line taken out of another."""
+    for new_id, cell in theirs.items():
+        if new_id in old or not is_for_learners(cell):  # A slide may quote the line, and would hide our edit.
+            continue
         line = source_of(cell).strip().partition("\n")[0]
-        if cell_id not in old and above and line not in source_of(theirs[above]) and _can_split(old[above], line):
-            if above not in ours or cell_id in ours:  # We deleted the cell, or an earlier merge has split it.
-                old = _split(old, above, line, cell_id)
-            elif _can_split(ours[above], line):
-                old, ours = _split(old, above, line, cell_id), _split(ours, above, line, cell_id)
-        if cell_id in old:
-            above = cell_id
+        origins = [one for one in old if _can_split(old[one], line)]
+        if len(origins) != 1 or (origin := origins[0]) not in theirs or line in source_of(theirs[origin]):
+            continue
+        if origin not in ours or new_id in ours:  # We deleted the cell, or an earlier merge has split it.
+            old = _split(old, origin, line, new_id)
+        elif _can_split(ours[origin], line):
+            old, ours = _split(old, origin, line, new_id), _split(ours, origin, line, new_id)
     return old, ours
 
 
