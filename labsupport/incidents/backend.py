@@ -82,10 +82,10 @@ class Trap:
         self._state = state
         self._file = state / f"trap-{step}"
 
-    def set(self) -> None:
-        """Begin to wait for a program."""
+    def set(self, min_items: int = 0) -> None:
+        """Begin to wait for a program whose order has at least `min_items` items."""
         (self._state / CATCHES).unlink(missing_ok=True)
-        self._file.touch()
+        files.write_atomically(self._file, str(min_items), durable=False)
 
     def has_caught(self) -> bool:
         """Return whether a program has reached the step, and fill in the attributes if so."""
@@ -125,32 +125,34 @@ def _completed() -> set[str]:
     return {entry["id"] for entry in entries(_state(LEDGER))}
 
 
-def _is_caught(step: Step, order_id: str, token: int | None = None) -> bool:
+def _is_caught(step: Step, parcel: Parcel, token: int | None = None) -> bool:
     """Claim the `Trap` at this step, if one is set. Losing a duplicate would prove nothing, so duplicates pass."""
     trap = _state(f"trap-{step}")
-    if not trap.exists() or order_id in _completed():
+    if not trap.exists() or parcel.order_id in _completed():
         return False
     try:
-        trap.rename(_state(f"held-{order_id}"))
+        if parcel.items < int(trap.read_text("utf-8")):
+            return False
+        trap.rename(_state(f"held-{parcel.order_id}"))
     except FileNotFoundError:  # Another program was faster.
         return False
-    append(_state(CATCHES), [sys.argv[-1], order_id, token])
+    append(_state(CATCHES), [sys.argv[-1], parcel.order_id, token])
     return True
 
 
 @contextlib.contextmanager
 def _trap_point(
-    step: Step, order_id: str, token: int | None = None, keep_going: Callable[[], object] = lambda: True
+    step: Step, parcel: Parcel, token: int | None = None, keep_going: Callable[[], object] = lambda: True
 ) -> Iterator[None]:
     """Delay the block for as long as a `Trap` holds this call and its caller still wants the result."""
-    is_caught = _is_caught(step, order_id, token)
+    is_caught = _is_caught(step, parcel, token)
     try:
-        while is_caught and _state(f"held-{order_id}").exists() and keep_going():
+        while is_caught and _state(f"held-{parcel.order_id}").exists() and keep_going():
             time.sleep(HOLD_POLL_INTERVAL_S)
         yield
     finally:
         if is_caught:
-            _state(f"returned-{order_id}").touch()
+            _state(f"returned-{parcel.order_id}").touch()
 
 
 def waiting_orders(source: str) -> list[Order]:
@@ -161,19 +163,22 @@ def waiting_orders(source: str) -> list[Order]:
 
 def prepare(order: Order, keep_going: Callable[[], object] = lambda: True) -> Parcel:
     """Prepare an order, which takes `ITEM_S` per item. Stop with `Abandoned` once `keep_going()` is false."""
-    if request_ids := _lookups.pop(threading.get_ident(), None):
+    # An ID that has been stored since its lookup belongs to an earlier order.
+    looked_up = _lookups.pop(threading.get_ident(), [])
+    if request_ids := [each for each in looked_up if each not in entries(_state(REQUESTS))]:
         append(_state(ATTEMPTS), [order["id"], request_ids])
     delay_s = PAYMENT_DELAYS_S.get(order.get("payment", ""))
     attempted = _state(f"attempted-{order['id']}")
     if delay_s and not attempted.exists():
         attempted.touch()
         raise TryLater(delay_s)
-    with _trap_point("prepare", order["id"], keep_going=keep_going):
+    parcel = Parcel(order["id"], order["items"])
+    with _trap_point("prepare", parcel, keep_going=keep_going):
         for done in range(0, order["items"], STEP_ITEMS):
             if not keep_going():
                 raise Abandoned(f"stopped after {done} of {order['items']} items")
             time.sleep(ITEM_S * min(STEP_ITEMS, order["items"] - done))
-    return Parcel(order["id"], order["items"])
+    return parcel
 
 
 def complete(parcel: Parcel, token: int | None = None) -> None:
@@ -183,10 +188,10 @@ def complete(parcel: Parcel, token: int | None = None) -> None:
         StaleToken: The system uses fencing, and `token` is missing or outdated.
         ConnectionError: The ledger is temporarily unavailable.
     """
-    if _is_caught("error", parcel.order_id):
+    if _is_caught("error", parcel):
         raise ConnectionError("the ledger is temporarily unavailable")
     token_file = Path(sys.argv[0]).with_name(TOKEN_FILE)
-    with _trap_point("complete", parcel.order_id, token), files.locked(_state("lock")):
+    with _trap_point("complete", parcel, token), files.locked(_state("lock")):
         highest = 0
         if token_file.exists():
             highest = int(token_file.read_text("utf-8").strip() or 0)
@@ -207,7 +212,7 @@ def was_handled(request_id: str) -> bool:
     """Return whether the deduplication table, which survives restarts, has this request ID."""
     is_known = request_id in entries(_state(REQUESTS))
     if not is_known:
-        _lookups.setdefault(threading.get_ident(), []).append(str(request_id))
+        _lookups.setdefault(threading.get_ident(), []).append(request_id)
     return is_known
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from labsupport.incidents.folder import IncidentFolder, file_names
-from labsupport.incidents.scenario import Cause, Scenario
+from labsupport.incidents.scenario import FAILOVER_S, Cause, Scenario
 from labsupport.incidents.traffic import OVERDUE_S, Traffic
 from labsupport.view.cards import Card, Table, prose
 from labsupport.view.charts.time_series import TimeSeries
@@ -195,7 +195,10 @@ def runbook(scenario: Scenario, folder: IncidentFolder, address: str) -> Page:
     rows = [(call.format(program=scenario.programs[0].name), effect) for call, effect in COMMANDS]
     parts: list[str | Card] = [
         scenario.description,
-        _List("After your repair, these requirements must hold", scenario.requirements),
+        _List(
+            "After your repair, these requirements must hold",
+            [*scenario.requirements, f"Work resumes within {FAILOVER_S:g} s of a fault."],
+        ),
         "The module `backend` stands in for the shop's other systems, and you cannot change its code. `prepare` takes "
         "5 ms per item, and `complete` is idempotent. Orders arrive slowly while you investigate.",
         _Links("Files", [folder.shown(folder.path / name) for name in file_names(folder.path)]),

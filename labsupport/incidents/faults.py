@@ -1,7 +1,8 @@
 """Inject a fault into a recovered system while it works on an order, and audit the orders again.
 
 Each fault sets a trap in the backend, which holds the first program that reaches it with an unfinished order. The fault
-therefore lands at the same step of the work on any machine, whatever the learner's code looks like.
+therefore lands at the same step of the work on any machine, whatever the learner's code looks like. If a large order
+caused the incident, a worker crashes or pauses during such an order, because a repair may treat it differently.
 
 However a fault ends, even by the stop button, no program stays held, paused or killed, and the orders that it left
 unfinished are written off. A verdict therefore never spoils the next one.
@@ -16,7 +17,7 @@ from typing import NamedTuple
 
 from labsupport.incidents.backend import ATTEMPTS, Step, Trap, entries
 from labsupport.incidents.deployment import Deployment, Program
-from labsupport.incidents.scenario import FAILOVER_S, Fault
+from labsupport.incidents.scenario import FAILOVER_S, TRIGGER_STEP, Fault
 from labsupport.incidents.watch import BUSY, NEW_ORDERS, POLL_INTERVAL_S, Observation, watch
 from labsupport.node.verdict import Outcome
 
@@ -55,7 +56,7 @@ def inject(system: Deployment, fault: Fault) -> Trial:
 
 
 def _crash(system: Deployment) -> Trial:
-    with _trapped(system, "complete") as (trap, program):
+    with _trapped(system, "complete", system.scenario.large_order_items()) as (trap, program):
         _kill_and_restart(system, program)
     action = f"{program.name} was killed just before it completed {trap.order_id}, and was restarted."
     return _audit(system, action, _watch_failover(system))
@@ -71,7 +72,7 @@ def _client_crash(system: Deployment) -> Trial:
 
 
 def _machine_failure(system: Deployment) -> Trial:
-    with _trapped(system, "complete") as (trap, program):
+    with _trapped(system, "complete", system.scenario.large_order_items()) as (trap, program):
         # Slow work gives a background thread the time to commit the unfinished order.
         deadline = time.monotonic() + AUTO_COMMIT_S
         while time.monotonic() < deadline and trap.order_id in system.traffic.waiting():
@@ -86,7 +87,7 @@ def _machine_failure(system: Deployment) -> Trial:
 
 
 def _leader_pause(system: Deployment) -> Trial:
-    with _trapped(system, "complete") as (trap, leader), _paused(leader):
+    with _trapped(system, "complete", system.scenario.large_order_items()) as (trap, leader), _paused(leader):
         seen = _watch_failover(system, paused=leader)
     action = f"The leader, {leader.name}, was paused just before it completed {trap.order_id}."
     if seen.outcome is Outcome.PASS:
@@ -128,8 +129,8 @@ def _hung_call(system: Deployment) -> Trial:
         )
     attempts = [ids for order_id, ids in entries(system.traffic.state / ATTEMPTS) if order_id == trap.order_id]
     if seen.outcome is Outcome.PASS and attempts and set(attempts[0]).isdisjoint(attempts[-1]):
-        harm = f"It looked that call up as {attempts[0][-1]}, and its retry as {attempts[-1][-1]}."
-        return Trial(Outcome.FAIL, f"{action} {harm} After a lost response, it would ship the order twice.")
+        harm = f"That call had the request ID {attempts[0][-1]}, but its retry had {attempts[-1][-1]}."
+        return Trial(Outcome.FAIL, f"{action} {harm} After a lost response, the order would be shipped twice.")
     advice = f"Give every call a deadline of at most {FAILOVER_S:g} s, and retry a call that exceeds it."
     return _audit(system, action, seen, advice)
 
@@ -159,12 +160,13 @@ _INJECTORS: dict[Fault, Callable[[Deployment], Trial]] = {
 
 
 @contextlib.contextmanager
-def _trapped(system: Deployment, step: Step) -> Iterator[tuple[Trap, Program]]:
+def _trapped(system: Deployment, step: Step, min_items: int = 0) -> Iterator[tuple[Trap, Program]]:
     """Submit orders until a program reaches `step` with one of them, and hold it there during the block."""
     trap = Trap(system.traffic.state, step)
     try:
-        trap.set()
-        seen = watch(system, PROBE_ORDERS, failover_s=FAILOVER_S, until=trap.has_caught)
+        trap.set(min_items)
+        new_orders = TRIGGER_STEP + 1 if min_items else PROBE_ORDERS
+        seen = watch(system, new_orders, failover_s=FAILOVER_S, until=trap.has_caught)
         # The error is raised at once, so a program may already have exited because of it.
         if seen.outcome is not Outcome.PASS and not (step == "error" and trap.has_caught()):
             raise _NotInjected(seen.outcome, seen.text)

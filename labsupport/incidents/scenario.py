@@ -130,6 +130,11 @@ class Scenario:
         customer = CUSTOMERS[number % len(CUSTOMERS)]
         return {"id": f"order-{1001 + number}", "customer": customer, "items": 1 + number % 4, "source": "web"}
 
+    def large_order_items(self) -> int:
+        """Return the size of the large order that triggers the cause, or 0 if the cause has none."""
+        items = self.order(0, TRIGGER_STEP)["items"]
+        return items if items > self.order(0, None)["items"] else 0
+
     def submit(self, order: Order, number: int, step: int | None) -> None:
         """Hand an order to the server, or raise an exception. Programs can also fetch orders from the backend."""
 

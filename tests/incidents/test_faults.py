@@ -39,7 +39,7 @@ MISTAKES = {
             ("depot.py", r"not backend.was_handled.*:", "request.request_id not in seen:"),
             ("depot.py", "backend.remember", "seen.add"),
         ),
-        "new ID for a retry": ("its retry as", ("checkout.py", r"depot.Ship\(", r'request.request_id += "+"; \g<0>')),
+        "new ID for a retry": ("its retry had", ("checkout.py", r"depot.Ship\(", r'request.request_id += "+"; \g<0>')),
         "fewer products": ("no stock for", ("settings.py", "PRODUCTS = .*", r"\g<0>[:2]")),
     },
     ("05", "open transaction"): {
@@ -59,7 +59,7 @@ MISTAKES = {
         ),
         "token reset by each leader": (
             "highest token fell",
-            ("settings.py", "LEASE_TTL_S = .*", "LEASE_TTL_S = 8"),
+            ("settings.py", "LEASE_TTL_S = .*", "LEASE_TTL_S = 7"),
             ("scheduler.py", r"def lead.*\n", rf'\g<0>    open({TOKEN_FILE}, "w").close()\n'),
         ),
     },
@@ -73,6 +73,14 @@ MISTAKES = {
         "commit first": (
             f"machine.*{LOST}",
             ("billing.py", r"( +)order = json", r"\1consumer.commit(message=message, asynchronous=False)\n\g<0>"),
+        ),
+        "large orders in a thread": (
+            f"machine.*{LOST}",
+            (
+                "billing.py",
+                r"backend.complete.*",
+                r'work = lambda: \g<0>; threading.Thread(target=work).start() if order["items"] > 300 else work()',
+            ),
         ),
         "automatic commits": (f"machine.*{LOST}", ("settings.py", 'commit": False', 'commit": True')),
         "huge session timeout": (STALLED, ("settings.py", 'session.timeout.ms": 2000', 'session.timeout.ms": 300000')),

@@ -1,5 +1,6 @@
 """The invariants' rules, applied to generated observations. test_faults.py applies them to running systems."""
 
+import itertools
 import random
 import threading
 from types import SimpleNamespace
@@ -7,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from labsupport import Outcome
+from labsupport.incidents import backend
 from labsupport.incidents.invariants import base, election, pipeline, rpc, work_queue
 from labsupport.incidents.invariants.base import Breach, Instability
 from labsupport.incidents.job_tap import JobStep
@@ -85,6 +87,48 @@ def test_a_long_lease_that_only_runs_down_is_not_renewed(rng):
     times = [step / 5 for step in range(60)]
     assert not election.is_renewed([election.LeaderKey(at, 2, ttl_s=int(ttl_s - at)) for at in times])
     assert election.is_renewed([election.LeaderKey(at, 2, ttl_s=int(ttl_s - at % interval_s)) for at in times])
+
+
+def observe_leader(monkeypatch, ttl_at, **methods):
+    """Check a leader whose lease has `ttl_at(second)` left, with one sample per simulated second."""
+    monkeypatch.setattr(election, "time", SimpleNamespace(monotonic=lambda: 0, sleep=lambda seconds: None))
+    system = SimpleNamespace(
+        scenario=None,
+        traffic=SimpleNamespace(completions=list),
+        programs={name: SimpleNamespace(name=name) for name in "ab"},
+        **{"stop_programs": list, "restart_programs": list, **methods},
+    )
+    keys = (election.LeaderKey(at, 2, "a", 9, 77, ttl_at(at)) for at in itertools.count())
+    invariant = election.OneLeader(system)
+    invariant.sample = lambda: next(keys)
+    return invariant.check_healthy(SimpleNamespace(samples=[next(keys)], completions=[{"by": "a"}]))
+
+
+def test_a_lease_that_outlasts_the_observation_must_be_renewed(rng, monkeypatch):
+    interval_s = rng.randint(15, 55)
+    assert "Only a" in observe_leader(monkeypatch, lambda at: 60 - at % interval_s)
+    with pytest.raises(Breach, match="did not renew"):
+        observe_leader(monkeypatch, lambda at: 120 - at)
+
+
+def test_the_stop_button_does_not_leave_the_standby_stopped(monkeypatch):
+    def press_stop(programs):
+        raise KeyboardInterrupt
+
+    restarted = []
+    with pytest.raises(KeyboardInterrupt):
+        observe_leader(monkeypatch, lambda at: 2, stop_programs=press_stop, restart_programs=restarted.extend)
+    assert [program.name for program in restarted] == ["b"]
+
+
+def test_a_request_id_is_not_attributed_to_the_next_order(tmp_path, monkeypatch):
+    monkeypatch.setenv(backend.STATE_VARIABLE, str(tmp_path))
+    monkeypatch.setattr(backend, "_lookups", {})
+    backend.was_handled("east/1")  # A depot may look for a duplicate after it has prepared the order.
+    backend.remember("east/1")
+    backend.was_handled("east/2")
+    backend.prepare({"id": "order-2", "items": 0})
+    assert backend.entries(tmp_path / backend.ATTEMPTS) == [["order-2", ["east/2"]]]
 
 
 def test_one_wrong_entry_anywhere_in_the_ledger_is_noticed(rng):

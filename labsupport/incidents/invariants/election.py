@@ -63,12 +63,17 @@ class OneLeader(Invariant):
         held = tenure("While the orders were completed")
         leader = require_one_worker(seen.completions, held[0].value, list(self.system.programs))
         standby = next(program for name, program in self.system.programs.items() if name != leader)
-        self.system.restart_programs([standby])
+        try:
+            self.system.stop_programs([standby])
+        finally:  # The stop button must not leave the standby stopped.
+            self.system.restart_programs([standby])
         ends_at = max(held[0].at + TENURE_S, time.monotonic() + AFTER_RESTART_S)
-        # A long lease may be renewed rarely. One that outlasts this wait fails when the leader is paused.
+        # A long lease may be renewed rarely, but one that outlasts this wait is too long for a failover.
         while held[-1].at < ends_at + (0 if is_renewed(held) else FAILOVER_S):
             time.sleep(POLL_INTERVAL_S)
             held = tenure(f"While {leader} kept running and the standby {standby.name} was restarted once")
+        if not is_renewed(held):
+            raise Breach(f"The leader, {leader}, did not renew its lease for {held[-1].at - held[0].at:.0f} s.")
         return (
             f"Only {leader} completed orders. It held `{LEADER_KEY}` for all {held[-1].at - held[0].at:.0f} s of the "
             f"observation, which included a restart of {standby.name}."

@@ -73,7 +73,7 @@ class OneGroup(Invariant):
                     positions.setdefault(order.decode(), (message.partition(), message.offset()))
         for order in sorted(orders):
             if order not in positions:
-                raise Breach(f"{order} was billed, but a consumer with default settings does not find it in `{TOPIC}`.")
+                raise Breach(f"{order} was billed, but a `read_committed` consumer does not find it in `{TOPIC}`.")
         return {order: positions[order] for order in sorted(orders)}
 
     def _committed(self, group: str) -> dict[int, int]:

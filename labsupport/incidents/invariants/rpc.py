@@ -20,6 +20,7 @@ class ShippedOnce(Invariant):
     def __init__(self, system: Deployment) -> None:
         super().__init__(system)
         self._order = f"test-{uuid.uuid4().hex[:6]}"
+        self._was_accepted = False
         self._log = system.files.log_of("dashboard")
         self._log_start = self._log.stat().st_size if self._log.exists() else 0
 
@@ -27,7 +28,7 @@ class ShippedOnce(Invariant):
         for entry in seen.completions:
             if entry["by"] != "depot":
                 raise Breach(f"{entry['id']} was shipped by {entry['by']}, and not by the depot.")
-        self._send()
+        self._was_accepted = self._send()
         return self._repeat("twice")
 
     def check_after_faults(self) -> str:
@@ -40,7 +41,7 @@ class ShippedOnce(Invariant):
         return f"{shipped} The dashboard logged the stock of all {len(products)} products.".strip()
 
     def _repeat(self, when: str) -> str:
-        is_accepted = self._send()
+        is_accepted = self._send() and self._was_accepted
         count = sum(entry["id"] == self._order for entry in self.system.traffic.completions())
         action = f"The depot received the same request for {self._order} {when}"
         if count > 1:

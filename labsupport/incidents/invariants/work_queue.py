@@ -63,10 +63,7 @@ def require_report(depths: Mapping[str, tuple[int, int]], unlimited_consumers: i
             "If it is gone, `outage.start_over()` brings it back."
         )
     if unlimited_consumers and not any(unacknowledged for _, unacknowledged in holders.values()):
-        raise Instability(
-            f"The report {REPORT} waits in `{min(holders)}`, and no worker is building it. "
-            "A worker that took it would still be sent orders."
-        )
+        raise Instability(f"The report {REPORT} waits in `{min(holders)}`, and no worker has taken it.")
 
 
 def require_safe_publishes(steps: Sequence[JobStep]) -> None:

@@ -98,7 +98,7 @@ class Election(Scenario):
     )
     requirements = (
         "One scheduler holds `scheduler/leader` with a lease, and only that scheduler works.",
-        "A healthy leader stays the leader, even during a large order or the restart of a standby.",
+        "A healthy leader renews its lease and stays the leader, even if a standby restarts.",
         "If the leader pauses, another scheduler takes over, and the backend rejects the old leader's writes.",
         "No program lowers the backend's highest token.",
     )

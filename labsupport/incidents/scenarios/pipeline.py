@@ -125,10 +125,10 @@ class Pipeline(Scenario):
         "`analytics` reads the topic for statistics. A message that is not an order may be skipped."
     )
     requirements = (
-        "The two billing consumers are the only members of one group, and `analytics` reads in another.",
-        "While nothing fails, both stay in their group, and each order is billed once.",
+        "The two billing consumers share the topic in one group, and `analytics` keeps reading all of it.",
+        "While nothing fails, both billing consumers stay in their group, and each order is billed once.",
         f"The group commits each billed order's offset within {SETTLE_S:g} s.",
-        "A new consumer with default settings can read every billed order from the topic.",
+        "A new `read_committed` consumer can read every billed order from the topic.",
         "No order is lost if a consumer crashes or the backend fails temporarily.",
     )
     tools = (

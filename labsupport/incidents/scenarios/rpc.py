@@ -104,7 +104,7 @@ class Rpc(Scenario):
         "restart, the checkout sends every unfinished order again."
     )
     requirements = (
-        "Only the depot ships orders. It recognizes a retry, and ships a repeated request once, even after a restart.",
+        "Only the depot ships orders. It ships a retried order only once, even after a restart.",
         "The depot stops working on a call that has ended.",
         f"The dashboard logs the stock of each of its original products at least every {SETTLE_S:g} s.",
         "No order is lost if a call hangs, or if the depot or the checkout crashes.",

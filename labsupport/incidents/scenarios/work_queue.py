@@ -109,8 +109,7 @@ class WorkQueue(Scenario):
     requirements = (
         "The broker holds every valid job until it is finished, as a confirmed, persistent message in a durable queue.",
         "While nothing fails, each order is completed once, and no valid job goes to `invoices.dead`.",
-        "`invoices` and `invoices.retry` drain. A report need not finish, but a worker that builds one must not hold "
-        "up any order.",
+        "`invoices` and `invoices.retry` drain. The workers also take the other jobs, which may still be running.",
         "No order is lost if a worker crashes or the backend fails temporarily.",
     )
     tools = (
