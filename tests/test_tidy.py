@@ -170,6 +170,12 @@ def test_importing_the_package_needs_the_standard_library_alone():
     assert "labsupport.errors" in python_says("-I", "-S", "-c", program).stdout.split()
 
 
+def test_checking_an_exercise_does_not_import_the_installer_which_the_browser_cannot_load():
+    modules = python_says("-c", "import sys; from labsupport import check; print(*sys.modules)").stdout.split()
+    assert "labsupport.lessons.catalogue" in modules
+    assert "labsupport.environment" not in modules
+
+
 # ------------------------------------------------------------------------------------------------ notebooks
 
 CODE_CELLS_IN_A_ROW = 2  # a longer run of code has no text that explains it

@@ -9,8 +9,8 @@ from pathlib import Path
 import grpc
 import settings
 
-from labsupport.environment import protos
 from labsupport.incidents import backend
+from labsupport.lessons import protos
 
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", datefmt="%H:%M:%S")
 messages, services = protos.load(Path(__file__).with_name("checkout.proto"))

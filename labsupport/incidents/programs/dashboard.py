@@ -8,7 +8,7 @@ from pathlib import Path
 import grpc
 import settings
 
-from labsupport.environment import protos
+from labsupport.lessons import protos
 
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", datefmt="%H:%M:%S")
 messages, services = protos.load(Path(__file__).with_name("depot.proto"))

@@ -11,8 +11,8 @@ import settings
 from grpc_health.v1 import health, health_pb2_grpc
 from grpc_reflection.v1alpha import reflection
 
-from labsupport.environment import protos
 from labsupport.incidents import backend
+from labsupport.lessons import protos
 
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", datefmt="%H:%M:%S")
 messages, services = protos.load(Path(__file__).with_name("depot.proto"))

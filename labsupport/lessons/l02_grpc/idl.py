@@ -16,7 +16,7 @@ import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 from labsupport.checks.rpc import once
-from labsupport.environment import protos
+from labsupport.lessons import protos
 from labsupport.observe.child import BESIDE
 
 KINDS = {

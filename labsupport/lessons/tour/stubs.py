@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 
 from labsupport import locations
-from labsupport.environment import protos
+from labsupport.lessons import protos
 
 
 @functools.cache
