@@ -51,7 +51,8 @@ def edit_text(path, rng):
                 cell.update(text_cell(cell["id"], SECRET, "instructor-only"))
             else:
                 cells.remove(cell)
-            phrases += [phrase] if kind in ("reword", "add", "question") else []
+            if kind in ("add", "question") or (kind == "reword" and conversion.is_for_learners(cell)):
+                phrases.append(phrase)
     return phrases
 
 
