@@ -34,6 +34,12 @@ def source_of(cell: Mapping[str, Any]) -> str:
     return "".join(cell["source"])
 
 
+def slide_type_of(cell: Mapping[str, Any]) -> str:
+    """Return the slide type in a cell's metadata, or ""."""
+    slideshow = cell["metadata"].get("slideshow")
+    return slideshow.get("slide_type", "") if isinstance(slideshow, dict) else ""
+
+
 def cell_digest(cell: Mapping[str, Any]) -> str:
     """Return a digest of a cell's type and source.
 

@@ -24,7 +24,7 @@ from labsupport import locations
 from labsupport.errors import SetupError
 from labsupport.processes import orphans
 from labsupport.publish import conflicts, glossary, planning
-from labsupport.publish.versions import cell_digest, source_of
+from labsupport.publish.versions import cell_digest, slide_type_of, source_of
 from labsupport.workspace import merge, splits
 from labsupport.workspace.folder import Folder, name_for_new_version
 from labsupport.workspace.history import LESSON_ASSETS
@@ -166,8 +166,8 @@ def _merge_cell(
     elif cell_digest(ours) == cell_digest(old) != cell_digest(theirs):
         cell = dict(theirs)
     cell["metadata"] = _merge_value(*(side["metadata"] for side in sides))
-    if _slide_type(theirs) not in (_slide_type(old), _slide_type(cell)):
-        notes.append(_note(f"The incoming slide type of `{cell['id']}` is {_slide_type(theirs) or 'empty'}."))
+    if slide_type_of(theirs) not in (slide_type_of(old), slide_type_of(cell)):
+        notes.append(_note(f"The incoming slide type of `{cell['id']}` is {slide_type_of(theirs) or 'empty'}."))
     if cell["cell_type"] != "code" and any("attachments" in side for side in (ours, theirs)):
         cell["attachments"] = _merge_value(*(side.get("attachments", {}) for side in sides))
     return cell, notes
@@ -211,12 +211,7 @@ def _merge_value(old: Any, ours: Any, theirs: Any, key: str = "") -> Any:
 
 def _authored(cell: merge.Cell) -> tuple[object, ...]:
     """Return the parts of a cell that do not change when somebody only views or runs it."""
-    return cell_digest(cell), cell["metadata"].get("tags", []), _slide_type(cell), cell.get("attachments", {})
-
-
-def _slide_type(cell: merge.Cell) -> str:
-    slideshow = cell["metadata"].get("slideshow")
-    return slideshow.get("slide_type", "") if isinstance(slideshow, dict) else ""
+    return cell_digest(cell), cell["metadata"].get("tags", []), slide_type_of(cell), cell.get("attachments", {})
 
 
 def _note(text: str) -> merge.Cell:

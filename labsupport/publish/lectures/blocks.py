@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from labsupport.publish import conversion
-from labsupport.publish.versions import source_of
+from labsupport.publish.versions import slide_type_of, source_of
 
 SLIDE_TYPES = ("slide", "subslide", "fragment", "notes", "skip")
 HEADING = re.compile(r"#{1,6} +(.*)")
@@ -81,9 +81,8 @@ def split(solved: str) -> Iterator[Block]:
 
 
 def _slide_type(metadata: dict[str, Any]) -> str:
-    slideshow = metadata.get("slideshow")
-    chosen = slideshow.get("slide_type") if isinstance(slideshow, dict) else None
-    return str(chosen) if chosen in SLIDE_TYPES else ""
+    chosen = slide_type_of({"metadata": metadata})
+    return chosen if chosen in SLIDE_TYPES else ""
 
 
 def _paragraphs(cell: dict[str, Any]) -> list[str]:

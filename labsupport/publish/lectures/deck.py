@@ -12,6 +12,7 @@ from nbformat import NotebookNode
 
 from labsupport.errors import LearnerError
 from labsupport.publish.lectures.scripts import MATHJAX, REVEAL, Scripts
+from labsupport.publish.versions import slide_type_of
 
 TEMPLATE = Path(__file__).with_name("deck.html.j2")
 # The notebook hides answers and notes from the class in these boxes, which a deck does not need.
@@ -26,7 +27,7 @@ def html(notebook: NotebookNode, path: Path, scripts: Scripts) -> str:
     for cell in notebook.cells:
         cell.source = BOX.sub(r"\1", cell.source)
     notebook.cells = _notes_before_fragments([cell for cell in notebook.cells if cell.source.strip()])
-    if all(_slide_type(cell) in ("notes", "skip") for cell in notebook.cells):
+    if all(slide_type_of(cell) in ("notes", "skip") for cell in notebook.cells):
         raise LearnerError(f"{path} has no slide.", do="add one, or rename the file to get a new lecture")
     lessons = path.parent.with_name("lessons")  # nbconvert embeds only the images below the folder that it is given.
     prose = [cell.source for cell in notebook.cells if cell.cell_type == "markdown"]
@@ -43,19 +44,15 @@ def html(notebook: NotebookNode, path: Path, scripts: Scripts) -> str:
     return page
 
 
-def _slide_type(cell: NotebookNode) -> str:
-    return cell.metadata.get("slideshow", {}).get("slide_type", "")
-
-
 def _notes_before_fragments(cells: list[NotebookNode]) -> list[NotebookNode]:
     """Move each slide's notes out of its last fragment, where the speaker would see them only after revealing it."""
     ordered: list[NotebookNode] = []
     fragments: list[NotebookNode] = []
     for cell in cells:
-        if _slide_type(cell) in ("slide", "subslide"):
+        if slide_type_of(cell) in ("slide", "subslide"):
             ordered += fragments
             fragments = []
-        is_in_fragment = _slide_type(cell) == "fragment" or (fragments and _slide_type(cell) != "notes")
+        is_in_fragment = slide_type_of(cell) == "fragment" or (fragments and slide_type_of(cell) != "notes")
         (fragments if is_in_fragment else ordered).append(cell)
     return ordered + fragments
 
