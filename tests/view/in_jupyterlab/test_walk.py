@@ -24,6 +24,7 @@ THEMES = {
     "light": {},
     "dark": {"@jupyterlab/apputils-extension/themes.jupyterlab-settings": {"theme": "JupyterLab Dark"}},
 }
+NEVER_IDLE = "window.requestIdleCallback = () => 1"
 
 
 @pytest.fixture
@@ -41,6 +42,7 @@ def test_the_walk_through_lesson_00_and_the_course_map_in_a_plain_jupyter_lab(pa
         page.goto(jupyter.address_of(lab.FIRST_LESSON))
         learner.work_and_save()
         page.goto("about:blank")
+    page.add_init_script(NEVER_IDLE)  # The learner returns on a busy computer.
     with newcomer.jupyter_lab() as jupyter:
         page.goto(jupyter.address_of(lab.FIRST_LESSON) + "#cell-id=x-00-1")
         learner.wait_for_kernel()

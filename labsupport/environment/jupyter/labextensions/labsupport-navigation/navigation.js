@@ -73,6 +73,16 @@
     })();
   }
 
+  // A browser that is never idle gets about one more cell from JupyterLab every three seconds, unless it requests updates.
+  async function renderCells(panel) {
+    await panel?.revealed;
+    const notebook = panel?.content;
+    while (notebook?.isVisible && notebook.widgets?.some((cell) => cell.isPlaceholder?.())) {
+      notebook.update();
+      await new Promise((resume) => setTimeout(resume, POLL_INTERVAL_MS));
+    }
+  }
+
   async function showMap(app) {
     const { baseUrl, token } = app.serviceManager.serverSettings;
     const headers = token ? { Authorization: `token ${token}` } : {};
@@ -101,6 +111,7 @@
   function activate(app) {
     document.head.append(Object.assign(document.createElement("style"), { textContent: STYLE }));
     app.commands.addCommand("labsupport:course-map", { label: "Course map", execute: () => showMap(app) });
+    app.shell.currentChanged?.connect(() => renderCells(app.shell.currentWidget));
     app.commands.commandExecuted.connect((_, { id, args, result }) => {
       if (id === "rendermime:handle-local-link" && args.id && args.path?.endsWith(".ipynb")) {
         result.then(() => reveal(app, args.path, args.id));
