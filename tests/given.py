@@ -7,6 +7,7 @@ list that folder or start a kernel in it. Its examples/, idl/ and images/ are so
 from __future__ import annotations
 
 import functools
+import importlib.util
 import shutil
 import subprocess
 import tempfile
@@ -61,7 +62,18 @@ def copy_course(target: Path, *left_out: str) -> Path:
         if not name.startswith(left_out):
             (target / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(source_of(name), target / name)
+            if name.startswith("labsupport/") and name.endswith(".py"):
+                _copy_bytecode(ROOT / name, target / name)
     return target
+
+
+def _copy_bytecode(module: Path, copy: Path) -> None:
+    """Spare a copy from compiling the module again. Python accepts the bytecode while the source keeps its time."""
+    compiled = Path(importlib.util.cache_from_source(module))
+    if compiled.is_file():
+        shutil.copystat(module, copy)
+        (copy.parent / "__pycache__").mkdir(exist_ok=True)
+        shutil.copy(compiled, copy.parent / "__pycache__")
 
 
 @functools.cache

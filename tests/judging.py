@@ -46,7 +46,7 @@ def answer_files(exercise: str = "*") -> list[pathlib.Path]:
 
 
 def default_answers() -> list[pathlib.Path]:
-    """Return the stored answers that the default tier judges."""
+    """Return the stored answers that the two tiers judge."""
     lines = (TESTS / "checks" / "default_answers.txt").read_text("utf-8").splitlines()
     return [TESTS / line for line in lines if line and not line.startswith("#")]
 
@@ -139,10 +139,34 @@ class Judge:
             return slips.explain(exercise, verdict, answer)
 
 
+class Handover:
+    """A pytest plugin that keeps a judge running from one file to the next, if the next test needs one too.
+
+    The tests of one exercise run in a row but lie in several files, and a judge and its servers take seconds to start.
+    """
+
+    def __init__(self) -> None:
+        self.running: Judge | None = None
+        self.is_needed_next = False
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_teardown(self, nextitem: pytest.Function | None) -> None:
+        wants_one = nextitem is not None and "judge" in nextitem.fixturenames
+        self.is_needed_next = wants_one and getattr(nextitem.module, "judge", None) is judge
+
+
+_handover = Handover()
+
+
 @pytest.fixture(scope="module")
-def judge() -> Iterator[Judge]:
-    with Judge() as judge:
-        yield judge
+def judge(pytestconfig: pytest.Config) -> Iterator[Judge]:
+    if not pytestconfig.pluginmanager.is_registered(_handover):
+        pytestconfig.pluginmanager.register(_handover)
+    _handover.running = running = _handover.running or Judge().__enter__()
+    yield running
+    if not _handover.is_needed_next:
+        _handover.running = None
+        running.__exit__()
 
 
 @contextlib.contextmanager

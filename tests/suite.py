@@ -10,12 +10,14 @@ import sys
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from labsupport import environment
+from labsupport import environment, services
 from labsupport.cli import testing
 from labsupport.environment import ROOT, programs, sizes
-from labsupport.environment.packages import EXTRA_OF_MODULE
+from labsupport.environment.packages import EXTRA_OF_MODULE, TOOL_EXTRAS
 from labsupport.environment.programs import SystemPackage
 from labsupport.services.commands import missing_parts, prefetch
+from labsupport.services.install.pins import ProgramMissing
+from tests.selection import first_tier
 from tests.selection.changes import changed_files
 from tests.selection.sources import libraries_of
 
@@ -31,6 +33,9 @@ ANNOUNCED_VARIABLE = "LAB_TEST_SIZE_ANNOUNCED"
 OPTIONS = ["-n", "auto"]
 # The value of one of these options selects no test file, even if a file has that name.
 TAKE_A_VALUE = ("-k", "-m", "-n", "-o", "-p", "--changed", "--deselect", "--seed")
+SUCCESS = """
+The course works on this machine. To start it, run: python3 -m labsupport lab
+The remaining tests download every server, and take much longer: python3 -m labsupport test --second"""
 
 
 def main(words: Sequence[str]) -> int:
@@ -54,9 +59,12 @@ def main(words: Sequence[str]) -> int:
     # Ctrl-C also reaches pytest, which needs time to stop its servers and to report the failures so far.
     handler = signal.signal(signal.SIGINT, lambda number, frame: None)
     try:
-        return subprocess.call([sys.executable, "-m", "pytest", *OPTIONS, *arguments], cwd=ROOT, env=environ)
+        status = subprocess.call([sys.executable, "-m", "pytest", *OPTIONS, *arguments], cwd=ROOT, env=environ)
     finally:
         signal.signal(signal.SIGINT, handler)
+    if status == 0 and is_whole_tier and not (tier.second or tier.all or tier.part):
+        print(SUCCESS)
+    return status
 
 
 def _announce(parts: Iterable[str]) -> None:
@@ -66,20 +74,26 @@ def _announce(parts: Iterable[str]) -> None:
 
 def _missing_for_tier(needs_everything: bool) -> set[str]:
     if needs_everything:
-        return prefetch.still_missing("dev", "site", also=SYSTEM_TOOLS)
-    return prefetch.still_missing("dev", without=["spark"])
+        return prefetch.still_missing(*TOOL_EXTRAS, also=SYSTEM_TOOLS)
+    pins = [getattr(services, name).pin for name in first_tier.SERVERS]
+    return {*missing_parts.of_extras(["dev"]), *missing_parts.of_programs(pins, packages=[])}
 
 
 def install_everything() -> None:
     """Install all servers, clients and tools, and a browser."""
     _announce(_missing_for_tier(needs_everything=True))
-    prefetch.bring_all("dev", "site", also=SYSTEM_TOOLS)
+    prefetch.bring_all(*TOOL_EXTRAS, also=SYSTEM_TOOLS)
 
 
-def install_for_default_tier() -> None:
-    """Install all servers and clients except Spark, which is the largest download by far."""
+def install_for_first_tier() -> None:
+    """Install the servers of the first tier. If one is unavailable, the tests of the others can still run."""
     _announce(_missing_for_tier(needs_everything=False))
-    prefetch.bring_all("dev", without=["spark"])
+    environment.add("dev")
+    for name in first_tier.SERVERS:
+        try:
+            getattr(services, name).fetch()
+        except ProgramMissing as error:
+            print(error, file=sys.stderr)
 
 
 def install_for(paths: Sequence[Path]) -> None:
@@ -98,7 +112,7 @@ def install_for(paths: Sequence[Path]) -> None:
 
 def lacking(files: Sequence[Path]) -> list[Path]:
     """Return the test files for which `install_for` would install something."""
-    absent = {extra for extra in {*EXTRA_OF_MODULE.values(), "site"} if not environment.has(extra)}
+    absent = {extra for extra in {*EXTRA_OF_MODULE.values(), *TOOL_EXTRAS} if not environment.has(extra)}
     has_browser = not programs.missing([CHROMIUM])
     if has_browser and not absent:
         return []
@@ -112,6 +126,7 @@ def files_in(paths: Sequence[Path]) -> list[Path]:
 
 def _extras_of(file: Path) -> set[str]:
     extras = {EXTRA_OF_MODULE[library] for library in libraries_of(file) & EXTRA_OF_MODULE.keys()}
+    extras |= {"playwright"} if _needs_browser(file) else set()
     return extras | ({"site"} if file.is_relative_to(ROOT / "tests" / "publish" / "site") else set())
 
 

@@ -73,6 +73,7 @@ EXTRA_OF_MODULE = {
     "pyspark": "spark",
     "thrift": "thrift",
 }
+TOOL_EXTRAS = ("dev", "playwright", "site")  # The tests and the website need these, but no lesson does.
 # The lanes of a check call `has` at the same time. It parses requirements with `ast`, which can raise SystemError in
 # two threads of Python 3.11: https://github.com/python/cpython/issues/106905
 _PARSING = threading.RLock()
@@ -223,7 +224,7 @@ def needed_requirements() -> list[str]:
     wanted = list(filter(requirements.applies, requirements.dependencies()))
     for name, extra in extras().items():
         applicable = list(filter(requirements.applies, extra))
-        if name not in ("dev", "site") and all(map(installed_version, applicable)):
+        if name not in TOOL_EXTRAS and all(map(installed_version, applicable)):
             wanted += applicable
     return wanted
 

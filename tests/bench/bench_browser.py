@@ -25,7 +25,7 @@ from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
 from labsupport.observe.child.fork_server import ForkServer
 
-environment.add("dev")
+environment.add("dev", "playwright")
 from playwright.sync_api import sync_playwright  # noqa: E402
 
 from tests.judging import answer_files, misconception  # noqa: E402

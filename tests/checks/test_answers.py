@@ -45,8 +45,6 @@ from tests.machine import skip_if_a_program_is_missing
 from tests.releases.answers import distinct_answers
 from tests.releases.stored import files_of
 
-NEEDS_SPARK = "13.3"
-
 judge = judging.judge
 observed = forwarding.observed
 
@@ -55,12 +53,9 @@ def pytest_generate_tests(metafunc):
     if metafunc.function is not test_a_stored_answer_gets_its_expected_verdict:
         return
     listed = set(default_answers())
-    first = {path.parent: path for path in reversed(default_answers())}
 
     def tier(path):
-        if path not in listed:
-            return [pytest.mark.long]
-        return [] if first[path.parent] == path and path.parent.name != NEEDS_SPARK else [pytest.mark.second]
+        return [] if path in listed else [pytest.mark.long]
 
     def diagnosis(path):
         return [pytest.mark.covers(f"{path.parent.name} {misconception(path)}")] if misconception(path) else []
@@ -87,7 +82,8 @@ def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: E
 
     def judged():
         verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=2, full=full)
-        if verdict.outcome is Outcome.UNKNOWN:
+        # On a machine that is only busy, the first tier must not install the lesson's other servers.
+        if verdict.outcome is Outcome.UNKNOWN and "is not installed" in verdict.summary:
             skip_if_a_program_is_missing(exercise.id[:2])
         return verdict
 

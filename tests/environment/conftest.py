@@ -160,7 +160,7 @@ class Course:
             source, target = ROOT / "labsupport" / part, root / "labsupport" / part
             target.parent.mkdir(parents=True, exist_ok=True)
             if source.is_dir():
-                shutil.copytree(source, target, ignore=shutil.ignore_patterns("__pycache__", "everything.txt"))
+                shutil.copytree(source, target, ignore=shutil.ignore_patterns("everything.txt"))
             else:
                 shutil.copy(source, target)
         for name, text in COMMANDS.items():

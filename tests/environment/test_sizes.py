@@ -25,7 +25,7 @@ def bare_machine(tmp_path, monkeypatch):
 
 
 def test_every_part_has_a_recorded_size(bare_machine):
-    parts = {sizes.BASE, *prefetch.still_missing("dev", "site"), *measure_sizes.sources()}
+    parts = {sizes.BASE, *prefetch.still_missing("dev", "playwright", "site"), *measure_sizes.sources()}
     assert parts - sizes.recorded().keys() == set(), "run: .venv/bin/python -m tests.measure_sizes"
 
 

@@ -27,7 +27,7 @@ from tests import suite
 from tests.selection.sources import ROOT
 
 PREVIEW_VARIABLE = "LAB_TEST_PREVIEW"  # In the second pytest, this names the file for its result.
-SITE_MODULES = ("bs4", "docutils", "jupyterlite_core", "myst_nb", "sphinx")
+TOOL_MODULES = ("axe_playwright_python", "bs4", "docutils", "jupyterlite_core", "myst_nb", "playwright", "sphinx")
 LEFT_OUT = pytest.StashKey[list[str]]()
 
 
@@ -113,7 +113,7 @@ class StandIns(importlib.abc.MetaPathFinder, importlib.abc.Loader):
     def find_spec(self, name: str, path: object = None, target: object = None) -> importlib.machinery.ModuleSpec | None:
         top = name.partition(".")[0]
         is_missing = top == name or sys.modules[top].__spec__.loader is self
-        is_extra = top in EXTRA_OF_MODULE or top in SITE_MODULES
+        is_extra = top in EXTRA_OF_MODULE or top in TOOL_MODULES
         return importlib.machinery.ModuleSpec(name, self, is_package=True) if is_extra and is_missing else None
 
     def exec_module(self, module: types.ModuleType) -> None:

@@ -12,10 +12,9 @@ from labsupport.cli import testing
 from labsupport.errors import LabError
 from labsupport.processes import capacity
 from tests import suite
-from tests.selection import needs
+from tests.selection import first_tier, needs
 from tests.selection.changes import TESTS, Changes, changed_files
-from tests.selection.quick import quick_files
-from tests.selection.tiers import Tier, has_default_tests, lesson_of, tier_of
+from tests.selection.tiers import Tier, has_listed_tests, is_listed, lesson_of, paths_of, tier_of
 
 PROCESSES_PER_CORE = 2.5  # Many tests mostly wait. With two per core, the cores are idle for a tenth of the time.
 PROCESS_MEMORY_MB = 1500  # This allows for a Java server or a browser beside the process itself.
@@ -29,6 +28,7 @@ ORDER = (
     "tests/view/in_jupyterlab/",
     "tests/lessons/test_lessons.py",
     "tests/test_tidy.py",
+    "tests/lessons/test_tour.py",
     "tests/releases/",
     "tests/grading/",
     "tests/packaging/",
@@ -74,13 +74,13 @@ def pytest_sessionstart(session: pytest.Session) -> None:
     paths = [Path(name.partition("::")[0]).resolve() for name in option.file_or_dir]
     try:
         if option.quick and not paths:
-            suite.install_for(quick_files())
+            suite.install_for(paths_of(first_tier.QUICK))
         elif option.keyword or option.markexpr or option.changed is not None:
             needs.install_for_selection(config, suite.files_in(paths or [TESTS]), named=paths)
         elif paths:
             suite.install_for(paths)
-        elif _tiers(config) == {Tier.DEFAULT}:
-            suite.install_for_default_tier()
+        elif _tiers(config) == {Tier.FIRST}:
+            suite.install_for_first_tier()
         else:
             suite.install_everything()
     except LabError as error:
@@ -91,11 +91,9 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     """Do not import the files of other tiers, whose libraries may not be installed."""
     if collection_path.parent == TESTS and collection_path.name.endswith("_answers"):
         return True
-    if config.option.file_or_dir or not collection_path.is_relative_to(TESTS):
+    if _tiers(config) != {Tier.FIRST} or TESTS not in collection_path.parents:
         return None
-    if config.option.quick:
-        return not any(file.is_relative_to(collection_path) for file in quick_files()) or None
-    return (_tiers(config) == {Tier.DEFAULT} and not has_default_tests(collection_path)) or None
+    return not has_listed_tests(collection_path, first_tier.QUICK if config.option.quick else first_tier.WHOLE) or None
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -103,6 +101,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     """Group the tests that share a fixture such as a cluster, drop the unselected tests, and order the others."""
     tiers = _tiers(config)
     selected = [item for item in items if tier_of(item) in tiers and not _has_no_inputs(item)]
+    if config.option.quick:
+        selected = [item for item in selected if is_listed(item, first_tier.QUICK)]
     for item in selected:
         if not item.get_closest_marker("xdist_group") and (shared := _shared_by(item)):
             item.add_marker(pytest.mark.xdist_group(shared))
@@ -126,10 +126,10 @@ def _tiers(config: pytest.Config) -> set[Tier]:
     if option.second:
         return {Tier.SECOND}
     if option.quick:
-        return {Tier.DEFAULT}
+        return {Tier.FIRST}
     if option.all or option.changed is not None or option.file_or_dir or option.markexpr:
         return set(Tier)
-    return {Tier.DEFAULT, Tier.SECOND} if option.keyword else {Tier.DEFAULT}
+    return {Tier.FIRST, Tier.SECOND} if option.keyword else {Tier.FIRST}
 
 
 def _has_no_inputs(item: pytest.Item) -> bool:
@@ -139,7 +139,7 @@ def _has_no_inputs(item: pytest.Item) -> bool:
 
 def _is_affected(item: pytest.Item, changes: Changes) -> bool:
     tier = tier_of(item)
-    if changes.default_tier and tier is Tier.DEFAULT:
+    if changes.default_tier and tier is not Tier.LONG:
         return True
     path = item.callspec.params.get("path") if hasattr(item, "callspec") else None
     if isinstance(path, Path) and path.match("tests/*_answers/*/*.py"):

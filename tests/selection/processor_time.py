@@ -111,9 +111,13 @@ class Totals:
         if not self._seconds:
             return
         rows = [f"{seconds:7.2f}\t{test}" for test, seconds in self._seconds.most_common()]
-        terminalreporter.section(f"{self._seconds.total():.0f} s of processor time; the costliest tests")
-        terminalreporter.line("\n".join(rows[:TESTS_SHOWN]))
+        lines = rows[:TESTS_SHOWN]
         with contextlib.suppress(OSError):  # The checkout may be read-only.
             table = config.cache.mkdir("times") / "tests.tsv"
             table.write_text("\n".join(rows) + "\n", "utf-8")
-            terminalreporter.line(f"The time of every test is in {os.path.relpath(table)}")
+            lines.append(f"The time of every test is in {os.path.relpath(table)}")
+        option = config.option
+        # A newcomer runs the first tier, and wants to know only whether it has passed.
+        if option.quick or option.second or option.all or option.changed or option.keyword or option.file_or_dir:
+            terminalreporter.section(f"{self._seconds.total():.0f} s of processor time; the costliest tests")
+            terminalreporter.line("\n".join(lines))

@@ -59,7 +59,7 @@ FILES = {
     ),
     "tests/small/sql/conftest.py": "import psycopg",
     "tests/small/sql/test_sql.py": "def test_query(): pass",
-    "tests/small/test_page.py": "import playwright\ndef test_click(): pass",
+    "tests/small/test_page.py": "def open_page(): import playwright\ndef test_click(): pass",
 }
 
 
@@ -84,7 +84,7 @@ def course(tmp_path_factory):
     ("words", "expected"),
     [
         (["tests/small", "-k", "09"], ["dev", "zookeeper"]),
-        (["-k", "click", "-n", "1", "-x"], ["Chromium", "dev"]),
+        (["-k", "click", "-n", "1", "-x"], ["Chromium", "dev", "playwright"]),
         (["tests/small/sql"], ["dev", "postgresql"]),
         (["--changed", "HEAD", "-n", "0"], ["dev"]),
     ],

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.selection import sample, tiers
+from tests.selection import first_tier, sample
 from tests.selection.sources import ROOT, reads_manual
 
 CONFTEST = """
@@ -94,8 +94,13 @@ def test_a_childs_processor_time_is_charged_to_its_test(run, tmp_path):
     assert seconds["tests/test_small.py::test_busy"] > 0.4
 
 
-def test_every_line_of_the_second_tier_and_of_the_sample_sizes_names_existing_tests():
-    for prefix in [*tiers.listed(), *sample.sizes()]:
+def test_the_first_tier_does_not_list_its_costliest_tests(run):
+    assert "costliest tests" not in run("def test_a(): pass").stdout
+    assert "costliest tests" in run("def test_a(): pass", "--second").stdout
+
+
+def test_every_line_of_the_first_tier_and_of_the_sample_sizes_names_existing_tests():
+    for prefix in [*first_tier.WHOLE, *sample.sizes()]:
         name, _, test = prefix.partition("[")[0].partition("::")
         path = ROOT / "tests" / name
         assert f"def {test}(" in path.read_text("utf-8") if test else path.exists(), prefix

@@ -140,7 +140,7 @@ def test_fetch_installs_everything_except_the_developer_tools(monkeypatch):
     assert prefetch.main(argparse.Namespace()) == 0
     assert {"etcdctl", "psql", "redis-cli", "JARs of kafka-tools", "JARs of zookeeper-tools"} <= set(brought)
     assert {"kafka", "spark", "Gearman", "RabbitMQ", "JARs of ZooKeeper"} <= set(brought)
-    assert not {"dev", "Chromium"} & set(brought)
+    assert not {"dev", "playwright", "Chromium"} & set(brought)
 
 
 def test_prefetching_a_lesson_installs_its_dependencies(monkeypatch):

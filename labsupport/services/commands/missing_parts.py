@@ -34,11 +34,15 @@ def of_system(packages: Sequence[SystemPackage]) -> list[str]:
 
 
 def of_programs(pins: Sequence[Pin], packages: Sequence[SystemPackage]) -> Iterator[str]:
-    """Yield the missing native servers and tools. For `packages`, apt-get or brew comes first."""
+    """Yield the missing native servers. For `packages`, apt-get or brew comes first."""
     yield from of_system(packages)
     for pin in pins:
         if pin.cached_from and pin.needs_download() and not (pin in packages and of_system([pin])):
             yield from _from_first(pin, pin.sources())
+
+
+def of_tools(pins: Sequence[Pin]) -> Iterator[str]:
+    """Yield the missing command-line tools. `pins` are the servers that may include them."""
     servers = {pin.system: pin for pin in pins}
     for tool, system in TOOLS.items():
         if not tools.installed(tool, servers.get(system)):

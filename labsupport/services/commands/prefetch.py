@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 
 from labsupport import environment, services
 from labsupport.environment import conda_forge, program_cache, programs, sizes
+from labsupport.environment.packages import TOOL_EXTRAS
 from labsupport.environment.programs import SystemPackage
 from labsupport.errors import SetupError
 from labsupport.services import thrift
@@ -64,34 +65,34 @@ def bring(lesson: str, *, tools: bool = False) -> list[ProgramMissing]:
     return missing
 
 
-def _extras(without: Sequence[str]) -> list[str]:
+def _extras() -> list[str]:
     # Skip the wheels that contain Java or a last-resort server program. They are installed only on machines that have
     # no better source.
-    skipped = {"dev", "site", "java", "jre", *without, *(pin.fallback_extra for pin in _pins())}
+    skipped = {*TOOL_EXTRAS, "java", "jre", *(pin.fallback_extra for pin in _pins())}
     return [name for name in environment.extras() if name not in skipped]
 
 
-def still_missing(*more: str, also: Sequence[SystemPackage] = (), without: Sequence[str] = ()) -> set[str]:
+def still_missing(*more: str, also: Sequence[SystemPackage] = ()) -> set[str]:
     """Return the parts that `bring_all` would install with the same arguments."""
     return {
-        *missing_parts.of_extras([*_extras(without), *more]),
+        *missing_parts.of_extras([*_extras(), *more]),
         *missing_parts.of_programs(_pins(), [*packages(), *also]),
-        *missing_parts.of_java_systems(kind for kind in services.kinds() if kind.pin.extra not in without),
+        *missing_parts.of_tools(_pins()),
+        *missing_parts.of_java_systems(services.kinds()),
     }
 
 
-def bring_all(*more: str, also: Sequence[SystemPackage] = (), without: Sequence[str] = ()) -> list[str]:
+def bring_all(*more: str, also: Sequence[SystemPackage] = ()) -> list[str]:
     """Install everything that any lesson needs, and return the names of the programs that are still missing.
 
     Args:
         more: Extras that no lesson needs.
         also: System packages that no lesson needs.
-        without: The extras of systems to leave out.
 
     Raises:
         SetupError: Python packages, Java or JAR files cannot be installed.
     """
-    environment.add(*_extras(without), *more)
+    environment.add(*_extras(), *more)
     programs.bring([*packages(), *also], insist=True)
     missing = []
     for pin in _pins():
@@ -103,7 +104,7 @@ def bring_all(*more: str, also: Sequence[SystemPackage] = (), without: Sequence[
                 print(error, file=sys.stderr)
                 missing.append(pin.title)
     for kind in services.kinds():
-        if kind.pin.title not in missing and kind.pin.extra not in without:
+        if kind.pin.title not in missing:
             kind.fetch()
             missing += _bring_tool(kind)
     grpcurl = native_tools.GRPCURL

@@ -6,7 +6,7 @@ import pytest
 from labsupport.lessons import catalogue
 from tests.lessons.test_tour import assert_as_described, every_stop
 
-pytestmark = pytest.mark.long  # The default tier runs the whole tour through testbook.
+pytestmark = pytest.mark.long  # The first tier runs the whole tour through testbook.
 
 
 @pytest.fixture
