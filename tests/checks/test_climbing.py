@@ -20,7 +20,7 @@ judge = judging.judge
 
 def each(exercises, in_second_tier=IN_SECOND_TIER):
     def marks(name):
-        return [pytest.mark.xdist_group(name), pytest.mark.second if name in in_second_tier else pytest.mark.long]
+        return [pytest.mark.xdist_group(name), *([] if name in in_second_tier else [pytest.mark.long])]
 
     return pytest.mark.parametrize("exercise", [pytest.param(one, id=one.id, marks=marks(one.id)) for one in exercises])
 

@@ -18,7 +18,6 @@ IP_MINTTL = 21
 judge = judging.judge
 
 
-@pytest.mark.second
 @pytest.mark.xdist_group("03.3")
 @pytest.mark.skipif(sys.platform != "linux", reason="IP_MINTTL needs Linux")
 @pytest.mark.parametrize("name", ["right_answers/03.3/watchdog_timer.py", "wrong_answers/03.3/first_failure_sticks.py"])

@@ -144,7 +144,6 @@ def test_a_lost_append_is_reported_with_its_requirement_and_servers():
     assert verdict.requirement.endswith("(item 2)")
 
 
-@pytest.mark.second
 @pytest.mark.parametrize("interactive", [True, False])
 def test_a_case_whose_situation_never_arises_is_not_applicable(interactive):
     exercise = catalogue.find("15.1")

@@ -145,8 +145,8 @@ def run(judge, journal, monkeypatch):
 
 
 def case(name, *values):
-    tier = pytest.mark.second if name in SAMPLE else pytest.mark.long
-    return pytest.param(*values, id=name, marks=[tier, pytest.mark.xdist_group(name[:4])])
+    tier = [] if name in SAMPLE else [pytest.mark.long]
+    return pytest.param(*values, id=name, marks=[*tier, pytest.mark.xdist_group(name[:4])])
 
 
 def test_the_sample_names_existing_cases():

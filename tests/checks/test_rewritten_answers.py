@@ -91,7 +91,7 @@ def chosen_answer(exercise_id, kind):
             id=f"{exercise.id}-{kind}",
             marks=[
                 pytest.mark.xdist_group(exercise.id),
-                pytest.mark.second if exercise.id in SAMPLE and kind == "wrong" else pytest.mark.long,
+                *([] if exercise.id in SAMPLE and kind == "wrong" else [pytest.mark.long]),
             ],
         )
         for lesson in catalogue.lessons()

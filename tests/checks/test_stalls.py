@@ -207,7 +207,7 @@ def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(
             name,
             full,
             id=name,
-            marks=[pytest.mark.xdist_group(name[:4]), pytest.mark.long if full else pytest.mark.second],
+            marks=[pytest.mark.xdist_group(name[:4]), *([pytest.mark.long] if full else [])],
         )
         for name, full in {
             "04.1/handles_in_background": False,

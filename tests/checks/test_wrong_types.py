@@ -31,7 +31,7 @@ SLIPS = [
 
 @pytest.mark.parametrize(
     ("exercise_id", "old", "new", "pattern"),
-    [pytest.param(*slip, marks=[pytest.mark.second, pytest.mark.xdist_group(slip[0])]) for slip in SLIPS],
+    [pytest.param(*slip, marks=pytest.mark.xdist_group(slip[0])) for slip in SLIPS],
 )
 def test_the_verdict_names_the_result_and_the_needed_type(judge, exercise_id, old, new, pattern):
     exercise = catalogue.find(exercise_id)

@@ -66,7 +66,6 @@ def test_gradescope_awards_the_points_and_keeps_the_seed_secret(tmp_path, monkey
     assert SUMMARY in shown["tests"][0]["output"] and "987654" not in json.dumps(shown)
 
 
-@pytest.mark.second
 @pytest.mark.parametrize(
     ("line", "timeout_s"),
     [
@@ -86,7 +85,6 @@ def test_an_answer_beyond_a_limit_that_only_the_grader_has_goes_to_review(monkey
     assert "only the grader has" in judgment.review or judgment.verdict.outcome is Outcome.UNKNOWN
 
 
-@pytest.mark.second
 def test_only_a_failure_that_may_depend_on_the_seed_is_checked_twice(monkeypatch):
     seeds = []
     run_check = worker.run_check

@@ -64,9 +64,7 @@ def test_a_name_in_a_lessons_import_is_loaded_only_if_the_answer_may_use_it(adde
     assert any("Cluster" in line for line in lines if line.startswith("from labsupport")) == is_imported
 
 
-@pytest.mark.parametrize(
-    "seed", [pytest.param(seed, marks=pytest.mark.long if seed else pytest.mark.second) for seed in range(3)]
-)
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed else ()) for seed in range(3)])
 def test_the_reports_that_a_run_keeps_equal_those_that_it_would_write(grade, monkeypatch, seed):
     def reports(run):
         return run.feedback() | {path: path.read_bytes() for path in run.out.glob("[lg]*/*")}

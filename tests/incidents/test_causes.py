@@ -75,7 +75,7 @@ def test_every_cause_has_a_repair_and_evidence():
 
 @pytest.mark.parametrize(
     ("lesson", "cause"),
-    [pytest.param(*each, marks=pytest.mark.second if each in SECOND_TIER else pytest.mark.long) for each in CAUSES],
+    [pytest.param(*each, marks=() if each in SECOND_TIER else pytest.mark.long) for each in CAUSES],
 )
 def test_only_the_repair_of_the_cause_passes(lesson, cause, capsys):
     with alerting(lesson, cause) as outage:

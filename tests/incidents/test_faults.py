@@ -158,7 +158,6 @@ def assert_resolved(outage, cause):
     assert_undisturbed(outage)
 
 
-@pytest.mark.second
 def test_request_ids_that_repeat_after_a_restart_are_only_a_mitigation():
     cause = "reused request ids"
     with alerting("02", cause) as outage:

@@ -52,7 +52,6 @@ def test_a_bad_lesson_or_seed_is_explained(arguments):
         incident(*arguments)
 
 
-@pytest.mark.second
 def test_mistakes_and_repeated_cells_change_nothing_and_record_nothing(outage, capsys):
     settings = outage.folder / "settings.py"
     for _ in range(2):
@@ -89,7 +88,6 @@ def test_mistakes_and_repeated_cells_change_nothing_and_record_nothing(outage, c
     assert [name for name in SCENARIOS["02"].candidates if name in visible.lower()] == []
 
 
-@pytest.mark.second
 def test_a_pass_needs_running_programs_and_the_right_name(outage, capsys):
     outage.edit("checkout.py", "client_id =", "raise ValueError('a slip')\nclient_id =")
     outage.restart("checkout")
@@ -105,7 +103,6 @@ def test_a_pass_needs_running_programs_and_the_right_name(outage, capsys):
     assert state_on_the_map() == "done"
 
 
-@pytest.mark.second
 @pytest.mark.parametrize("ending", ["clean-up", "another seed, which is interrupted"])
 def test_an_incident_leaves_only_the_learners_files_behind(ending, monkeypatch):
     others = set(running_services())
@@ -134,7 +131,6 @@ def test_an_incident_leaves_only_the_learners_files_behind(ending, monkeypatch):
         outage.logs()
 
 
-@pytest.mark.second
 def test_a_broken_edit_outlives_the_system_until_the_learner_starts_over(outage, capsys):
     settings = outage.folder / "settings.py"
     original = settings.read_text()
@@ -168,7 +164,6 @@ def test_a_broken_edit_outlives_the_system_until_the_learner_starts_over(outage,
         again.stop()
 
 
-@pytest.mark.second
 def test_an_incident_starts_where_its_folder_cannot_be_created(tmp_path):
     (tmp_path / "incident-files").write_text("in the way")
     outage = incident("02")
@@ -202,7 +197,6 @@ def test_the_chart_shows_the_start_the_peak_and_the_recovery_however_long_the_in
     assert len(chart.table().rows) <= cards.CHART_STEPS + 2
 
 
-@pytest.mark.second
 def test_cells_that_call_edit_run_again_in_a_new_kernel_and_spare_the_editors_changes(outage):
     def run_cells(started):
         started.edit("settings.py", "REGION =", "ZONE = 1\nREGION =")

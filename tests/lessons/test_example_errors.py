@@ -177,7 +177,6 @@ def test_a_malformed_address_is_permanent(start, program, scheme, arguments):
             start(program, address, *arguments.split()).fails_with("malformed|invalid connect url")
 
 
-@pytest.mark.second
 def test_rpc_works_in_an_accented_folder_and_ignores_an_http_proxy(start, tmp_path):
     folder = shutil.copytree(EXAMPLES, tmp_path / "Mes cours é: a=b")
     address = f"127.0.0.1:{start(RPC, '127.0.0.1:0', 'serve', folder=folder).port()}"
@@ -217,7 +216,6 @@ def test_rpc_retries_a_database_outage_but_not_a_corrupt_file(start):
     start(RPC, "127.0.0.1:0", "serve").fails_with("not a database")
 
 
-@pytest.mark.second
 def test_audit_keeps_an_enlarged_stream_and_exits_after_a_wrong_password(start, nats_server):
     start(AUDIT, nats_server.url, "publish", "first", "text").expect("published")
     config = jetstream(nats_server, "stream_info", "AUDIT").config
@@ -227,7 +225,6 @@ def test_audit_keeps_an_enlarged_stream_and_exits_after_a_wrong_password(start, 
     start(AUDIT, nats_server.url.replace("@", "x@"), "publish", "third", "text").fails_with("authorization")
 
 
-@pytest.mark.second
 def test_audit_adds_events_with_any_header_or_a_reused_sequence_number_to_a_released_file(start, nats_server):
     sql("archive.sqlite", "CREATE TABLE events (id TEXT PRIMARY KEY, body BLOB)")
     sql("archive.sqlite", "INSERT INTO events VALUES ('#1', 'released')")
@@ -388,7 +385,6 @@ def test_queue_retries_a_connection_that_breaks_during_the_login(start, amqp_url
         producer.expect("submitted job")
 
 
-@pytest.mark.second
 def test_links_ignore_a_query_answer_head_and_follow_a_failover(start):
     with Redis().start(external=False) as first, Redis().start(external=False) as second:
         port = start(LINKS, f"{first.url},{second.url}", "0").port()

@@ -8,7 +8,6 @@ from labsupport.checks.run import run_check, situation
 from labsupport.checks.stage import Stage
 from labsupport.notebook import slips
 
-pytestmark = pytest.mark.second
 HEADER = """import json
 import redis
 def answer(body, token):

@@ -116,7 +116,6 @@ def test_cases_run_in_the_order_of_their_stages_and_a_finished_part_counts(monke
     assert cells.check("99.1", size, stage=1) and not cells.check("99.1", size, stage=2)
 
 
-@pytest.mark.second
 def test_the_starter_of_every_release_counts_as_untouched():
     for path in (path for path in all_notebooks() if path.name[:2].isdigit()):
         given = json.dumps(conversion.converted(path.read_text("utf-8"))).encode()
@@ -126,12 +125,10 @@ def test_the_starter_of_every_release_counts_as_untouched():
         assert all(starters.is_released(cell.source) for cell in found if "exercise" in cell.tags), path
 
 
-@pytest.mark.second
 def test_no_starter_counts_as_begun_once_a_kernel_has_run_it():
     assert [one.id for one in climbing.EXERCISES if starters.is_begun(one, [as_run(climbing.steps(one)[0])])] == []
 
 
-@pytest.mark.second
 def test_an_old_starter_with_indented_blank_lines_is_not_started_in_ipython(tmp_path, monkeypatch):
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path))
     old = json.loads((files_of("57ba8c3f") / "20_replication.ipynb").read_bytes())["cells"]

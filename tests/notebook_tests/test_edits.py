@@ -181,7 +181,6 @@ def test_work_on_a_class_that_the_checked_class_uses_starts_the_milestone(folder
     assert judged(folder, exercise_id).outcome is Outcome.FAIL
 
 
-@pytest.mark.second
 def test_pytest_continues_from_the_learners_own_checks_and_records_none(folder):
     source = climbing.steps(catalogue.find("00.2"))[1]
     (folder / "mine.py").write_text(preamble("00.2") + source)

@@ -67,13 +67,11 @@ def test_plain_pytest_runs_the_same_tests_against_the_solutions(clone):
     assert (done.returncode, outcomes(done.stdout)) == (0, {"02.1": "PASSED"}), done.stdout + done.stderr
 
 
-@pytest.mark.second
 def test_the_tours_solutions_pass(clone):
     done = run(clone, *PYTEST, "solutions", "-k", "tour")
     assert outcomes(done.stdout) == dict.fromkeys(TOUR_TASKS, "PASSED"), done.stdout + done.stderr
 
 
-@pytest.mark.second
 def test_the_tours_saved_answers_run_in_its_folder_and_a_removed_notebook_is_not_missed(learners_edition):
     first, second, third, *_, last = sorted(learners_edition.glob("lessons/tour/*.ipynb"))
     right = sources(given.ROOT / "solutions/tour" / first.name)["x-T-1"]

@@ -65,7 +65,7 @@ def outcome_of_check(folder: Path, lesson: Lesson, exercise: Exercise) -> str:
 @pytest.mark.parametrize(
     "lesson",
     [
-        pytest.param(one, id=one.notebook, marks=pytest.mark.second if one.number in SECOND_TIER else pytest.mark.long)
+        pytest.param(one, id=one.notebook, marks=() if one.number in SECOND_TIER else pytest.mark.long)
         for one in catalogue.lessons()
     ],
 )

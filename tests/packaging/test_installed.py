@@ -207,7 +207,6 @@ def test_a_working_folder_has_the_example_programs(work, repository):
     assert shipped == {path.name for path in (repository / "lessons" / "examples").iterdir()}
 
 
-@pytest.mark.second
 def test_the_wheel_registers_the_plugin_once_even_if_a_conftest_names_it(from_wheel, tmp_path):
     test = "def test_it(fault_lab):\n    fault_lab.run('-m', 'this', ready='Zen')\n"
     (tmp_path / "test_it.py").write_text(f"import sys\nprint('imported:', 'labsupport' in sys.modules)\n{test}")

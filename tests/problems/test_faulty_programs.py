@@ -79,7 +79,6 @@ def test_a_wrongly_edited_program_is_refused(old, new, cause, tmp_path, monkeypa
         paper.render(1, ["faulty-election"], "Exam")
 
 
-@pytest.mark.second
 def test_the_learners_edition_has_no_program_or_key_and_still_prints_the_theory(tmp_path):
     files = edition.given_out()
     everything = b"".join(files.values())

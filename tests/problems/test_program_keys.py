@@ -17,8 +17,8 @@ judge = judging.judge
 
 
 def case(name, problem, label):
-    tier = pytest.mark.second if name in IN_SECOND_TIER else pytest.mark.long
-    return pytest.param(problem, id=label, marks=[tier, pytest.mark.xdist_group(problem.exercise)])
+    tier = [] if name in IN_SECOND_TIER else [pytest.mark.long]
+    return pytest.param(problem, id=label, marks=[*tier, pytest.mark.xdist_group(problem.exercise)])
 
 
 def verdict_on(source, problem, judge):

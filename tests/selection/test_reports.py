@@ -53,7 +53,6 @@ def test_all_resumes_until_it_has_passed_and_only_on_the_same_files(run, tmp_pat
     assert "2 passed" in run(code, *options).stdout
 
 
-@pytest.mark.second
 def test_an_edit_to_the_manual_repeats_only_the_tests_that_read_it(run, tmp_path):
     (tmp_path / "tests/test_page.py").write_text('def test_page(): assert "wrong" not in open("README.md").read()')
     for text, expected in [
@@ -72,7 +71,6 @@ def test_a_test_may_read_the_manual_through_a_helper_or_the_package():
     assert [name for name in readers + others if reads_manual(ROOT / "tests" / name)] == readers
 
 
-@pytest.mark.second
 def test_a_sample_is_reported_and_repeated_by_its_seed_and_a_path_runs_everything(run, tmp_path):
     def passed(printed):
         return set(re.findall(r"^PASSED (\S+)", printed, re.MULTILINE))

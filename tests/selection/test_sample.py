@@ -11,8 +11,6 @@ from labsupport.lessons import catalogue
 from tests.selection.sample import Candidate, sample, sizes
 from tests.selection.sources import ROOT
 
-pytestmark = pytest.mark.second
-
 OF_FORMATS = (
     "tests/grading/test_formats.py",
     "tests/releases/test_json_keys.py",

@@ -49,7 +49,6 @@ def test_the_grader_lends_local_servers():
         assert server.nodes[0].pid is not None
 
 
-@pytest.mark.second
 def test_a_cell_reports_an_ignored_variable_but_a_check_does_not(tmp_path):
     with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
 

@@ -131,7 +131,6 @@ def test_creating_a_database_requires_a_superuser():
         PostgreSQL().create_database()
 
 
-@pytest.mark.second
 def test_a_superuser_gets_empty_databases_and_can_create_roles(psycopg):
     with PostgreSQL(superuser=True) as server:
         for _ in range(2):

@@ -131,7 +131,6 @@ def definitions():
     return {message["name"]: message for message in messages}
 
 
-@pytest.mark.second
 def test_every_response_with_a_brokers_address_has_a_layout(definitions):
     with_ports = {
         name.removesuffix("Response")
@@ -144,7 +143,6 @@ def test_every_response_with_a_brokers_address_has_a_layout(definitions):
     assert with_ports - of_other_processes == {layout.name for layout in LAYOUTS.values()}
 
 
-@pytest.mark.second
 @pytest.mark.parametrize("name", [layout.name for layout in LAYOUTS.values()])
 def test_only_the_addresses_change_in_every_version_of_a_response(definitions, name):
     definition = definitions[f"{name}Response"]

@@ -85,7 +85,6 @@ def cluster():
         yield kafka
 
 
-@pytest.mark.second
 def test_a_blackhole_stops_only_the_producer_behind_that_proxy(single):
     single.create_topic("orders")
     with Proxy(single.url) as proxy, Proxy(single.url) as other_proxy:
@@ -102,7 +101,6 @@ def test_a_blackhole_stops_only_the_producer_behind_that_proxy(single):
         assert blocked.flush(LIMIT_S) == 0
 
 
-@pytest.mark.second
 def test_the_proxy_is_advertised_however_the_broker_is_named(single):
     with Proxy(single) as inner:
         not_known_as_kafka = f"127.0.0.1:{inner.port}"
@@ -118,7 +116,6 @@ def test_the_proxy_is_advertised_however_the_broker_is_named(single):
                 assert (broker.host, broker.port) in proxy._routes.values()
 
 
-@pytest.mark.second
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_admin_transactions_and_groups_stay_behind_the_proxy(single, protocol):
     use_every_client(single, protocol)

@@ -49,7 +49,6 @@ def line():
 
 
 @drops_packets
-@pytest.mark.second
 def test_sockets_observe_the_same_behind_nftables_and_behind_the_proxy():
     tools = [machine.system_program(package) for package in (IPROUTE, NFTABLES)]
     unshare = ["unshare", "--map-root-user", "--net"]

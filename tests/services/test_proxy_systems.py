@@ -70,7 +70,6 @@ def test_only_the_first_connection_to_an_unknown_broker_needs_api_versions():
                 assert reply.read() == metadata(proxy.port)
 
 
-@pytest.mark.second
 def test_a_proxy_per_node_causes_a_warning_but_a_proxy_per_client_does_not():
     with (
         Nats(nodes=3).start(external=False) as cluster,
@@ -108,7 +107,6 @@ def test_the_scheme_identifies_a_server_that_the_course_did_not_start(scheme):
         Proxy(f"{scheme}://127.0.0.1:{server.getsockname()[1]}").close()
 
 
-@pytest.mark.second
 def test_a_nats_client_fails_over_to_another_server_through_the_proxy():
     async def fail_over(cluster, proxy):
         reconnected = asyncio.Event()
@@ -133,7 +131,6 @@ def test_a_nats_client_fails_over_to_another_server_through_the_proxy():
         asyncio.run(fail_over(cluster, proxy))
 
 
-@pytest.mark.second
 def test_a_redis_cluster_causes_a_warning_even_if_another_process_started_it(monkeypatch):
     with RedisCluster().start(external=False) as cluster:
         assert_warns(cluster.nodes[1], "owner_of")
@@ -144,7 +141,6 @@ def test_a_redis_cluster_causes_a_warning_even_if_another_process_started_it(mon
             assert client.set("key", "the warning is true")
 
 
-@pytest.mark.second
 def test_a_sentinel_causes_a_warning_but_its_primary_does_not(monkeypatch):
     with Redis(nodes=3).start(external=False) as service:
         assert_warns(service.sentinels[0], "leader")

@@ -10,8 +10,6 @@ import redis
 from labsupport import LearnerError, Redis, environment
 from labsupport.locations import COURSE
 
-pytestmark = pytest.mark.second
-
 TASKS = """
 import os
 import huey

@@ -20,7 +20,6 @@ def without_extras(monkeypatch):
     monkeypatch.setattr(packages, "_installation_lock", lambda: pytest.fail("an installation has begun"))
 
 
-@pytest.mark.second
 def test_postgresql_needs_no_client_package(fault_lab, without_extras, monkeypatch):
     monkeypatch.setitem(sys.modules, "psycopg", None)
     server = fault_lab.start(PostgreSQL(superuser=True))

@@ -14,8 +14,6 @@ from labsupport.processes import platforms
 from tests.testing import trees
 from tests.waiting import until
 
-pytestmark = pytest.mark.second
-
 ROOT = Path(__file__).resolve().parents[2]
 CONFTEST = ROOT / "lessons" / "examples" / "conftest.py"
 PLUGIN = ("-p", "pytest_labsupport")

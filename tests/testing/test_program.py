@@ -21,7 +21,6 @@ def states(pids):
     return platforms.thread_states(*pids) - {"Z"}
 
 
-@pytest.mark.second
 @pytest.mark.parametrize("portable", [False, pytest.param(True, marks=pytest.mark.long)])
 @pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 8), marks=pytest.mark.long)], ids=["few", "many"])
 def test_each_fault_reaches_the_whole_tree_and_no_other(fault_lab, monkeypatch, seeds, portable):

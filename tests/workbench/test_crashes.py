@@ -20,8 +20,6 @@ from labsupport.locations import COURSE
 from labsupport.processes import platforms
 from tests.kernels import Output, lab_variables, started_kernel
 
-pytestmark = pytest.mark.second
-
 
 @pytest.fixture
 def store(server):

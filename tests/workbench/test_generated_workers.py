@@ -81,7 +81,7 @@ def _slow_signal(server, monkeypatch):
 
 @pytest.mark.parametrize(
     "seed",
-    [0, *(pytest.param(seed, marks=pytest.mark.second if seed < 3 else pytest.mark.long) for seed in range(1, 15))],
+    [0, *(pytest.param(seed, marks=() if seed < 3 else pytest.mark.long) for seed in range(1, 15))],
 )
 def test_the_verdict_matches_the_design(server, seed):
     design = list(DESIGNS)[seed % len(DESIGNS)]

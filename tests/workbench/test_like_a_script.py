@@ -155,7 +155,6 @@ def test_the_name_reaches_a_parameter_that_has_no_other_argument(function, argum
     assert (process.wait(), process.name, process.output) == (0, "ann", f"{expected!r}\n")
 
 
-@pytest.mark.second
 def test_generated_thrift_code_runs_beside_a_version_that_the_process_loads(tmp_path):
     def shop(item):
         api.Shop.Processor(None)

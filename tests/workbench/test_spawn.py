@@ -110,7 +110,6 @@ def test_a_call_or_an_open_connection_gets_advice():
         spawn(asyncio.sleep(0))
 
 
-@pytest.mark.second
 def test_a_process_ends_with_a_killed_kernel(tmp_path):
     with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
         kernel.run("import os, time, labsupport\nprocess = labsupport.spawn(time.sleep, 600)")
@@ -122,7 +121,6 @@ def test_a_process_ends_with_a_killed_kernel(tmp_path):
         until(lambda: platforms.thread_states(process.pid) <= {"Z"})
 
 
-@pytest.mark.second
 def test_testbook_can_run_a_cell_with_a_process_twice(tmp_path):
     cell = nbformat.v4.new_code_cell("import time, labsupport\nlabsupport.spawn(time.sleep, 600)")
     nbformat.write(nbformat.v4.new_notebook(cells=[cell]), tmp_path / "twice.ipynb")

@@ -20,7 +20,6 @@ def texts(watch):
     return [message.partition(": ")[2] for message in watch.messages]
 
 
-@pytest.mark.second
 def test_one_line_draws_a_cell_with_the_learners_names_also_the_second_time(tmp_path):
     cell = """watch = watch_messages()
 async with await nats.connect(server.url) as billing, await nats.connect(server.url) as shop:
@@ -218,7 +217,6 @@ def test_the_server_and_not_the_tap_rejects_bad_data_and_connections(nats_server
     assert "could not be decoded" in watch.notes[0]
 
 
-@pytest.mark.second
 def test_postgresqls_client_is_seen_although_it_connects_in_c(tmp_path):
     with PostgreSQL().start(external=False) as postgres:
         import psycopg

@@ -45,7 +45,6 @@ def run(command, folder, status=0):
     return done.stdout + done.stderr
 
 
-@pytest.mark.second
 def test_a_learner_checks_a_project_submits_and_updates(course, tmp_path):
     lab, run_tests, starter, check, hint, pack, update, doctor = commands(DOCS / "learning.md")
     # These two start servers, so test_lab.py and test_doctor.py cover them.
@@ -78,7 +77,6 @@ def test_a_learner_checks_a_project_submits_and_updates(course, tmp_path):
     assert sources(course / LESSON)["x-00-2"] == SOLVED["x-00-2"]
 
 
-@pytest.mark.second
 def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(course):
     mkdir, copy, plan, release, grade, review, grade_late = commands(DOCS / "first-week.md")
     run(mkdir, course)

@@ -40,7 +40,6 @@ def test_a_folder_without_the_tour_gains_it_and_then_keeps_its_answers(tmp_path,
     assert (work / RPC).read_bytes() == SECOND[LESSON]
 
 
-@pytest.mark.second
 def test_the_tour_gains_its_links_when_the_lessons_arrive_and_keeps_its_answers(tmp_path):
     course = tmp_path / "course"
     edition.write(course, edition.chosen_lessons("00"))

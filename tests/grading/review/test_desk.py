@@ -20,9 +20,7 @@ FILES = {f"ada/{FIRST}": UNJUDGED, f"bo/{FIRST}": PARTLY, f"cy/{FIRST}": PARTLY}
 pytestmark = pytest.mark.usefixtures("small_course")
 
 
-@pytest.mark.parametrize(
-    "seed", [pytest.param(seed, marks=pytest.mark.long if seed > 1 else pytest.mark.second) for seed in range(12)]
-)
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed > 1 else ()) for seed in range(12)])
 def test_two_assistants_see_the_marks_that_grade_computes(grade, seed):
     rng = random.Random(seed)
     policy = 'time_zone = "UTC"\nlate_percent_per_day = 10\n[assignments.week]\ndue = "2024-03-01"\n'

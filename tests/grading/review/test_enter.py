@@ -35,9 +35,7 @@ def press_enter(review, learner):
     return review.desk.papers["00"][learner]
 
 
-@pytest.mark.parametrize(
-    "seed", [pytest.param(seed, marks=pytest.mark.long if seed else pytest.mark.second) for seed in range(8)]
-)
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed else ()) for seed in range(8)])
 def test_no_earlier_decision_caps_later_work(grade, seed):
     rng = random.Random(seed)
     names = [f"learner{letter}" for letter in "abcdefgh"]

@@ -70,7 +70,6 @@ def follow(page, link, then):
     enter(page, then=then)
 
 
-@pytest.mark.second
 def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_path, page):
     out = tmp_path / "browser" / "out"
     out.mkdir(parents=True)
@@ -126,7 +125,6 @@ def upload(page, out, lms):
     return {name: lms.mark(name) for name in lms.learners}
 
 
-@pytest.mark.second
 def test_a_second_pass_with_enter_alone_caps_no_correction_and_loses_no_text(tmp_path, page):
     page.set_viewport_size({"width": 1366, "height": 768})
     long_line = notebook(first_answer="WRONG_ANSWER_" + "_".join(["WITH_A_LONG_NAME"] * 12))
