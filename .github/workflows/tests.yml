@@ -49,7 +49,7 @@ jobs:
   pythons:
     if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
@@ -62,6 +62,10 @@ jobs:
           python-version: ${{ matrix.python }}
 
       - run: python3 -m labsupport test
+
+      # The other clients and checks must work on these Pythons too. The job above tests the browser and the website.
+      - if: matrix.python != '3.9'
+        run: python3 -m labsupport test --second --ignore=tests/publish/site --ignore=tests/view/in_jupyterlab
 
   # This job builds the image, and checks the reference solutions of lesson 00 in it.
   container:
