@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.selection import sample, tiers
+from tests.selection import first_tier, sample
 from tests.selection.sources import ROOT, reads_manual
 
 CONFTEST = """
@@ -53,7 +53,6 @@ def test_all_resumes_until_it_has_passed_and_only_on_the_same_files(run, tmp_pat
     assert "2 passed" in run(code, *options).stdout
 
 
-@pytest.mark.second
 def test_an_edit_to_the_manual_repeats_only_the_tests_that_read_it(run, tmp_path):
     (tmp_path / "tests/test_page.py").write_text('def test_page(): assert "wrong" not in open("README.md").read()')
     for text, expected in [
@@ -72,7 +71,6 @@ def test_a_test_may_read_the_manual_through_a_helper_or_the_package():
     assert [name for name in readers + others if reads_manual(ROOT / "tests" / name)] == readers
 
 
-@pytest.mark.second
 def test_a_sample_is_reported_and_repeated_by_its_seed_and_a_path_runs_everything(run, tmp_path):
     def passed(printed):
         return set(re.findall(r"^PASSED (\S+)", printed, re.MULTILINE))
@@ -94,8 +92,13 @@ def test_a_childs_processor_time_is_charged_to_its_test(run, tmp_path):
     assert seconds["tests/test_small.py::test_busy"] > 0.4
 
 
-def test_every_line_of_the_second_tier_and_of_the_sample_sizes_names_existing_tests():
-    for prefix in [*tiers.listed(), *sample.sizes()]:
+def test_the_first_tier_does_not_list_its_costliest_tests(run):
+    assert "costliest tests" not in run("def test_a(): pass").stdout
+    assert "costliest tests" in run("def test_a(): pass", "--second").stdout
+
+
+def test_every_line_of_the_first_tier_and_of_the_sample_sizes_names_existing_tests():
+    for prefix in [*first_tier.WHOLE, *sample.sizes()]:
         name, _, test = prefix.partition("[")[0].partition("::")
         path = ROOT / "tests" / name
         assert f"def {test}(" in path.read_text("utf-8") if test else path.exists(), prefix
