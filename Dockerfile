@@ -1,4 +1,4 @@
-# The whole course in one image, for `docker compose up lab` and for the dev container. See docs/servers.md.
+# The whole course in one image, for `docker compose up lab` and for the dev container. See docs/install.md.
 FROM debian:13-slim
 
 # Cassandra needs Java 17, which Debian 13 no longer packages.

@@ -1,4 +1,4 @@
-# The course in containers. See docs/servers.md.
+# The course in containers. See docs/install.md#docker and docs/servers.md#external-servers.
 #
 #   docker compose up lab      runs the whole course in one container, and prints the address of JupyterLab
 #
@@ -139,7 +139,7 @@ services:
       - export LAB_ZOOKEEPER_URL=zookeeper://127.0.0.1:2181
       - export LAB_POSTGRESQL_URL=postgresql://lab:lab@127.0.0.1:5432/lab
 
-  # Grading on many machines; see docs/distributed-grading.md. These services start only with `--profile grading`.
+  # Grading on many machines; see docs/hosting.md. These services start only with `--profile grading`.
   # Their ports are open to other machines, so they refuse to start unless GRADING_PASSWORD is set.
   grading-broker:
     profiles: [grading]

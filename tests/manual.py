@@ -12,10 +12,14 @@ PROGRAM = ["python3", "-m", "labsupport"]
 CODE_BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
 
 
+def code_blocks(page: Path, language: str = "") -> list[str]:
+    """Return a page's code blocks in one language. Shell commands name no language."""
+    return [code for tag, code in CODE_BLOCK.findall(page.read_text("utf-8")) if tag == language]
+
+
 def code_lines(page: Path, language: str = "") -> list[str]:
-    """Return the lines of a page's code blocks in one language. Shell commands name no language."""
-    blocks = CODE_BLOCK.findall(page.read_text("utf-8"))
-    return [line for tag, code in blocks if tag == language for line in code.splitlines()]
+    """Return the lines of `code_blocks`."""
+    return [line for code in code_blocks(page, language) for line in code.splitlines()]
 
 
 def commands(page: Path) -> list[list[str]]:

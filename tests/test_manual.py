@@ -1,4 +1,4 @@
-"""The manual's commands, options and headings exist, and the README lists every page."""
+"""The manual's commands, options and headings exist, as do the pages that other files name."""
 
 import argparse
 import re
@@ -6,9 +6,13 @@ import shlex
 
 import pytest
 
-from labsupport import cli, locations
+from labsupport import cli, formats, locations
 from labsupport.environment import ROOT
+from tests import given
 from tests.manual import CODE_BLOCK, DOCS, PAGES, code_lines
+
+URL = re.compile(r"https?://\S+")
+PAGE_NAME = re.compile(r"\bdocs/[\w/-]+\.(?:md|html|toml)(?:#[\w-]+)?")
 
 
 @pytest.fixture
@@ -20,11 +24,6 @@ def parsers(monkeypatch):
         (commands,) = [action for action in cli._parser()._actions if isinstance(action, argparse._SubParsersAction)]
         found |= commands.choices
     return found
-
-
-def test_the_commands_page_lists_every_command(parsers):
-    table = (DOCS / "commands.md").read_text("utf-8").partition("| Task |")[2].partition("\n\n")[0]
-    assert set(re.findall(r"`(.+?)`", table)) == set(parsers)
 
 
 def test_help_describes_every_option(parsers):
@@ -57,14 +56,44 @@ def anchors_of(page):
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
+def leads_somewhere(folder, address):
+    name, _, anchor = address.partition("#")
+    return (folder / name).exists() and (not anchor or anchor in anchors_of(folder / name))
+
+
 def test_links_into_a_page_lead_to_one_of_its_headings():
+    # test_tidy.py follows the links to whole files.
     links = [
-        (page.name, page.parent / (name or page.name), anchor)
-        for page in [*PAGES, ROOT / "lessons/examples/README.md"]
+        (page, f"{name or page.name}#{anchor}")
+        for page in map(ROOT.joinpath, given.files())
+        if page.suffix == ".md"
         for name, anchor in re.findall(r"\]\(([\w./-]+\.md)?#([^)]+)\)", page.read_text("utf-8"))
     ]
     assert links
-    assert [(source, anchor) for source, target, anchor in links if anchor not in anchors_of(target)] == []
+    assert [(page, address) for page, address in links if not leads_somewhere(page.parent, address)] == []
+
+
+def test_the_pages_that_code_and_notebooks_name_exist():
+    named = set()
+    for name in given.files():
+        text = given.source_of(name).read_text("utf-8", "ignore")
+        if name.startswith("tests/"):  # Tests invent file names, so only their prose counts.
+            text = re.sub(r"""["']docs/|\\n *docs/""", "", text)
+        named |= {(name, address.replace(".html", ".md")) for address in PAGE_NAME.findall(URL.sub("", text))}
+    assert ("labsupport/browser/recordings.py", "docs/install.md") in named
+    assert [(name, address) for name, address in named if not leads_somewhere(ROOT, address)] == []
+
+
+def test_the_pages_that_released_lessons_name_keep_their_names():
+    assert {DOCS / "servers.md", DOCS / "your-service.md"} <= set(PAGES)
+
+
+def test_only_the_page_on_upgrading_names_an_earlier_release():
+    upgrading = DOCS / "upgrading.md"
+    *earlier, present = re.findall(r"^\| (Preview \d|\d+\.\d+\.\d+) \|", upgrading.read_text("utf-8"), re.M)
+    assert present == formats.VERSION
+    names = re.compile(rf"(?<![\d.])(?:{'|'.join(map(re.escape, earlier))})(?!\.?\d)|\b[Rr]elease\s\d")
+    assert [page for page in [*PAGES, *DOCS.glob("api/*.md")] if names.search(page.read_text("utf-8"))] == [upgrading]
 
 
 def test_the_readme_links_to_every_page():

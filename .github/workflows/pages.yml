@@ -1,4 +1,4 @@
-# Builds the course's website and publishes it on GitHub Pages. docs/site.md explains how to enable it.
+# Builds the course's website and publishes it on GitHub Pages. docs/hosting.md explains how to enable it.
 name: Publish the site
 
 on:

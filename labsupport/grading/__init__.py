@@ -1,1 +1,21 @@
-"""Grade submitted notebooks. `grade.py` shows the steps from the submitted files to the reports."""
+"""Grade submitted notebooks. `grade.py` shows the steps from the submitted files to the reports.
+
+1. Record. `term` copies the files into the results folder, and `policy` stores the options in term.toml. Every later
+   step reads the whole record.
+2. Collect. `intake` and `collect` find the files and their owners, whom `intake.people` follows across class lists. The
+   files are parsed inside the sandbox, and `intake.linking` gives each answer its modules. `pack` runs the same code
+   for a learner.
+3. Assemble. `assembly` selects the statements that each answer depends on.
+4. File. `term.filing` files each submission under its assignments and authors.
+5. Judge. `judging` sends requests, called *orders*, to local workers (`execution`) or Celery workers (`remote`). It
+   records each verdict in the *journal*, so that grading can resume.
+6. Isolate. A worker runs the same check as the notebook, with the child processes in a `sandbox`. They are forked from
+   a *zygote*, a process that has everything imported.
+7. Mark. `verdicts` and `gradebook` compute the marks from the verdicts, the instructor's decisions and the policy. One
+   learner's marks for one assignment are a *paper*.
+8. Compare. `term.ledger` remembers the marks of earlier runs, explains each change, and holds back those that need the
+   instructor's consent. With `term.deliveries`, it knows what the LMS already has.
+9. Report. `reports` writes the tables, the pages and the LMS exports.
+10. Review. `review` serves forms that edit changes.csv. It repeats Mark and Compare for the affected assignment, and
+    records marks only with an export.
+"""

@@ -90,7 +90,7 @@ def require_support() -> None:
     raise SetupError(
         f"Isolation is not available on this machine, so nothing was started. {reason}",
         cause="unprivileged user namespaces are forbidden, as they are by default on Ubuntu 24.04 and in Docker",
-        do="ask the administrator to allow them, or to give each learner a container (see docs/security.md)",
+        do="ask the administrator to allow them, or to give each learner a container (see docs/hosting.md)",
     )
 
 

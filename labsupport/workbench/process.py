@@ -39,6 +39,11 @@ def spawn(function: Callable[..., Any], /, *arguments: Any, name: str = "", **op
 
     The process gets a copy of the function, its arguments and the global variables that it uses, so it must open its
     own connections. It ends as a script does, once the function and its threads have finished, or with the kernel.
+    It has its own hash seed, and the notebook's classes, functions and `logging` settings, so `pickle` and
+    `multiprocessing` work as usual.
+
+    It reaches the servers through a proxy in the kernel, so do not measure latency in it. Its connection to a stopped
+    server is accepted and then reset, instead of being refused.
 
     Args:
         function: The function to call.

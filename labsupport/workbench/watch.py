@@ -44,6 +44,19 @@ def watch_messages() -> Watch:
     The diagram includes the processes that `spawn` has started, and gRPC calls. A note names what it cannot show, such
     as a connection from a cell that was not watched. To watch only some lines, or outside a notebook, use `with`.
 
+    Thrift, `grpc.aio`, Kafka's `AdminClient` and programs that you start with `subprocess` are not drawn. Handshakes,
+    heartbeats, and RabbitMQ's successful declarations and closings appear only under *Step through the run*. The cell
+    reaches the servers through a proxy in the kernel, so do not measure latency in it.
+
+    A gRPC call is observed at both ends if its server runs in the kernel or in a spawned process. "Lost" then means
+    that the call failed, and the receiver had not got the message when the cell ended. "Not seen to arrive" means that
+    only the sending was observed, as when the server is paused or is another program. A mark on the client's lane, such
+    as `DEADLINE_EXCEEDED`, is a status that no server was seen to send. "Too late to reply" marks a handler that
+    finished after its call had ended.
+
+    An observed call carries the extra metadata `labsupport-call`. A retry by gRPC's own policy is drawn only if it
+    reaches an observed server. A stream that the kernel opened in an earlier cell is not observed in the kernel.
+
     >>> import redis
     >>> from labsupport import Redis, watch_messages
     >>> with Redis() as server, watch_messages() as watch:

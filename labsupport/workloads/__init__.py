@@ -8,7 +8,7 @@ or to real processes.
     broadcast = WORKLOADS["broadcast"](Setting(nodes=("n1", "n2", "n3")))
 
 Source: Maelstrom's workloads (https://github.com/jepsen-io/maelstrom, doc/workloads.md) and the Jepsen workloads on
-which they are based. docs/maelstrom.md lists the main differences.
+which they are based. docs/your-service.md lists the main differences.
 """
 
 from __future__ import annotations

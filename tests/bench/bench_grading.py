@@ -314,7 +314,7 @@ class Peers:
         self._zip = next((self._otter / "dist" / "autograder").glob("*.zip"))
 
     def assign_lesson(self, course: Path, file_name: str, size: int) -> None:
-        """Create an nbgrader course with one lesson, as docs/teaching.md describes, and `size` solved submissions."""
+        """Create an nbgrader course with one lesson, as docs/grading.md describes, and `size` solved submissions."""
         (course / "source" / NAME).mkdir(parents=True)
         shutil.copy(given.path(f"lessons/{file_name}"), course / "source" / NAME)
         settings = "c = get_config()\nc.CourseDirectory.course_id = 'c'\nc.ExecutePreprocessor.timeout = 300\n"

@@ -43,7 +43,7 @@ VARIANTS = {
     ("one_pass_per_tick", "queue_keyed_by_number", "relays_and_polls"),
     ("polls_predecessor", "pushes_log_on_timer"),
 }
-# These short answers were written independently and have the same design. docs/teaching.md warns of such matches.
+# These short answers were written independently and have the same design. docs/grading.md warns of such matches.
 FALSE_MATCHES = {("history_in_batches", "whole_history")}
 APART = '''from hashlib import sha256
 

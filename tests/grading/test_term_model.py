@@ -75,7 +75,7 @@ class File(NamedTuple):
 
 @dataclasses.dataclass
 class Model:
-    """The rules of docs/teaching.md. A key is a learner and a lesson, and None is an undecided mark."""
+    """The rules of docs/grading.md. A key is a learner and a lesson, and None is an undecided mark."""
 
     policy: dict
     files: set = dataclasses.field(default_factory=set)

@@ -1,4 +1,24 @@
-"""Unpack the archived files of a release."""
+"""Unpack the archived files of a release.
+
+This folder holds each release's files under its commit, so the tests need no Git history. Never edit these copies.
+To add a release:
+
+1. Create COMMIT/files.tar.xz. It holds the release's solutions/*.ipynb at its top, and idl/ if that has changed. If the
+   format of a working folder has changed, add working_folder/, with answers but without its images and wheel.
+2. Beside it, add points.json (the points of each exercise), misconceptions.json (their IDs) and case_titles.json (the
+   titles that `replay` accepts). Leave out whatever an earlier release already stores, except for the points.
+3. Add interface.json, with the names and commands that are new or have new members, parameters or flags.
+   test_interface.py describes the format and finds the file by itself. Add new keys of --json to json_keys.json.
+4. Add the release to `TOTAL_POINTS` and `ONE_OF_EACH_RELEASE` in test_solved_notebooks.py, and to answers.py and
+   test_updated_answers.py.
+5. Run ``python -m tests.releases.fingerprints``, so that the similarity search ignores the code that the release gave
+   out. Run ``python -m labsupport.publish.versions PATH`` with the path of the release's copy, so that `update` and the
+   grader recognize its lessons.
+6. If a stored format changed, raise its number in labsupport/formats.py, and add a file written in the new format. A
+   results folder goes into the archive, and tests/grading/test_formats.py lists it. test_progress_record.py lists
+   progress files.
+7. Add the release to docs/upgrading.md#releases-and-formats, and run ``python3 -m labsupport test tests/releases``.
+"""
 
 from __future__ import annotations
 

@@ -52,7 +52,7 @@ if not HAS_TOOLS:
     sys.modules["hypothesis"] = None
 """
 FILES = {
-    "tests/small/test_plain.py": "def test_nothing(): 'docs/maelstrom.md'",
+    "tests/small/test_plain.py": "def test_nothing(): 'docs/upgrading.md'",
     "tests/small/test_keeper.py": (
         "import kazoo.exceptions, pytest\nclass Mine(kazoo.exceptions.NoNodeError): pass\n"
         "@pytest.mark.parametrize('lesson', ['09_election'])\ndef test_znode(lesson): assert kazoo.__file__"
@@ -74,7 +74,7 @@ def course(tmp_path_factory):
     git(course, "config", "user.email", "test@example.invalid")
     git(course, "config", "commit.gpgsign", "false")
     commit(course, files | {name: text.encode() for name, text in FILES.items()})
-    with open(course / "docs/maelstrom.md", "a") as page:
+    with open(course / "docs/upgrading.md", "a") as page:
         page.write("\n")
     return course
 

@@ -16,7 +16,7 @@ from labsupport.services import running_services
 from labsupport.services.commands import prefetch
 from labsupport.services.lifecycle import notebook_errors
 
-GUIDE = Path(__file__).resolve().parents[2] / "docs" / "extending.md"
+GUIDE = Path(__file__).resolve().parents[2] / "docs" / "contributing.md"
 
 
 @pytest.fixture

@@ -16,9 +16,9 @@ import pytest
 import redis
 
 from labsupport import LearnerError, RabbitMQ, Redis, crash_at_every_message, spawn, watch_messages
-from labsupport.locations import COURSE
 from labsupport.processes import platforms
 from tests.kernels import Output, lab_variables, started_kernel
+from tests.manual import DOCS, code_blocks
 
 pytestmark = pytest.mark.second
 
@@ -406,7 +406,7 @@ def test_a_result_may_read_a_queue_that_the_program_creates_through_a_shared_cha
 
 
 def test_the_manuals_worker_loses_its_job(tmp_path):
-    cells = re.findall(r"```python\n(.*?)```", (COURSE / "docs" / "workbench.md").read_text("utf-8"), re.DOTALL)
+    _, *cells = code_blocks(DOCS / "learning.md", "python")  # test_guides.py runs the first block.
     with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
         assert [kernel.run(cell) for cell in cells[:3]] == [Output()] * 3
         assert kernel.run("process.expect('total: 5')") == Output()  # The next cell stops the process.

@@ -131,7 +131,7 @@ def test_the_container_updates_a_clone_that_git_for_windows_made_on_the_host(tmp
     shutil.rmtree(host / ".git")
     assert cli.main(["update"]) == 2
     assert commands.DOCKER_UPDATE_FROM in capsys.readouterr().err
-    assert commands.DOCKER_UPDATE_FROM in (ROOT / "docs/servers.md").read_text()
+    assert commands.DOCKER_UPDATE_FROM in (ROOT / "docs/install.md").read_text()
 
 
 def test_the_edition_leaves_out_the_instructors_own_project_and_copies_of_lessons(monkeypatch, tmp_path):

@@ -10,7 +10,7 @@ import pytest
 from labsupport.environment import ROOT
 from tests import given
 from tests.grading.downloads import FIRST, zipped
-from tests.manual import DOCS, PROGRAM, code_lines, commands
+from tests.manual import DOCS, PROGRAM, code_blocks, commands
 from tests.workspace.clones import commit, git, write
 from tests.workspace.editions import LESSON, edit, sources
 
@@ -56,7 +56,8 @@ def test_a_learner_checks_a_project_submits_and_updates(course, tmp_path):
     git(course, "remote", "add", "--fetch", "origin", "../upstream")
     git(course, "branch", "--set-upstream-to", "origin/" + git(course, "branch", "--show-current").strip())
 
-    calls = ['check("00.2", Pinger)', *code_lines(DOCS / "learning.md", "python")]
+    # The later blocks need a server, so tests/workbench/test_crashes.py runs them.
+    calls = ['check("00.2", Pinger)', code_blocks(DOCS / "learning.md", "python")[0]]
     cells = ["from labsupport import Node, check, hint, message, progress", SOLVED["messages"], SOLVED["x-00-2"]]
     write(course, {"cells.py": "\n".join(cells + calls).encode()})
     assert "PASS" in run(["python3", "cells.py"], course)
@@ -109,7 +110,7 @@ def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(cour
 
 @pytest.mark.long
 def test_a_contributor_releases_an_edit_and_tries_an_answer(tmp_path):
-    release, test, try_answer = commands(DOCS / "contributing.md")
+    release, test, try_answer, *_ = commands(DOCS / "contributing.md")
     course = given.copy_course(tmp_path / "clone")
     git(course, "init", "--initial-branch", "main")
     commit(course, {})

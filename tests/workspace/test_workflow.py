@@ -17,4 +17,4 @@ def test_the_workflows_use_only_githubs_own_actions_in_versions_for_node_24():
 
 def test_the_manual_recommends_only_what_github_offers():
     assert "Use this template" in (ROOT / "docs/teaching.md").read_text()
-    assert "needs a paid plan" in (ROOT / "docs/site.md").read_text()
+    assert "needs a paid plan" in (ROOT / "docs/hosting.md").read_text()

@@ -9,7 +9,7 @@
 `learner` is a name or an ID from the results. `lesson` is an assignment, a lesson, an exercise, or empty for all of
 them. `points` are added to the mark; 0 confirms it unchanged, and EX excuses the learner. The optional column
 `mark` replaces what an exercise has earned, so unlike `points` it is subject to the late penalty. The other optional
-columns are `belongs_to`, `due`, `submitted` and `accept`. docs/lms.md describes the file for instructors.
+columns are `belongs_to`, `due`, `submitted` and `accept`. docs/grading.md describes the file for instructors.
 
 A decision belongs to the work that the instructor had seen when the line was written. `Adjustments.bound` records that
 work, and the line lapses when the learner submits something else; `grading.resubmissions` decides whether that needs

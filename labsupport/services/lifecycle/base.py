@@ -4,7 +4,7 @@
     ServiceNode   one process of a service, which a lesson kills, pauses and restarts
 
 A subclass describes its system: where the program comes from (`pin`), how its nodes are configured (`_plan`), and how
-to tell that a node is ready (`_probe`). docs/extending.md has a complete example.
+to tell that a node is ready (`_probe`). docs/contributing.md has a complete example.
 
 `Service` owns the lifecycle, and delegates its other work to these modules:
 
