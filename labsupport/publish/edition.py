@@ -48,6 +48,7 @@ MANIFEST = "labsupport/publish/manifest.json"  # In an edition, this file maps t
 ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # This is the earliest date that a zip file can store.
 # In Markdown files, these passages are removed, and links to files outside the edition become plain text.
 NOT_FOR_LEARNERS = re.compile(r"<!-- not for learners -->\n.*?<!-- for all -->\n", re.DOTALL)
+TEST_COMMAND = re.compile(r"^python3 -m labsupport test\b.*\n", re.MULTILINE)  # An edition has no tests/.
 WITHHELD_LINK = re.compile(r"\[([^\]]+)\]\((?:\.\./)?(?:solutions/|tests/)[^)]*\)")
 PACKAGE_LINK = re.compile(r"\[([^\]]+)\]\(\.\./(labsupport/[^)]*)\)")  # A working folder lacks the package's files.
 
@@ -178,6 +179,8 @@ def for_learners(name: str, data: bytes) -> bytes:
     if not name.endswith(".md"):
         return data
     text = WITHHELD_LINK.sub(r"\1", NOT_FOR_LEARNERS.sub("", data.decode()))
+    if name == "README.md":
+        text = TEST_COMMAND.sub("", text)
     return PACKAGE_LINK.sub(r"\1 (`\2`)", text).encode()
 
 
