@@ -26,7 +26,6 @@ from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child import Child
 from labsupport.view.cards import VerdictCard
 from tests import judging
-from tests.checks import forwarding
 from tests.checks.own_exercises import once_known
 from tests.checks.proofs import PROOFS, assert_proved
 from tests.judging import (
@@ -42,6 +41,7 @@ from tests.judging import (
 )
 from tests.lessons.costly_sittings import exercises_of_costly_sittings
 from tests.machine import skip_if_a_program_is_missing
+from tests.observe import forwarding
 from tests.releases.answers import distinct_answers
 from tests.releases.stored import files_of
 

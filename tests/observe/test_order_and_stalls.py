@@ -15,7 +15,7 @@ from labsupport.observe.child import Child
 from labsupport.observe.child.peer import Peer
 from labsupport.observe.wiretap import Wiretap
 from labsupport.processes import platforms, stalls
-from tests.checks.test_clock import play
+from tests.observe.test_clock import play
 from tests.waiting import until
 
 IDLE = "def answer(): ..."

@@ -23,8 +23,8 @@ from labsupport.services import Redis
 from labsupport.view.cards import VerdictCard
 from labsupport.view.run import diagram
 from labsupport.view.run.viewer import RunViewer
-from tests.checks import forwarding
 from tests.checks.own_exercises import own
+from tests.observe import forwarding
 
 BOTH_DETAILS = pytest.mark.parametrize("has_lines", [True, False], ids=["notebook", "grading"])
 observed = forwarding.observed
