@@ -32,6 +32,7 @@ from labsupport.grading.sandbox.sandbox import Sandbox, Zygote
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import slips
+from tests.lessons.edited_solution import full_source
 
 TESTS = pathlib.Path(__file__).resolve().parent
 SIDE_BY_SIDE = 4  # Several checks can share a core, because they mostly wait for other processes.
@@ -83,6 +84,11 @@ def misconception(path: pathlib.Path) -> str | None:
         return None
     name = path.stem.partition("-")[0]
     return "" if name == "unnamed" else name
+
+
+def stored_answer(exercise: Exercise, path: pathlib.Path) -> Answer:
+    """Return a file's answer. A near-copy is written out in full, because a verdict quotes and analyzes its lines."""
+    return Answer(exercise.takes, "source", full_source(path).encode(), str(path))
 
 
 def answer_in(notebook: bytes, exercise: Exercise) -> Answer:

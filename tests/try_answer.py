@@ -6,12 +6,14 @@ import argparse
 import collections
 import sys
 import time
+from pathlib import Path
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import production_cases, run_check
 from labsupport.lessons import catalogue
 from labsupport.notebook import slips
 from labsupport.view.cards import VerdictCard
+from tests.lessons.edited_solution import full_source
 
 
 def main() -> int:
@@ -28,7 +30,7 @@ def main() -> int:
     tally: collections.Counter[str] = collections.Counter()
     for seed in range(args.seed, args.seed + args.repeat):
         started = time.monotonic()
-        answer = Answer.from_file(exercise.takes, args.file)
+        answer = Answer(exercise.takes, "source", full_source(Path(args.file)).encode(), args.file)
         verdict = run_check(
             exercise,
             answer,

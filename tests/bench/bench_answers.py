@@ -17,7 +17,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.grading.assembly.slicing import Program
 from labsupport.lessons import catalogue
 from labsupport.statements import used
-from tests.judging import Judge, answer_files, is_right, misconception, side_by_side
+from tests.judging import Judge, answer_files, is_right, misconception, side_by_side, stored_answer
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RUNS, QUICK_RUNS = 20, 1
@@ -42,7 +42,7 @@ def answers() -> Iterator[tuple[Exercise, str, Answer, str | None]]:
     for exercise, given, solution in solutions():
         yield exercise, "solution", Answer(exercise.takes, "source", (given + solution).encode(), "solution.py"), None
         for path in answer_files(exercise.id):
-            yield exercise, path.stem, Answer.from_file(exercise.takes, path), misconception(path)
+            yield exercise, path.stem, stored_answer(exercise, path), misconception(path)
 
 
 def _dependencies(sources: dict[str, str], cell_id: str) -> str:

@@ -20,7 +20,6 @@ from collections.abc import Iterator
 import psutil
 
 from labsupport import environment
-from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
 from labsupport.observe.child.fork_server import ForkServer
@@ -28,7 +27,8 @@ from labsupport.observe.child.fork_server import ForkServer
 environment.add("dev")
 from playwright.sync_api import sync_playwright  # noqa: E402
 
-from tests.judging import answer_files, misconception  # noqa: E402
+from tests.judging import answer_files, misconception, stored_answer  # noqa: E402
+from tests.lessons.edited_solution import full_source  # noqa: E402
 from tests.publish.site.conftest import CHROMIUM_OPTIONS  # noqa: E402
 from tests.suite import BROWSERS  # noqa: E402
 
@@ -64,7 +64,7 @@ def _time_row(exercise, call) -> dict:
         before_s = _processor_s()
         local = _judge_locally(exercise, path)
         between_s = _processor_s()
-        remote = call("judge", exercise.id, path.read_text("utf-8"), SEED)
+        remote = call("judge", exercise.id, full_source(path), SEED)
         after_s = _processor_s()
     browser_s = after_s - between_s
     local_s = between_s - before_s
@@ -85,7 +85,7 @@ def _verdict_row(exercise, call) -> dict:
     different = []
     not_checked = 0
     for path in paths:
-        verdict = call("judge", exercise.id, path.read_text("utf-8"), SEED)
+        verdict = call("judge", exercise.id, full_source(path), SEED)
         found = (verdict["outcome"], verdict["misconception"])
         expected = ("pass", "") if misconception(path) is None else ("fail", misconception(path))
         if verdict["summary"].startswith("not checked"):
@@ -105,7 +105,7 @@ def _verdict_row(exercise, call) -> dict:
 
 def _judge_locally(exercise, path) -> tuple[str, str]:
     """Judge an answer as `check` does in a notebook."""
-    answer = Answer.from_file(exercise.takes, path)
+    answer = stored_answer(exercise, path)
     with ForkServer(exercise.module) as server:
         answer.launch = server.launch
         verdict = run_check(exercise, answer, seed=SEED, interactive=True)

@@ -14,11 +14,10 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from labsupport.checks.answer import Answer
 from labsupport.cluster.cluster import Cluster
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft.raft import Raft, WriteKey
-from tests.judging import TESTS, Judge, is_right, misconception, side_by_side
+from tests.judging import TESTS, Judge, is_right, misconception, side_by_side, stored_answer
 from tests.waiting import until
 
 MISTAKES = {
@@ -69,7 +68,7 @@ def _mistakes(seeds: int) -> Iterator[dict]:
 def _judge_mistake(path: Path, judge: Judge, seed: int) -> tuple[bool, float, int]:
     """Return whether the check identifies the mistake, how long it takes, and how many events its evidence has."""
     exercise, began = catalogue.find(path.parent.name), time.monotonic()
-    verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed)
+    verdict = judge.verdict(exercise, stored_answer(exercise, path), seed)
     evidence = "\n".join(verdict.evidence)
     shown, left_out = re.findall(r"(?m)^ *\d+\.\d+ ", evidence), re.findall(r"(\d+) events are not shown", evidence)
     return is_right(verdict, misconception(path)), time.monotonic() - began, len(shown) + sum(map(int, left_out))

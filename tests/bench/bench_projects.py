@@ -12,13 +12,12 @@ import pathlib
 import statistics
 from collections.abc import Iterator
 
-from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import run_check
 from labsupport.errors import LabBug
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
-from tests.judging import answer_files, misconception
+from tests.judging import answer_files, misconception, stored_answer
 
 LIMIT_S = 20.0
 SEED = 1
@@ -48,7 +47,7 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
 def time_to_reject_s(exercise: Exercise, path: pathlib.Path) -> float:
     """Check a wrong answer, and return the processor time that this took."""
     before_s = processor_time_s()
-    verdict = run_check(exercise, Answer.from_file(exercise.takes, path), seed=SEED, interactive=True)
+    verdict = run_check(exercise, stored_answer(exercise, path), seed=SEED, interactive=True)
     if verdict.outcome is Outcome.FAIL:
         return processor_time_s() - before_s
     raise LabBug(f"The wrong answer {path} got the verdict {verdict.outcome.value}: {verdict.summary}")

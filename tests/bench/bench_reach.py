@@ -19,6 +19,7 @@ from pathlib import Path
 from labsupport.errors import LabBug
 from tests.checks.direct import failure_of, trials
 from tests.judging import answer_files, misconception
+from tests.lessons.edited_solution import full_source
 
 EXERCISES = [
     "11.1",
@@ -58,7 +59,7 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
 def missed_goals(exercise: str, path: Path, without_goals: set[str]) -> dict[str, list[str]]:
     """Return the goals that a design misses in each directed case. Skip and extend the titles `without_goals`."""
     missed: dict[str, list[str]] = {}
-    for trial in trials(exercise, path.read_text("utf-8"), SEED):
+    for trial in trials(exercise, full_source(path), SEED):
         title = trial.title
         if not trial.is_directed(title) or title in without_goals or missed.get(title) == []:
             continue

@@ -39,6 +39,7 @@ from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
 from tests.bench.copies import export
 from tests.judging import default_answers
+from tests.lessons.edited_solution import full_source
 
 RELEASE = "57ba8c3f"
 CALLS = ("first", "repeated", "failing")
@@ -171,7 +172,10 @@ def wrong_answers(exercise: str, roots: Sequence[pathlib.Path], count: int) -> l
 def measure(exercise: str, wrong: Sequence[pathlib.Path], root: pathlib.Path, scratch: str) -> dict[str, Cost]:
     """Return the cost of each of the `CALLS` with the package in `root`."""
     environment = {**os.environ, "PYTHONPATH": str(root), "LAB_PROGRESS_FILE": f"{scratch}/progress.jsonl"}
-    command = [sys.executable, "-c", PROGRAM, exercise, *map(str, wrong)]
+    copies = [pathlib.Path(tempfile.mkdtemp(dir=scratch), path.name) for path in wrong]
+    for path, copy in zip(wrong, copies, strict=True):
+        copy.write_text(full_source(path), "utf-8")
+    command = [sys.executable, "-c", PROGRAM, exercise, *map(str, copies)]
     samples: list[Sample] = []
     is_done = threading.Event()
 

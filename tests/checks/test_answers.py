@@ -37,9 +37,11 @@ from tests.judging import (
     exercises_of,
     is_right,
     misconception,
+    stored_answer,
     witnesses,
 )
 from tests.lessons.costly_sittings import exercises_of_costly_sittings
+from tests.lessons.edited_solution import full_source
 from tests.machine import skip_if_a_program_is_missing
 from tests.observe import forwarding
 from tests.releases.answers import distinct_answers
@@ -86,7 +88,7 @@ def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: E
     exercise = exercise or catalogue.find(path.parent.name)
 
     def judged():
-        verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=2, full=full)
+        verdict = judge.verdict(exercise, stored_answer(exercise, path), seed=2, full=full)
         if verdict.outcome is Outcome.UNKNOWN:
             skip_if_a_program_is_missing(exercise.id[:2])
         return verdict
@@ -126,7 +128,7 @@ class TestAnAnswerThatIsUnfitForProduction:
     def test_fails_a_production_case(self, path, judge):
         exercise = catalogue.find(path.parent.name)
         titles = production_cases(exercise)
-        verdict = once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), 2, only=titles))
+        verdict = once_known(lambda: judge.verdict(exercise, stored_answer(exercise, path), 2, only=titles))
         assert is_right(verdict, misconception(path)), VerdictCard(verdict).text()
 
     @pytest.mark.long
@@ -197,7 +199,7 @@ def test_a_worker_that_is_still_in_its_callback_does_not_count_as_idle(monkeypat
     """The computation stands for a wait for the processor, between the acknowledgement and the look at the flag."""
     monkeypatch.setattr("labsupport.checks.stage.REACTION_CPU_S", 5.0)
     exercise = catalogue.find("12.1")
-    source = (TESTS / "wrong_answers" / "12.1" / "ignores_sigterm.py").read_text("utf-8")
+    source = full_source(TESTS / "wrong_answers" / "12.1" / "ignores_sigterm.py")
     delay = f"if method.delivery_tag == {BACKLOG}: sum(range(3 * 10**7))"
     slow = source.replace("if stopping:", f"{delay}\n        if stopping:")
     assert slow != source
@@ -261,6 +263,6 @@ def test_a_stalled_job_server_is_not_blamed_on_a_worker_that_the_case_crashed(mo
 
     monkeypatch.setattr(labels.Labels, "wait_until_queued", disturb_the_server)
     exercise = catalogue.find("12.3")
-    answer = Answer.from_file(exercise.takes, TESTS / "right_answers" / "12.3" / "verdict_and_queue.py")
+    answer = stored_answer(exercise, TESTS / "right_answers" / "12.3" / "verdict_and_queue.py")
     verdict = judge.verdict(exercise, answer, seed=2, only=["the job server restarts while a label is queued"])
     assert verdict.outcome is outcome, VerdictCard(verdict).text()

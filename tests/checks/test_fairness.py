@@ -14,7 +14,7 @@ from labsupport.sim.scripted import ScriptedWorld
 from tests.checks import mistakes
 from tests.checks.direct import failure_of, trials
 from tests.checks.mistakes import MISTAKES, mistaken_source
-from tests.judging import TESTS
+from tests.judging import TESTS, stored_answer
 from tests.lessons.edited_solution import edited_source
 
 SEARCH_CASE = "random faults, after which only a majority recovers"
@@ -149,7 +149,7 @@ def test_a_lost_append_is_reported_with_its_requirement_and_servers():
 def test_a_case_whose_situation_never_arises_is_not_applicable(interactive):
     exercise = catalogue.find("15.1")
     expected = {"all items are free": "passed", "an abort overtakes its Prepare": "not applicable"}
-    answer = Answer.from_file(exercise.takes, TESTS / "right_answers/15.1/decision_only_on_inquiry.py")
+    answer = stored_answer(exercise, TESTS / "right_answers/15.1/decision_only_on_inquiry.py")
     verdict = run_check(exercise, answer, seed=1, interactive=interactive, only=list(expected))
     assert verdict
     assert dict(verdict.situations) == expected

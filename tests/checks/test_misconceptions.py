@@ -7,6 +7,7 @@ import pytest
 
 from tests import misconceptions_page
 from tests.judging import answer_files
+from tests.lessons.edited_solution import full_source
 
 
 def test_the_page_of_misconceptions_is_up_to_date():
@@ -16,7 +17,7 @@ def test_the_page_of_misconceptions_is_up_to_date():
 
 def code_of(path):
     """Return an answer's code without its comments and its module docstring."""
-    module = ast.parse(path.read_text("utf-8"))
+    module = ast.parse(full_source(path))
     if ast.get_docstring(module) is not None:
         del module.body[0]
     return ast.dump(module)

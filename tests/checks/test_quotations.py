@@ -10,13 +10,12 @@ import re
 import pytest
 
 from labsupport import locations
-from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard, as_sentence
-from tests.judging import TESTS
+from tests.judging import TESTS, stored_answer
 
 NOTEBOOKS = locations.notebooks_in(catalogue.SOLUTIONS)
 EXERCISES = [exercise for lesson in (*catalogue.lessons(), *catalogue.UNGRADED) for exercise in lesson.exercises]
@@ -118,7 +117,7 @@ def test_the_name_and_the_stage_select_the_bullet(exercise_id, key, stage, words
 @pytest.mark.parametrize(("name", "words"), [("only_grows", "negative deltas"), ("sends_once", "end of a partition")])
 def test_a_check_quotes_the_bullet_of_its_failing_stage(name, words):
     exercise = catalogue.find("07.4")
-    answer = Answer.from_file(exercise.takes, TESTS / "wrong_answers" / "07.4" / f"{name}.py")
+    answer = stored_answer(exercise, TESTS / "wrong_answers" / "07.4" / f"{name}.py")
     assert words in run_check(exercise, answer, seed=2).requirement
 
 

@@ -12,6 +12,7 @@ from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
+from tests.lessons.edited_solution import full_source
 from tests.machine import skip_if_a_program_is_missing
 
 judge = judging.judge
@@ -80,7 +81,7 @@ def chosen_answer(exercise_id, kind):
     paths = sorted(judging.TESTS.glob(f"{kind}_answers/{exercise_id}/*.py"))
     random.Random(f"{SEED}/{exercise_id}").shuffle(paths)
     patterns = (READS_THE_CLOCK, IS_REWRITTEN)
-    return next((path for pattern in patterns for path in paths if pattern.search(path.read_text("utf-8"))), None)
+    return next((path for pattern in patterns for path in paths if pattern.search(full_source(path))), None)
 
 
 @pytest.mark.parametrize(
@@ -102,7 +103,7 @@ def chosen_answer(exercise_id, kind):
 )
 def test_a_rewritten_answer_keeps_its_verdict(path, judge):
     exercise = catalogue.find(path.parent.name)
-    original = path.read_text("utf-8")
+    original = full_source(path)
     source = Rewriter(f"{SEED}/{path.name}").rewrite(original)
     assert not source.endswith(ast.unparse(ast.parse(original)))
 

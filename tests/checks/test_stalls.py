@@ -14,7 +14,6 @@ from concurrent.futures import Future
 import pytest
 from kazoo.exceptions import NoNodeError
 
-from labsupport.checks.answer import Answer
 from labsupport.checks.nats.commands import NatsDrivers
 from labsupport.lessons import catalogue
 from labsupport.lessons.l03_thrift.checks import caller
@@ -27,7 +26,8 @@ from labsupport.observe.wiretap import Wiretap
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.test_answers import verdict_on
-from tests.judging import TESTS, Judge
+from tests.judging import TESTS, Judge, stored_answer
+from tests.lessons.edited_solution import full_source
 
 judge = judging.judge
 
@@ -45,7 +45,7 @@ def stall(pid: int, seconds: float) -> None:
 
 def verdict_of_case(judge: Judge, name: str, title: str) -> Verdict:
     exercise = catalogue.find(name.split("/")[1])
-    return judge.verdict(exercise, Answer.from_file(exercise.takes, TESTS / name), seed=2, only=[title])
+    return judge.verdict(exercise, stored_answer(exercise, TESTS / name), seed=2, only=[title])
 
 
 @pytest.mark.long
@@ -194,7 +194,7 @@ def test_a_repeated_request_is_counted_although_the_result_overtakes_it(monkeypa
 @pytest.mark.xdist_group("04.3")
 def test_a_late_confirmation_of_an_acknowledgement_does_not_fail_a_right_answer(monkeypatch, judge):
     stalls = stall_the_wire(monkeypatch, 2, at=lambda event: event.kind == "ack")  # nats-py waits for one second.
-    path = next(path for path in judging.answer_files("04.3") if "ack_sync()" in path.read_text("utf-8"))
+    path = next(path for path in judging.answer_files("04.3") if "ack_sync()" in full_source(path))
     verdict = verdict_on(path, judge)
     assert not stalls
     assert judging.misconception(path) is None and verdict, VerdictCard(verdict).text()

@@ -16,6 +16,7 @@ from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft import raft
 from tests import given
 from tests.judging import answer_files, misconception
+from tests.lessons.edited_solution import full_source
 from tests.releases.stored import all_notebooks
 
 RAFT = "labsupport.lessons.l10_raft.raft"
@@ -64,7 +65,7 @@ def test_an_experiment_a_comment_and_an_own_class_are_not_borrowing(source):
 def test_no_stored_right_answer_and_no_released_solution_is_listed():
     for exercise in [*PART_OF, "17.1"]:
         right = [path for path in answer_files(exercise) if misconception(path) is None]
-        assert right and [path for path in right if reason(exercise, path.read_text("utf-8"))] == []
+        assert right and [path for path in right if reason(exercise, full_source(path))] == []
     notebooks = [*all_notebooks(), *catalogue.SOLUTIONS.glob("*.ipynb")]
     for path in [path for path in notebooks if path.match("1[07]_*")]:
         answers = Pristine.of(catalogue.lesson(path.name[:2])).assemble(read(path.read_bytes())[0])

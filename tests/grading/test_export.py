@@ -17,6 +17,7 @@ from labsupport.grading import gradescope
 from labsupport.lessons import catalogue
 from labsupport.publish import release
 from tests import given
+from tests.lessons.edited_solution import full_source
 
 LESSON = catalogue.lesson("00")
 NOTEBOOK = f"{LESSON.notebook}.ipynb"
@@ -58,7 +59,7 @@ def with_answer(exercise: str, answer: pathlib.Path) -> bytes:
     """Return the released lesson notebook with one exercise answered."""
     whole = json.loads(given.path(f"lessons/{NOTEBOOK}").read_text("utf-8"))
     (cell,) = [cell for cell in whole["cells"] if cell["id"] == f"x-{exercise.replace('.', '-')}"]
-    cell["source"] = answer.read_text("utf-8")
+    cell["source"] = full_source(answer)
     return json.dumps(whole).encode()
 
 

@@ -23,7 +23,8 @@ from labsupport.lessons.l17_raft_project.checks import random_faults
 from labsupport.sim import scripted_faults
 from labsupport.sim.scripted import ScriptedWorld, StandIn
 from tests import given
-from tests.judging import TESTS, answer_files
+from tests.judging import TESTS, answer_files, stored_answer
+from tests.lessons.edited_solution import full_source
 from tests.lessons.raft_reference import SOURCE, Reference
 
 MILESTONES = catalogue.lesson("17").exercises
@@ -31,7 +32,7 @@ FOUND_ONLY_AT_RANDOM = TESTS / "wrong_answers" / "17.3" / "unnamed-truncates-whe
 
 
 def verdict_on(exercise, path):
-    return run_check(exercise, Answer.from_file(exercise.takes, path), seed=1, interactive=True)
+    return run_check(exercise, stored_answer(exercise, path), seed=1, interactive=True)
 
 
 def starter_code():
@@ -88,7 +89,7 @@ def test_the_starter_code_counts_as_not_started():
 
 
 def test_the_checks_run_without_child_processes_as_in_the_browser():
-    wrong = (TESTS / "wrong_answers" / "17.4" / "applies_retry.py").read_text("utf-8")
+    wrong = full_source(TESTS / "wrong_answers" / "17.4" / "applies_retry.py")
     answers = [InProcessAnswer(["RaftNode"], "source", source.encode()) for source in (SOURCE, wrong)]
     verdicts = [run_check(MILESTONES[3], answer, seed=1, interactive=True) for answer in answers]
     assert [(verdict.outcome, verdict.misconception) for verdict in verdicts] == [

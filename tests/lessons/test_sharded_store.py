@@ -21,7 +21,7 @@ from labsupport.lessons.l18_sharded_store.deployment import Deployment, key_in
 from labsupport.lessons.l18_sharded_store.failures import StoreFailed, Symptom
 from labsupport.lessons.l18_sharded_store.groups import GroupClient, GroupMember
 from labsupport.lessons.l18_sharded_store.supplied_raft import SuppliedRaft
-from tests.judging import TESTS, answer_files
+from tests.judging import TESTS, answer_files, stored_answer
 
 ROLES = ("Controller", "Server", "Agent", "Router")
 MILESTONES = catalogue.lesson("18").exercises
@@ -224,7 +224,7 @@ def test_a_random_failure_is_shrunk_and_replay_reproduces_it(monkeypatch):
             monkeypatch.delattr(MigrationCheck, method)
     exercise = catalogue.find("18.3")
     path = TESTS / "wrong_answers" / "18.3" / "data_left_behind.py"
-    verdict = run_check(exercise, Answer.from_file(exercise.takes, path), seed=1)
+    verdict = run_check(exercise, stored_answer(exercise, path), seed=1)
     original, shrunk = map(int, re.search(r"from (\d+) steps to (\d+)", verdict.evidence[-1]).groups())
     assert original == 42 and shrunk <= 5
 

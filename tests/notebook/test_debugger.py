@@ -20,7 +20,7 @@ from labsupport.notebook import attempt, debugger, report
 from labsupport.view.cards import VerdictCard
 from labsupport.view.run import values
 from labsupport.view.run.viewer import RunViewer
-from tests.judging import TESTS, answer_files, misconception
+from tests.judging import TESTS, answer_files, misconception, stored_answer
 from tests.lessons.edited_solution import full_source
 
 SIMULATED = [
@@ -40,7 +40,7 @@ class Failure:
     def __init__(self, name):
         self.path = TESTS / "wrong_answers" / f"{name}.py"
         self.exercise = catalogue.find(self.path.parent.name)
-        self.answer = Answer.from_file(self.exercise.takes, self.path)
+        self.answer = stored_answer(self.exercise, self.path)
         self.verdict = run_check(self.exercise, self.answer, seed=1, interactive=True)
         self.view = debugger.view_failure(self.exercise, self.verdict, self.answer)
         assert isinstance(self.view, RunViewer), (self.view, self.answer.children[-1].failure)

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 from tests.given import ROOT
+from tests.lessons.edited_solution import full_source
 from tests.manual import PROGRAM, commands
 from tests.workspace.editions import edit, sources
 
@@ -19,7 +20,7 @@ RIGHT_WRONG_AND_NONE = {"04.1": "FAILED", "04.2": "PASSED", "04.3": "SKIPPED"}
 
 
 def save_right_wrong_and_no_answer(course: Path) -> None:
-    wrong = (ROOT / "tests/wrong_answers/04.1/no_wildcard.py").read_text("utf-8")
+    wrong = full_source(ROOT / "tests/wrong_answers/04.1/no_wildcard.py")
     edit(course / NATS, **{"x-04-1": wrong, "x-04-2": sources(ROOT / "solutions/04_nats.ipynb")["x-04-2"]})
 
 

@@ -10,6 +10,7 @@ import pytest
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
+from tests.judging import stored_answer
 
 GUIDE = pathlib.Path(__file__).parent / "998f4f2" / "guide"
 # The lesson's setup cell defined these names for the guide's answer.
@@ -41,7 +42,7 @@ def test_the_check_accepts_the_guides_answer_and_diagnoses_a_wrong_one():
     verdict = run_check(exercise, Answer(exercise.takes, "source", right.encode()), seed=1)
     assert verdict, verdict.summary
     wrong = pathlib.Path(__file__).parents[1] / "wrong_answers" / "07.4" / "merges_by_sum.py"
-    assert run_check(exercise, Answer.from_file(exercise.takes, wrong), seed=1).misconception == "merges_by_sum"
+    assert run_check(exercise, stored_answer(exercise, wrong), seed=1).misconception == "merges_by_sum"
 
 
 def test_the_service_serves_its_pages_after_one_node_is_killed():

@@ -11,13 +11,12 @@ import pathlib
 import random
 import re
 
-from labsupport.checks.answer import Answer
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Verdict
 from labsupport.notebook.debugger import view_failure
 from labsupport.view.run.recording import Recording
 from labsupport.view.run.viewer import RunViewer
-from tests.judging import TESTS, Judge
+from tests.judging import TESTS, Judge, stored_answer
 
 WORD = re.compile(r"[\w-]+")
 TIME = re.compile(r"\b(?:at|until) (\d+(?:\.\d+)?) s\b")
@@ -48,8 +47,8 @@ def sample(prefix: str, count: int, seed: int) -> list[pathlib.Path]:
 def check_and_record(judge: Judge, path: pathlib.Path) -> tuple[Verdict, Recording | None]:
     """Return a stored answer's verdict, and the recording that a notebook would show."""
     exercise = catalogue.find(path.parent.name)
-    verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1)
-    view = view_failure(exercise, verdict, Answer.from_file(exercise.takes, path))
+    verdict = judge.verdict(exercise, stored_answer(exercise, path), seed=1)
+    view = view_failure(exercise, verdict, stored_answer(exercise, path))
     return verdict, view.run if isinstance(view, RunViewer) else None
 
 

@@ -17,6 +17,7 @@ from labsupport.publish import release
 from labsupport.publish.site import redaction
 from labsupport.publish.site.lite import wording
 from tests.judging import answer_files, misconception
+from tests.lessons.edited_solution import full_source
 from tests.publish.site.lite_notebook import NOTEBOOK, POLL_INTERVAL_MS, LiteNotebook, text_of, verdict_in
 from tests.view.walk import WINDOW, Learner
 
@@ -38,7 +39,7 @@ def solution(exercise_id):
 
 
 def wrong_answer(exercise_id, mistake):
-    return next(path for path in answer_files(exercise_id) if misconception(path) == mistake).read_text("utf-8")
+    return full_source(next(path for path in answer_files(exercise_id) if misconception(path) == mistake))
 
 
 def solve(notebook, exercise_id, source):

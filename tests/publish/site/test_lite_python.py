@@ -64,7 +64,7 @@ def test_a_wrong_answer_gets_its_diagnosis(in_browser, exercise):
 
 def test_nodes_that_share_state_outside_of_messages_are_not_checked(in_browser):
     path = TESTS / "wrong_answers" / "01.2" / "no_node_id-counts_in_the_message.py"
-    verdict = in_browser("judge", "01.2", path.read_text("utf-8"), SEED)
+    verdict = in_browser("judge", "01.2", full_source(path), SEED)
     assert (verdict["outcome"], verdict["summary"]) == ("unknown", NEEDS_PROCESSES)
 
 
@@ -74,7 +74,7 @@ def test_nodes_that_share_state_outside_of_messages_are_not_checked(in_browser):
     ids=lambda p: p.stem,
 )
 def test_a_ring_that_uses_the_built_in_hash_is_rejected(in_browser, path):
-    assert in_browser("judge", "07.1", path.read_text("utf-8"), SEED)["misconception"] == "hash_of_one_process"
+    assert in_browser("judge", "07.1", full_source(path), SEED)["misconception"] == "hash_of_one_process"
 
 
 @pytest.mark.parametrize(
@@ -138,7 +138,7 @@ def test_a_project_file_can_be_checked(in_browser):
 
 
 def test_an_edit_to_an_imported_module_changes_the_verdict(in_browser):
-    right, *_, wrong = (path.read_text("utf-8") for path in answer_files("00.1"))
+    right, *_, wrong = (full_source(path) for path in answer_files("00.1"))
     call = 'from labsupport import check_file\ncheck_file("00.1", "main.py")'
     cells = ["%%writefile main.py\nfrom impl import Echoer", f"%%writefile impl.py\n{right}", call]
     texts = in_browser("run_cells", [*cells, f"%%writefile impl.py\n{wrong}", call])["texts"]
@@ -147,7 +147,7 @@ def test_an_edit_to_an_imported_module_changes_the_verdict(in_browser):
 
 
 def test_an_edit_to_a_module_in_an_imported_package_changes_the_verdict(in_browser):
-    right, *_, wrong = (path.read_text("utf-8") for path in answer_files("00.1"))
+    right, *_, wrong = (full_source(path) for path in answer_files("00.1"))
     call = 'from labsupport import check_file\ncheck_file("00.1", "entry.py")'
     cells = ["import os\nos.makedirs('parts', exist_ok=True)", "%%writefile entry.py\nfrom parts.echo import Echoer"]
     cells += [f"%%writefile parts/echo.py\n{right}", call, f"%%writefile parts/echo.py\n{wrong}", call]

@@ -8,6 +8,8 @@ import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
+from tests.lessons.edited_solution import full_source
+
 RAFTS = pathlib.Path(__file__).resolve().parents[2] / "sim" / "rafts"
 
 PAIR = """
@@ -51,7 +53,7 @@ raft
 
 @pytest.mark.long
 def test_the_viewer_survives_a_reload_and_its_debug_call_prompts_in_the_notebook(open_notebook):
-    wrong = (RAFTS.parents[1] / "wrong_answers" / "00.2" / "counts_every_pong.py").read_text("utf-8")
+    wrong = full_source(RAFTS.parents[1] / "wrong_answers" / "00.2" / "counts_every_pong.py")
     notebook = open_notebook(wrong, 'from labsupport import check\ncheck("00.2", Pinger)')
     assert notebook.run_all()
     page = notebook.page

@@ -8,6 +8,8 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from tests.lessons.edited_solution import full_source
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 WRONG = ROOT / "tests" / "wrong_answers" / "00.2" / "counts_every_pong.py"
 
@@ -117,7 +119,7 @@ def test_links_of_a_real_cluster_are_cut_by_mouse_and_restored_by_keyboard(open_
 @pytest.mark.long
 def test_the_run_of_a_failing_check_is_drawn_and_can_be_stepped_through(open_notebook, screenshot):
     check = 'from labsupport import check\ncheck("00.2", Pinger)'
-    notebook = open_notebook(WRONG.read_text("utf-8"), check, HISTORY)
+    notebook = open_notebook(full_source(WRONG), check, HISTORY)
     assert notebook.run_all()
     page = notebook.page
     card = page.locator(".lab-result", has_text="00.2")
