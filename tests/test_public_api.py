@@ -294,7 +294,8 @@ def test_writing_the_reference_deletes_the_page_of_a_removed_topic(tmp_path):
 
 
 def test_the_reference_contains_no_solution():
-    page = " ".join("\n".join(stored_pages().values()).replace("\n...", "\n").split())
+    texts = stored_pages() | pages.for_website()
+    page = " ".join("\n".join(texts.values()).replace("\n...", "\n").split())
     sources = "\n".join(source for path in NOTEBOOKS for source in cell_sources(path))
     solutions = re.findall(r"### BEGIN SOLUTION\n(.*?)### END SOLUTION", sources, re.DOTALL)
     assert solutions

@@ -146,7 +146,7 @@ class Run:
     Args:
         exercise: The exercise that is being checked.
         seed: The seed of `random`, from which the check generates its inputs.
-        full: Has no effect. The attribute is always True, for checks that were written for an earlier release.
+        full: Has no effect. The attribute is always True.
         interrupted: An event that is set when the learner interrupts the check.
         lend: Takes a service class such as `RabbitMQ`, and returns a context manager for a running server. The server
             may be reused for later checks, so each check should work in a namespace of its own.

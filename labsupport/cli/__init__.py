@@ -9,13 +9,11 @@ from __future__ import annotations
 import argparse
 import importlib
 import sys
-import textwrap
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any
 
 from labsupport import build, environment, locations
-from labsupport.cli import grading, terminal, testing
+from labsupport.cli import grading, overview, terminal, testing
 from labsupport.environment import ROOT, programs
 from labsupport.errors import LabError
 from labsupport.processes import cancellation
@@ -29,6 +27,8 @@ def main(argv: Sequence[str]) -> int:
     """
     terminal.tolerate_any_encoding()
     parser = _parser()
+    if not argv:
+        parser.exit(2, parser.format_help())
     arguments, others = parser.parse_known_args(argv)
     if others and not arguments.passes_on:
         parser.error(f"unrecognized arguments: {' '.join(others)}")
@@ -71,10 +71,14 @@ def _parser() -> argparse.ArgumentParser:
     program = locations.PROGRAM
     parser = argparse.ArgumentParser(
         prog=program,
-        description=f"A hands-on course on distributed systems. On a fresh machine, start with: {program} lab",
+        usage="%(prog)s COMMAND ...",
+        epilog=overview.of_exit_statuses(),
+        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("--version", action=_ShowVersion, nargs=0, help="show the version and the build, and exit")
-    commands = parser.add_subparsers(metavar="COMMAND", required=True)
+    # argparse cannot group commands, so the description lists them instead.
+    commands = parser.add_subparsers(prog=program, metavar="COMMAND", required=True, help=argparse.SUPPRESS)
+    summaries: dict[str, str] = {}
 
     def command(
         name: str,
@@ -89,12 +93,12 @@ def _parser() -> argparse.ArgumentParser:
         Args:
             name: The command's name.
             does: The module that implements it, as "module:function" if the function is not `main`.
-            words: The help text. It is empty for a command that only programs call.
+            words: The summary in the help, which lists the commands that have a role in `overview.ROLES`.
             needs_programs: Whether to install the system programs that no Python package ships first.
             passes_on: Whether the function receives the raw command-line arguments instead of parsed ones.
         """
-        shown: dict[str, Any] = {"help": words, "description": f"{words[0].upper()}{words[1:]}."} if words else {}
-        sub = commands.add_parser(name, add_help=not passes_on, **shown)
+        summaries[name] = words
+        sub = commands.add_parser(name, add_help=not passes_on, description=f"{words[0].upper()}{words[1:]}.")
         sub.set_defaults(does=does, needs_programs=needs_programs, passes_on=passes_on)
         return sub
 
@@ -104,11 +108,15 @@ def _parser() -> argparse.ArgumentParser:
         _offer_instructors(command)
     if (ROOT / "tests").is_dir():
         _offer_contributors(command)
+    parser.description = (
+        f"A hands-on course on distributed systems. Start with: {program} lab\n"
+        f"`COMMAND --help` describes a command's options.\n\n{overview.of_commands(summaries)}"
+    )
     return parser
 
 
 def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
-    words = "install what is missing, then open JupyterLab where you stopped"
+    words = "install what is missing, and open the course in JupyterLab"
     lab = command("lab", "labsupport.cli.lab", words)
     lab.add_argument("--no-browser", action="store_true", help="print the address instead of opening a browser")
     lab.add_argument(
@@ -131,16 +139,16 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     words = "also carry over your work from another copy of the course, which is not changed"
     origin.add_argument("--from", dest="source", type=Path, metavar="DIR", help=words)
 
-    words = "test the Python environment and each system, and show how to fix any problem"
+    words = "find problems in the installation, and show how to fix them"
     doctor = command("doctor", "labsupport.cli.doctor", words)
-    doctor.add_argument("--json", action="store_true", help="print one JSON document instead")
-    words = "restore the versions of the Python packages that the course needs, instead"
+    doctor.add_argument("--json", action="store_true", help="print the result as JSON")
+    words = "only restore the versions of the Python packages that the course needs"
     repair = "labsupport.environment.packages:repair"
     doctor.add_argument("--repair", dest="does", action="store_const", const=repair, help=words)
 
     words = "show which exercises are done, and what comes next"
     progress = command("progress", "labsupport.notebook.progress", words)
-    progress.add_argument("--json", action="store_true", help="print one JSON document instead")
+    progress.add_argument("--json", action="store_true", help="print the result as JSON")
     grading.add_extra_option(progress)
 
     check = command("check", "labsupport.notebook.check_command", "check an answer that you wrote in a Python file")
@@ -148,16 +156,17 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     check.add_argument("file", nargs="?", type=Path, metavar="FILE", help="the answer (default: the project's file)")
     words = "the seed of the test cases (default: 1, and a new one for each search)"
     check.add_argument("--seed", type=int, metavar="N", help=words)
-    check.add_argument("--full", action="store_true", help="has no effect: every check is the graded test")
+    check.add_argument("--full", action="store_true", help=argparse.SUPPRESS)  # It has no effect, but scripts pass it.
     scope = check.add_mutually_exclusive_group()
     scope.add_argument("--stage", type=int, metavar="N", help="check only the exercise's first N stages")
-    scope.add_argument("--case", metavar="TITLE", help="repeat one run: this test case, with the run's seed")
+    scope.add_argument("--case", metavar="TITLE", help="run only this test case; add --seed to repeat a failing run")
     words = "after a pass, search for a failing run on all cores (default: until you press Ctrl-C)"
     scope.add_argument("--search", type=float, nargs="?", const=float("inf"), metavar="MINUTES", help=words)
-    check.add_argument(
-        "--report", "--html", type=Path, metavar="FILE", help="also save the result and the failing run as a web page"
-    )
-    check.add_argument("--starter", action="store_true", help="create FILE from the project's exercise cells instead")
+    words = "also save the result and the failing run as a web page"
+    check.add_argument("--report", type=Path, metavar="FILE", help=words)
+    check.add_argument("--html", dest="report", type=Path, help=argparse.SUPPRESS)
+    words = "check nothing, and create FILE from the exercise cells of a project (lesson 17 or 18)"
+    check.add_argument("--starter", action="store_true", help=words)
     grading.add_extra_option(check)
 
     hint = command("hint", "labsupport.notebook.check_command:hint", "show the next hint for an exercise")
@@ -166,46 +175,47 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     hint.add_argument("--solution", action="store_true", help="show the worked solution, if this edition has it")
     grading.add_extra_option(hint)
 
-    words = "run pytest in the course's environment; `pytest lessons -k 04` checks your answers with testbook"
+    words = "check your notebooks with testbook: pytest lessons -k 04"
     command("pytest", "labsupport.cli.testing:run_pytest", words, passes_on=True)
 
-    pack = command("pack", "labsupport.cli.pack", "write one file to submit, and show what the grader finds in it")
+    pack = command("pack", "labsupport.cli.pack", "write the file to submit, and show which answers it contains")
     pack.add_argument("lesson", metavar="LESSON", help="the lesson's number, or several, as in: pack 00 01")
     words = "your notebook, project file or project folder (default: search the course's folder)"
     pack.add_argument("files", nargs="*", type=Path, metavar="FILE", help=words)
-    pack.add_argument("--out", type=Path, metavar="ZIP", help="default: NOTEBOOK_submission.zip in this directory")
+    pack.add_argument("--out", type=Path, metavar="ZIP", help="the file to write (default: NOTEBOOK_submission.zip)")
     grading.add_extra_option(pack)
 
-    words = "run systems outside a notebook, and print their addresses"
+    words = "run servers outside a notebook, and print their addresses"
     up = command("up", "labsupport.services.commands.up:up", words)
     up.add_argument("systems", nargs="+", metavar="SYSTEM", help="nats, redis, rabbitmq, etcd and so on")
     up.add_argument("--nodes", type=int, metavar="N", help="number of nodes for each system (default: 1)")
-    command("down", "labsupport.services.commands.up:down", "stop the systems that `up` started")
+    command("down", "labsupport.services.commands.up:down", "stop the servers that `up` started")
 
-    words = "download everything that later lessons need, for a classroom without a network"
+    words = "download what all lessons need, so that you can work offline"
     command("fetch", "labsupport.services.commands.prefetch", words)
 
     clean = command("clean", "labsupport.environment.clean", "list or remove what the course has downloaded")
     clean.add_argument("--yes", action="store_true", help="remove the downloads; your work is never touched")
     clean.set_defaults(needs_packages=False)
 
-    words = "keep other users of this machine away from the course's servers (Linux)"
+    words = "keep a Linux machine's users away from each other's servers"
     actions = command("isolate", "", words).add_subparsers(metavar="ACTION", required=True)
     for action, words in (
         ("install", "isolate the kernels of every Jupyter server of this environment, including JupyterHub's"),
         ("uninstall", "undo `install`"),
         ("run", "run one command in a private network"),
     ):
-        action_parser = actions.add_parser(action, help=words)
+        action_parser = actions.add_parser(action, help=words, description=f"{words[0].upper()}{words[1:]}.")
         action_parser.set_defaults(does=f"labsupport.environment.isolate:{action}")
         if action == "run":
-            action_parser.add_argument("command", nargs=argparse.REMAINDER, metavar="COMMAND")
+            action_parser.add_argument("command", nargs=argparse.REMAINDER, metavar="COMMAND", help="what to run")
 
-    words = "run programs that speak the Maelstrom protocol, or Node classes, against Maelstrom's workloads"
+    words = "test a program or a Node class with Maelstrom's workloads"
     command("maelstrom", "labsupport.workloads.command", words, passes_on=True)
 
     # The Gradescope autograder calls this command in a copy of the course that has no solutions.
-    autograde = command("autograde", "labsupport.grading.gradescope:autograde", "", needs_programs=True)
+    words = "grade one submission inside Gradescope"
+    autograde = command("autograde", "labsupport.grading.gradescope:autograde", words, needs_programs=True)
     autograde.add_argument("lesson", metavar="LESSON", help="the lesson's number")
     autograde.add_argument("--root", type=Path, default="/autograder", metavar="DIR", help="default: %(default)s")
     autograde.add_argument("--seed", type=int, metavar="N", help="the random seed for the checks")
@@ -215,36 +225,41 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
 
 
 def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
-    release = command("release", "labsupport.publish.release", "generate lessons/ from solutions/")
-    release.add_argument("--check", action="store_true", help="change nothing; exit with 1 if lessons/ is outdated")
-    release.add_argument(
-        "--for-learners", type=Path, metavar="DIR", help="build the learners' edition, as DIR and DIR.zip"
+    words = "build the edition to hand out, and regenerate lessons/"
+    release = command("release", "labsupport.publish.release", words)
+    release.description = (
+        "Generate the learners' notebooks in lessons/ from the solved ones in solutions/. "
+        "With --for-learners, also build the edition that you hand out to a class."
     )
+    words = "write the learners' edition, which has no solved notebooks, to DIR and DIR.zip"
+    release.add_argument("--for-learners", type=Path, metavar="DIR", help=words)
     words = "give out only these lessons, such as 01,02 or 01-04, besides 00 and those already in DIR (default: all)"
     release.add_argument("--lessons", nargs="+", metavar="NN,NN", help=words)
     words = "give out the lessons of this term.toml, and label their other exercises as not assigned"
     release.add_argument("--term", type=Path, metavar="FILE", help=words)
+    release.add_argument("--check", action="store_true", help="change nothing; exit with 1 if lessons/ is outdated")
     grading.add_extra_option(release)
 
     grading.offer(command)
 
-    problems = command("problems", "labsupport.problems.command", "write a printable paper of problems, and its key")
+    problems = command("problems", "labsupport.problems.command", "write a printable exam paper, and its answer key")
     problems.add_argument("--out", type=Path, required=True, metavar="DIR", help="the folder for the two HTML files")
-    problems.add_argument("--seed", type=int, metavar="N", help="default: a random seed that learners cannot guess")
+    problems.add_argument("--seed", type=int, metavar="N", help="the problems' seed (default: a secret random one)")
     words = "one problem for each name, such as cuts,cuts,faulty-rpc (default: one of each family on the theory)"
     problems.add_argument("--families", nargs="+", metavar="NAME,NAME", help=words)
-    problems.add_argument("--title", default="Distributed systems", metavar="TEXT", help="default: %(default)s")
+    words = "the paper's heading (default: %(default)s)"
+    problems.add_argument("--title", default="Distributed systems", metavar="TEXT", help=words)
     problems.add_argument("--minutes", type=int, metavar="N", help="the printed duration (default: about 2 per point)")
     problems.add_argument("--replace", action="store_true", help="overwrite a different paper in DIR")
 
     # The lectures and the site are made from the solved notebooks, which an installed package does not have.
     if not locations.INSTALLED:
-        words = "generate a lecture notebook and its slides for each lesson, in lectures/"
+        words = "write each lesson's lecture notebook and slides to lectures/"
         lectures = command("lectures", "labsupport.publish.lectures.command", words)
         words = "only these lessons, such as 02,05 (default: Part I, which is 00-14)"
         lectures.add_argument("--lessons", nargs="+", metavar="NN,NN", help=words)
 
-        words = "build a static website with the course as a book and as notebooks that run in a browser"
+        words = "build a website: a book, and notebooks that run in a browser"
         site = command("site", "labsupport.publish.site.command", words, needs_programs=True)
         site.add_argument("--out", type=Path, required=True, metavar="DIR", help="the folder for the site")
         site.add_argument("--lessons", metavar="NN,NN", help="include only these lessons (default: all)")
@@ -253,25 +268,18 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
         site.add_argument("--no-browser-edition", action="store_true", help="build only the book")
 
 
-def _describe_benchmark(path: Path) -> str:
-    """Return a benchmark's name and the first line of its docstring, without importing it."""
-    summary = path.read_text("utf-8").partition("\n")[0].strip('"')
-    name = path.stem.removeprefix("bench_")
-    return textwrap.fill(summary, width=79, initial_indent=f"  {name:<15} ", subsequent_indent=" " * 18)
-
-
 def _offer_contributors(command: Callable[..., argparse.ArgumentParser]) -> None:
-    test = command("test", "tests.suite", "install what is missing, then run the test suite", passes_on=True)
+    test = command("test", "tests.suite", "test that the course works on this machine", passes_on=True)
     test.epilog = testing.EPILOG
     test.allow_abbrev = False
     test.add_argument("-h", "--help", action="help", help="show this help message and exit")
     testing.add_options(test.add_mutually_exclusive_group().add_argument, test.add_argument)
 
-    bench = command("bench", "tests.bench.run", "run the benchmarks; fails if a result misses its target")
+    bench = command("bench", "tests.bench.run", "run the benchmarks, and fail if a result misses its target")
     bench.formatter_class = argparse.RawDescriptionHelpFormatter
-    bench.epilog = "\n".join(["benchmarks:", *map(_describe_benchmark, sorted(ROOT.glob("tests/bench/bench_*.py")))])
+    bench.epilog = overview.of_benchmarks(sorted(ROOT.glob("tests/bench/bench_*.py")))
     words = "the benchmarks to run (default: all); NAME/PART selects a part, such as one lesson"
     bench.add_argument("names", nargs="*", metavar="NAME", help=words)
-    bench.add_argument("--json", action="store_true", help="print one JSON document instead of a table")
-    bench.add_argument("--quick", action="store_true", help="fewer repetitions")
+    bench.add_argument("--json", action="store_true", help="print the result as JSON")
+    bench.add_argument("--quick", action="store_true", help="repeat each measurement fewer times")
     bench.add_argument("--picture", type=Path, metavar="FILE", help="plot the results to an .svg or .png file")

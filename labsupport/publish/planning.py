@@ -1,9 +1,8 @@
-"""Fill in the generated parts of docs/planning.md from the lessons and the term files.
+"""Generate what an instructor needs to plan a term: the tables in docs/teaching.md, and the website's outlines.
 
-A part lies between ``<!-- generated: KIND -->`` and ``<!-- end -->``. The rest of the page is edited in place.
+A generated part lies between ``<!-- generated: KIND -->`` and ``<!-- end -->``. The other text is edited in place.
 
     overview        a table of all lessons
-    outlines        a section for each lesson
     route NN NN …   a table of these lessons, in this order
     term FILE       a table of the assignments in a term.toml, one per week, and of its exams
 
@@ -24,7 +23,7 @@ from labsupport.lessons import catalogue
 from labsupport.publish import outlines
 from labsupport.publish.outlines import Outline
 
-PAGE = Path("docs", "planning.md")
+PAGE = Path("docs", "teaching.md")
 PART = re.compile(r"<!-- generated: (?P<request>[^\n]+) -->\n.*?<!-- end -->", re.DOTALL)
 RELATIVE_LINK = re.compile(r"\]\((?![a-z]+:|\.\./)")
 NOT_STATED = "not stated"
@@ -33,12 +32,11 @@ Course = Mapping[str, Outline]  # The keys are the lessons' numbers.
 
 
 def page(path: Path) -> str:
-    """Return the text of the planning page at `path`, with its generated parts brought up to date.
+    """Return the text of the page at `path`, with its generated parts brought up to date.
 
     A part that cannot be generated is left empty, with a warning on standard error.
     """
-    lessons = [lesson for lesson in catalogue.lessons() if catalogue.solved_notebook(lesson).exists()]
-    course = {lesson.number: outlines.read(lesson) for lesson in lessons}
+    course = _read_course()
 
     def fill(part: re.Match[str]) -> str:
         request = part["request"]
@@ -52,17 +50,27 @@ def page(path: Path) -> str:
     return PART.sub(fill, path.read_text("utf-8"))
 
 
+def outlines_page() -> str:
+    """Return a page with each lesson's prerequisites, objectives and readings. Its links are relative to docs/."""
+    course = _read_course()
+    introduction = f"Use these outlines to choose lessons when you [plan a term](../{PAGE.as_posix()})."
+    return "\n\n".join(["# Lesson outlines", introduction, *(_section(one, course) for one in course.values())]) + "\n"
+
+
+def _read_course() -> Course:
+    lessons = [lesson for lesson in catalogue.lessons() if catalogue.solved_notebook(lesson).exists()]
+    return {lesson.number: outlines.read(lesson) for lesson in lessons}
+
+
 def _generate(request: str, course: Course, folder: Path) -> str:
     match request.split():
         case ["overview"]:
             return _overview(course)
-        case ["outlines"]:
-            return "\n\n".join(_section(outline, course) for outline in course.values())
         case ["route", *numbers]:
             return _route(numbers, course)
         case ["term", name]:
             return _term(folder / name, course)
-    raise ValueError("the kinds of part are overview, outlines, route and term")
+    raise ValueError("the kinds of part are overview, route and term")
 
 
 def _overview(course: Course) -> str:
@@ -92,7 +100,7 @@ def _section(outline: Outline, course: Course) -> str:
     lesson = outline.lesson
     prerequisites = _describe(outline.prerequisites, course)
     paragraphs = [
-        f"### {lesson.number} · {lesson.title}",
+        f"## {lesson.number} · {lesson.title}",
         f"**Builds on:** {prerequisites or 'no other lesson'}. **Systems started:** {outline.systems or NOT_STATED}.",
         "**Objectives.** Learners will be able to:",
         outline.objectives or NOT_STATED,

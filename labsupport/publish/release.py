@@ -138,7 +138,7 @@ def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
     _write(changes, root)
     if root / omissions.FILE in changes:
         catalogue.refresh()
-        _write(outdated(), root)  # The planning page counts the remaining exercises.
+        _write(outdated(), root)  # The planning tables count the remaining exercises.
     edits.remember(root, [glossary.FILE_NAME, *locations.notebooks_in(root / "solutions")])
     for exercise_id in sorted(omissions.read(root).deleted - deleted_before):
         print(f"exercise {exercise_id} was deleted, so it no longer counts, even in work that is already graded")

@@ -92,7 +92,7 @@ def parser() -> argparse.ArgumentParser:
         type=_number(float, 0.01),
         default=10.0,
         metavar="S",
-        help="mean time between injected faults, in seconds",
+        help="mean time between injected faults, in seconds (default: 10)",
     )
     add(
         "--recovery",

@@ -126,6 +126,11 @@ def resolve_conflicts(folder: Folder, lessons: Mapping[str, bytes]) -> None:
                 do="resolve it or abort the operation as `git status` describes, then update again",
             )
             is_page = name in GENERATED_PAGES
+            if is_page and theirs is None:
+                if current is not None:
+                    folder.notes.append(f"{name}: removed by the update. Backup: {folder.back_up(name, current)}")
+                repository.run("rm", "--quiet", "--force", "--", name)
+                continue
             if not (is_page or name.endswith(".ipynb")) or ours is None or theirs is None or current is None:
                 raise unresolved
             # Without markers, the learner or an interrupted update has already repaired the file.

@@ -33,7 +33,8 @@ from labsupport.workspace.repository import Repository
 QUOTE_HEADING = f"{conflicts.HEADING} It came from Git, and the cell was edited here too."
 DELETED_HERE = "You had deleted the cell `{}`, and the incoming commits changed it."
 DELETED_THERE = "The incoming commits deleted the cell `{}`, and you had changed it."
-GENERATED_PAGES = (f"lessons/{glossary.FILE_NAME}", str(planning.PAGE))
+# `release` rewrites these pages in an adapted clone. Up to release 1.4.0, the planning tables had a page of their own.
+GENERATED_PAGES = (f"lessons/{glossary.FILE_NAME}", str(planning.PAGE), "docs/planning.md")
 ABSENT = object()  # This is the value of a key that one version of the metadata lacks.
 
 
@@ -245,5 +246,5 @@ def _merge_lines(ancestor: bytes, ours: bytes, theirs: bytes, *options: str) -> 
 
 def merge_generated_page(name: str, ancestor: bytes | None, ours: bytes, theirs: bytes) -> Result:
     """Merge one of `GENERATED_PAGES`. The incoming lines win a conflict, because ``release`` writes them again."""
-    note = f"{name}: took the incoming version of the lines that both sides changed. `release` generates this page."
+    note = f"{name}: took the incoming version of the lines that both sides changed. `release` generates its tables."
     return Result(_merge_lines(ancestor or b"", ours, theirs, "--theirs"), note=note)

@@ -120,23 +120,30 @@ def test_commands_that_need_solutions_or_tests_are_hidden_without_those_folders(
     monkeypatch.setattr(cli, "ROOT", tmp_path)
     with pytest.raises(SystemExit):
         cli.main(["--help"])
-    offered = re.findall(r"^    ([\w-]+)", capsys.readouterr().out, re.M)
-    assert offered == [
-        "lab",
-        "update",
-        "doctor",
-        "progress",
-        "check",
-        "hint",
-        "pytest",
-        "pack",
-        "up",
-        "down",
-        "fetch",
-        "clean",
-        "isolate",
-        "maelstrom",
-    ]
+    shown = capsys.readouterr().out
+    offered = " ".join(re.findall(r"^    ([\w-]+)", shown, re.M))
+    assert offered == "lab progress check hint pytest pack update doctor fetch clean isolate up down maelstrom"
+    assert "Teaching" not in shown
+
+
+@pytest.mark.parametrize("is_installed", [False, True])
+def test_the_help_lists_every_command_that_a_person_runs_once(monkeypatch, is_installed):
+    monkeypatch.setattr(cli.locations, "INSTALLED", is_installed)
+    listed = re.findall(r"^    ([\w-]+)", cli._parser().format_help(), re.M)
+    assert sorted([*listed, "autograde"]) == sorted(commands())
+
+
+def test_the_help_of_grade_leads_with_the_options_of_the_first_week():
+    guide = (ROOT / "docs/first-week.md").read_text("utf-8")
+    used = set(re.findall(r"--[a-z-]+", " ".join(re.findall(r"labsupport grade .*", guide))))
+    listed = re.findall(r"^  (--[a-z-]+)", commands()["grade"].format_help(), re.M)
+    assert used and set(listed[: len(used)]) == used
+
+
+def test_the_options_for_old_scripts_are_accepted_but_not_listed():
+    check = commands()["check"]
+    assert check.parse_args(["17", "--full", "--html", "run.html"]).report.name == "run.html"
+    assert not re.search("--full|--html", check.format_help())
 
 
 def test_the_maelstrom_command_receives_its_arguments_unchanged(entered, monkeypatch):

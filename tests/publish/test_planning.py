@@ -1,4 +1,4 @@
-"""The planning page is current, its routes can be followed, and the grader accepts its term files."""
+"""The planning tables are current, their routes can be followed, and the grader accepts their term files."""
 
 import argparse
 import json
@@ -17,8 +17,9 @@ LESSONS = {lesson.number: lesson for lesson in catalogue.lessons()}
 OUTLINES = {number: outlines.read(lesson) for number, lesson in LESSONS.items()}
 
 
-def section(heading: str) -> str:
-    return PAGE.partition(f"### {heading}\n")[2].partition("\n#")[0]
+def generated(request: str) -> re.Match[str]:
+    """Return the generated part whose request contains these words."""
+    return next(part for part in planning.PART.finditer(PAGE) if request in part["request"])
 
 
 def exercises_in(text: str) -> list[str]:
@@ -31,8 +32,8 @@ def test_the_page_is_current(tmp_path):
     shutil.copytree(ROOT / "docs" / "terms", tmp_path / "terms")
     emptied = planning.PART.sub(r"<!-- generated: \g<request> -->\n<!-- end -->", PAGE)
     assert "| Hours |" not in emptied
-    (tmp_path / "planning.md").write_text(emptied, "utf-8")
-    assert planning.page(tmp_path / "planning.md") == PAGE, "run python3 -m labsupport release"
+    (tmp_path / "teaching.md").write_text(emptied, "utf-8")
+    assert planning.page(tmp_path / "teaching.md") == PAGE, "run python3 -m labsupport release"
 
 
 @pytest.mark.parametrize("number", LESSONS)
@@ -52,9 +53,9 @@ def test_an_outline_has_the_values_in_the_notebook():
     assert OUTLINES["18"].prerequisites == ("07", "10", "15")
 
 
-@pytest.mark.parametrize("route", ["A working engineer", "A 10-week term", "A 12-week term", "A 14-week term"])
+@pytest.mark.parametrize("route", ["route", "10-weeks", "12-weeks", "14-weeks"])
 def test_a_route_takes_prerequisites_and_earlier_milestones_first(route):
-    order = exercises_in(section(route))
+    order = exercises_in(generated(route)[0])
     assert len(order) == len(set(order)) > 0
     for position, exercise_id in enumerate(order):
         outline = OUTLINES[exercise_id[:2]]
@@ -67,9 +68,10 @@ def test_a_route_takes_prerequisites_and_earlier_milestones_first(route):
 def test_the_grader_assigns_the_stated_work_hours_and_weight_each_week(weeks, tmp_path):
     shutil.copy(ROOT / "docs" / "terms" / f"{weeks}-weeks.toml", tmp_path / "term.toml")
     *assignments, exam = PolicyFile(tmp_path).policy(LESSONS).assignments
-    text = section(f"A {weeks}-week term")
+    table = generated(f"{weeks}-weeks")
+    text = table[0]
     assert f"| {exam.title} |  | {exam.rules.weight} |" in text
-    limit = float(re.search(r"more than (\S+) hours", text)[1])
+    limit = float(re.findall(r"more\sthan\s(\S+)\shours", PAGE[: table.start()])[-1])
     rows = re.findall(r"^\| (\d+) \| (.+) \| (\S+) to (\S+) \| (\d+) \|$", text, re.MULTILINE)
     assert len(rows) == weeks
     assert sum(assignment.rules.weight for assignment in assignments) == 100
@@ -94,7 +96,7 @@ def test_the_readme_states_the_size_of_the_course():
 def test_a_draft_without_an_outline_does_not_stop_the_release(tmp_path, monkeypatch):
     (tmp_path / "draft.ipynb").write_text('{"cells": []}')
     monkeypatch.setattr(catalogue, "solved_notebook", lambda lesson: tmp_path / "draft.ipynb")
-    page = planning.page(ROOT / planning.PAGE)
+    page = planning.page(ROOT / planning.PAGE) + planning.outlines_page()
     assert "| not stated |" in page
     assert "not stated hours" not in page
 
@@ -117,7 +119,7 @@ def test_a_fork_without_a_lesson_gets_all_tables_without_it(number, removed, mon
         monkeypatch.setattr(
             catalogue, "solved_notebook", lambda one: tmp_path / "absent" if one is gone else solved_notebook(one)
         )
-    page = planning.page(ROOT / planning.PAGE)
+    page = planning.page(ROOT / planning.PAGE) + planning.outlines_page()
     assert gone.notebook not in page
     assert re.search(rf"\| {number}(\.1)? \(not in this course\)", page)
     assert page.count("This route takes") == 4

@@ -23,7 +23,8 @@ RELEASE = files_of("6e69fdb")
 NOTEBOOKS = sorted(RELEASE.glob("*.ipynb"))
 POINTS = json.loads((FOLDER / RELEASE.name / "points.json").read_text("utf-8"))
 CASE_TITLES = json.loads((FOLDER / RELEASE.name / "case_titles.json").read_text("utf-8"))
-# The reference solutions that broke their own statement, with their misconception. docs/old-names.md explains each.
+# The reference solutions that broke their own statement, with their misconception.
+# labsupport/compat/README.md explains each.
 CORRECTIONS = {
     "01.1": "learns_without_bound",
     "02.2": "misses_callers_who_leave",

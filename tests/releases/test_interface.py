@@ -17,7 +17,7 @@ import sys
 
 import pytest
 
-from labsupport import formats
+from labsupport import cli, formats
 from labsupport.compat.moved_modules import current_path
 from labsupport.publish.api_reference.contents import FOR_AUTHORS
 from labsupport.publish.api_reference.entries import describe
@@ -67,13 +67,19 @@ def missing_names(recorded):
     return missing
 
 
-@functools.cache
-@functools.cache
 def flags_of(command):
-    """Return the flags in a command's help, or None if the command does not exist."""
-    argv = [sys.executable, "-m", "labsupport", command, "--help"]
-    result = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True)
-    return set(re.findall(r"--[a-z][a-z-]*", result.stdout)) if result.returncode == 0 else None
+    """Return the flags that a command accepts, even if its help omits them, or None if the command does not exist."""
+    (parsers,) = [action.choices for action in cli._parser()._actions if isinstance(action.choices, dict)]
+    if command not in parsers:
+        return None
+    parser = parsers[command]
+    return flags_in_help(command) if parser.get_default("passes_on") else set(parser._option_string_actions)
+
+
+@functools.cache
+def flags_in_help(command):
+    shown = subprocess.check_output([sys.executable, "-m", "labsupport", command, "--help"], cwd=ROOT, text=True)
+    return set(re.findall(r"--[a-z][a-z-]*", shown))
 
 
 def missing_commands(recorded):

@@ -194,7 +194,7 @@ def test_an_instructors_added_paragraph_survives_the_rewording_of_its_cell(incom
 @pytest.mark.parametrize("pulls_first", [False, True])
 def test_an_adapted_clone_gets_the_new_order_and_its_conflict_blocks_the_release(tmp_path, pulls_first):
     def course(page, **cells):
-        return with_solutions({LESSON: notebook(**cells)}) | ({"docs/planning.md": page} if pulls_first else {})
+        return with_solutions({LESSON: notebook(**cells)}) | ({"docs/teaching.md": page} if pulls_first else {})
 
     origin, work = tmp_path / "origin", tmp_path / "work"
     git(tmp_path, "init", "origin")
@@ -212,6 +212,23 @@ def test_an_adapted_clone_gets_the_new_order_and_its_conflict_blocks_the_release
     assert "\n3\n" in quote
     with pytest.raises(LearnerError, match=f"{SOLVED}: below the cell a "):
         conflicts.require_resolved(work)
+
+
+@pytest.mark.parametrize("how", ["--no-rebase", "--rebase"])
+def test_an_adapted_clones_planning_page_moves_to_the_backups_when_the_course_removes_it(tmp_path, how):
+    course = with_solutions({LESSON: notebook(text="One")})
+    origin, work = tmp_path / "origin", tmp_path / "work"
+    git(tmp_path, "init", "origin")
+    commit(origin, course | {"docs/planning.md": b"3 exercises\n"})
+    git(tmp_path, "clone", "origin", "work")
+    git(origin, "rm", "docs/planning.md")
+    commit(origin, course)
+    commit(work, course | {"docs/planning.md": b"2 exercises\n"})
+    git(work, "pull", how, check=False)
+    assert update(work).problems == []
+    assert git(work, "ls-files", "docs/planning.md") == ""
+    (kept,) = work.rglob("planning.md")
+    assert kept.is_relative_to(work / "backups") and kept.read_text() == "2 exercises\n"
 
 
 def test_release_refuses_gits_markers_inside_a_cell(tmp_path, monkeypatch):

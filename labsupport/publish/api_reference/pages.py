@@ -1,4 +1,4 @@
-"""Write the API reference as Markdown: an index, one page per topic, and one page per lesson that has a library."""
+"""Write the API reference: an index, a page per topic and, for the website, a page per lesson's library."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import importlib
 import inspect
 import re
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 
 from labsupport.lessons import catalogue
@@ -44,8 +44,24 @@ def render() -> dict[str, str]:
     for topic in TOPICS:
         pages[f"{FOLDER}/{_topic_file(topic)}"] = _topic_page(topic)
     pages[f"{FOLDER}/{_topic_file(SUPPORTING_TOPIC)}"] = _supporting_types_page()
-    for number, modules in _modules_by_lesson().items():
-        pages[f"{FOLDER}/{_lesson_file(number)}"] = _lesson_page(number, modules)
+    return _joined(pages)
+
+
+def for_website() -> dict[str, str]:
+    """Return the pages of the lessons' libraries, which only the website has, and an index that also lists them."""
+    pages: dict[str, Iterable[str]] = {}
+    links = []
+    modules = _modules_by_lesson()
+    for lesson in catalogue.lessons():
+        if lesson.number in modules:
+            path = f"{FOLDER}/lesson-{lesson.number}.md"
+            pages[path] = _lesson_page(lesson.number, modules[lesson.number])
+            links.append(f"- [{lesson.number} {lesson.title}]({path})")
+    pages[INDEX] = [*_index(), "\n".join(links)]
+    return _joined(pages)
+
+
+def _joined(pages: Mapping[str, Iterable[str]]) -> dict[str, str]:
     return {path: "\n\n".join(blocks) + "\n" for path, blocks in pages.items()}
 
 
@@ -65,32 +81,24 @@ def write(docs: Path) -> None:
 def _index() -> Iterator[str]:
     yield INTRODUCTION
 
-    yield "## General-purpose names"
-    yield (
-        "Import these from the package root, for example `from labsupport import Node, World`. The supporting types "
-        "are an exception: you receive or inherit from them, and do not import them."
-    )
+    yield "Import these names from the package root, for example `from labsupport import Node, World`."
     rows = ["| Topic | Names |", "|---|---|"]
-    for topic, names in NAMES_BY_TOPIC.items():
-        page = f"{FOLDER}/{_topic_file(topic)}"
-        links = [f"[`{name}`]({page}#{_anchor(_heading(name))})" for name in names.split()]
-        rows.append(f"| [{topic}]({page}) | {', '.join(links)} |")
+    for topic, names in TOPICS.items():
+        quoted_names = ", ".join(f"`{name}`" for name in names.split())
+        rows.append(f"| [{topic}]({FOLDER}/{_topic_file(topic)}) | {quoted_names} |")
     yield "\n".join(rows)
-
-    yield "## For testing your own service"
-    yield f"[The pytest plugin]({PLUGIN_PAGE}) covers the fixture `fault_lab` and the programs that it runs."
-
-    yield "## For authors of checks"
-    yield f"[Checks]({AUTHORS_PAGE}) covers `Exercise`, `Lesson`, `Trial`, `Stage` and the objects that they use."
+    yield (
+        f"- [{SUPPORTING_TOPIC}]({FOLDER}/{_topic_file(SUPPORTING_TOPIC)}) covers the classes that you receive or "
+        "inherit from, such as `Service`, `Process` and `Trace`.\n"
+        f"- [The pytest plugin]({PLUGIN_PAGE}) covers the fixture `fault_lab`, which tests your own service.\n"
+        f"- [Checks]({AUTHORS_PAGE}) covers `Exercise`, `Trial`, `Stage` and the other names for writing an exercise."
+    )
 
     yield "## Lesson libraries"
-    yield "Import these from the module that is named in their heading."
-    rows = ["| Lesson | Modules |", "|---|---|"]
-    for number, modules in _modules_by_lesson().items():
-        page = f"{FOLDER}/{_lesson_file(number)}"
-        links = [f"[`{module.rpartition('.')[2]}`]({page}#{_anchor(module)})" for module in modules]
-        rows.append(f"| [{number} {catalogue.lesson(number).title}]({page}) | {', '.join(links)} |")
-    yield "\n".join(rows)
+    yield (
+        "Some lessons also import a library of their own, such as lesson 10's `Raft`. In a notebook, `Raft?` shows "
+        "its documentation. The course's website has a page for each library."
+    )
 
 
 def _topic_page(topic: str) -> Iterator[str]:
@@ -166,10 +174,6 @@ def _modules_by_lesson() -> dict[str, list[str]]:
 
 def _topic_file(topic: str) -> str:
     return f"{_anchor(topic)}.md"
-
-
-def _lesson_file(number: str) -> str:
-    return f"lesson-{number}.md"
 
 
 def _anchor(heading: str) -> str:

@@ -176,8 +176,8 @@ def test_a_page_is_small_and_fits_every_screen(site, open_page, path):
         ("index.html", {"color_scheme": "dark", **PHONE}),
         (START, {"color_scheme": "light", **PHONE}),
         (START, {"color_scheme": "dark"}),
-        ("docs/site.html", {"color_scheme": "light"}),
-        ("docs/site.html", {"color_scheme": "dark", **PHONE}),
+        ("docs/teaching.html", {"color_scheme": "light"}),
+        ("docs/teaching.html", {"color_scheme": "dark", **PHONE}),
     ],
 )
 def test_the_accessibility_scan_finds_no_serious_violation(open_page, path, options):

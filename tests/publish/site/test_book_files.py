@@ -4,7 +4,7 @@ import json
 import re
 import sys
 import zipfile
-from urllib.parse import unquote, urljoin, urlsplit
+from urllib.parse import urljoin, urlsplit
 
 import nbformat
 import pytest
@@ -15,10 +15,12 @@ from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft.raft import Raft
 from labsupport.processes import garbage
 from labsupport.publish import release
+from labsupport.publish.api_reference import pages as api_reference
 from labsupport.publish.site import recordings, redaction
-from labsupport.publish.site.book import broken_rafts, download, landing, lesson_page, wording
+from labsupport.publish.site.book import broken_rafts, download, landing, lesson_page, manual, wording
 from labsupport.publish.site.book.scripts import SharedScripts
 from tests import given
+from tests.publish.site import links
 
 MAX_PAGE_BYTES = 1_000_000
 LESSON_PAGES = ["lessons/00_start_here.html", "lessons/10_raft.html"]
@@ -43,7 +45,7 @@ def pages(files):
 
 
 def test_the_book_has_the_lessons_the_glossary_and_the_manual(site, pages):
-    manual = [str(path.relative_to(ROOT).with_suffix(".html")) for path in (ROOT / "docs").rglob("*.md")]
+    stored = [str(path.relative_to(ROOT).with_suffix(".html")) for path in (ROOT / "docs").rglob("*.md")]
     assert set(pages) == {
         "index.html",
         "search.html",
@@ -52,10 +54,18 @@ def test_the_book_has_the_lessons_the_glossary_and_the_manual(site, pages):
         "lessons/TOOLS.html",
         "lessons/primer.html",
         *LESSON_PAGES,
-        *manual,
+        *(f"docs/{name.removesuffix('.md')}.html" for name in api_reference.for_website()),
+        "docs/teaching/outlines.html",
+        *stored,
     }
     assert "WARNING" not in site.build.stderr
     assert "ERROR" not in site.build.stderr
+
+
+def test_the_sidebar_lists_the_manual_in_order_and_the_outlines_lead_to_the_lessons(pages):
+    urls = [link["href"] for link in pages["index.html"].select('.sidebar-tree .toctree-l1 > a[href^="docs/"]')]
+    assert urls == [f"docs/{name}.html" for name in manual.ORDER]
+    assert pages["docs/teaching/outlines.html"].select('article a[href="../../lessons/10_raft.html"]')
 
 
 def test_the_sidebar_lists_the_subpages_in_the_order_of_their_index(pages):
@@ -77,19 +87,18 @@ def test_a_second_build_would_run_nothing(site):
     assert recordings.is_recorded(catalogue.lesson("10"), site.cache)
 
 
-def test_every_link_within_the_book_has_a_target(site, pages):
-    ids = {name: {element["id"] for element in page.select("[id]")} | {""} for name, page in pages.items()}
-    broken = []
-    for name, page in pages.items():
-        for url in {element.get("href") or element.get("src") or "" for element in page.select("[href], [src]")}:
-            parts = urlsplit(url)
-            if parts.scheme:
-                continue
-            path = (site.folder / name).parent.joinpath(unquote(parts.path)) if parts.path else site.folder / name
-            target = str(path.resolve().relative_to(site.folder.resolve()))
-            if not target.startswith("lab/") and not (path.is_file() and parts.fragment in ids.get(target, {""})):
-                broken.append((name, url))
-    assert broken == []
+def test_every_link_within_the_book_has_a_target(site):
+    found = links.check(site.folder)
+    assert found and [link for link, has_target in found.items() if not has_target] == []
+
+
+def test_a_dead_link_is_detected(tmp_path):
+    live = ["#here", "a.html#here", "a.html?path=a.ipynb&cell=here"]
+    dead = ["#gone", "b.html", "/a.html", "a.html?path=b.ipynb", "a.html?path=a.ipynb&cell=gone"]
+    (tmp_path / "lab/files").mkdir(parents=True)
+    (tmp_path / "lab/files/a.ipynb").write_text('{"cells": [{"id": "here"}]}')
+    (tmp_path / "a.html").write_text("".join(f'<a id="here" href="{url}">' for url in live + dead))
+    assert links.check(tmp_path) == {f"a.html: {url}": url in live for url in live + dead}
 
 
 def test_links_to_headings_survive_in_every_convention(pages):
@@ -101,8 +110,8 @@ def test_links_to_headings_survive_in_every_convention(pages):
 @pytest.mark.parametrize("name", LESSON_PAGES)
 def test_a_lesson_links_to_its_notebook_in_the_browser_edition(pages, name):
     notebook = name.removeprefix("lessons/").replace(".html", ".ipynb")
-    links = [urljoin(name, link["href"]) for link in pages[name].select(".book-banner a")]
-    assert links == [f"lab/lab/index.html?path={notebook}", "docs/install.html"]
+    urls = [urljoin(name, link["href"]) for link in pages[name].select(".book-banner a")]
+    assert urls == [f"lab/lab/index.html?path={notebook}", "docs/install.html"]
 
 
 @pytest.mark.parametrize(("number", "target"), [("00", "../lab/lab/index.html?path=00_"), ("06", "/docs/install.md")])
@@ -208,7 +217,7 @@ def test_a_run_of_the_landing_page_fails_because_of_its_bug_and_shows_no_answer(
     assert not {"on_request_vote", "handle_append_entries"} & {function.name for function in run.functions}
 
 
-def test_the_planning_page_offers_its_term_files(files, pages):
+def test_the_page_on_teaching_offers_its_term_files(files, pages):
     for name in ("terms/10-weeks.toml", "terms/14-weeks.toml"):
-        assert pages["docs/planning.html"].select(f'a[href="{name}"]')
+        assert pages["docs/teaching.html"].select(f'a[href="{name}"]')
         assert files[f"docs/{name}"] == (ROOT / "docs" / name).read_text("utf-8")

@@ -19,7 +19,7 @@ from labsupport.errors import disk_errors_explained
 from labsupport.processes import orphans
 from labsupport.publish import edition
 from labsupport.publish.conventions import copy_unless_marked
-from labsupport.publish.site.book import download, extension, landing, lesson_page
+from labsupport.publish.site.book import download, extension, landing, lesson_page, manual
 from labsupport.publish.site.book.scripts import SharedScripts
 
 STATIC = Path(__file__).with_name("static")
@@ -99,42 +99,8 @@ def _write_sources(
         target.parent.mkdir(exist_ok=True)
         nbformat.write(page, target)
 
-    manual = _manual_pages()
-    for path in manual:
-        _write_manual_page(path, source)
-    index = landing.page(recordings, [path.stem for path in manual], scripts, browser_edition)
+    index = landing.page(recordings, manual.write(source / "docs"), scripts, browser_edition)
     (source / "index.md").write_text(index, "utf-8")
-
-
-def _write_manual_page(path: Path, source: Path) -> None:
-    """Write a page of the manual and its subpages to the book's sources.
-
-    The subpages of `NAME.md` are in the folder `NAME`. The sidebar lists them in the order in which the page links to
-    them.
-    """
-    text = edition.WITHHELD_LINK.sub(r"\1", path.read_text("utf-8"))
-    if path.name == "install.md":
-        text = text.replace("\n## ", f"\n## Getting the course\n\n{download.instructions('../')}\n## ", 1)
-    subpages = {f"{path.stem}/{subpage.name}": subpage for subpage in path.with_suffix("").glob("*.md")}
-    if subpages:
-        entries = "\n".join(sorted(subpages, key=text.find))
-        text += f"\n```{{toctree}}\n:hidden:\n{entries}\n```\n"
-    target = source / path.relative_to(locations.COURSE)
-    target.parent.mkdir(exist_ok=True)
-    target.write_text(text, "utf-8")
-    for subpage in subpages.values():
-        _write_manual_page(subpage, source)
-
-
-def _manual_pages() -> list[Path]:
-    """Return the pages of the manual, in the order of the README's table of documentation."""
-    table = (locations.COURSE / "README.md").read_text("utf-8").rpartition("## Documentation")[2]
-
-    def position(path: Path) -> tuple[int, str]:
-        index = table.find(f"(docs/{path.name}")
-        return (index if index >= 0 else len(table)), path.name
-
-    return sorted((locations.COURSE / "docs").glob("*.md"), key=position)
 
 
 def _run_sphinx(source: Path, html: Path, static: Sequence[Path]) -> str:

@@ -19,6 +19,8 @@ from pygments.formatters import HtmlFormatter
 from sphinx.application import Sphinx
 from sphinx.util import logging
 
+from labsupport import locations
+
 AFTER_THEME = 900  # Sphinx calls handlers in ascending order of priority, and the theme's handler has the default, 500.
 PAGE_SUFFIXES = (".md", ".ipynb")
 BROWSER_EDITION = "lab/"
@@ -95,8 +97,12 @@ def _resolve(app: Sphinx, page: str, url: str) -> str | None:
     target, suffix = posixpath.splitext(path)
     if not parts.path:
         target = page
+    elif not Path(app.srcdir, path).is_file():
+        if not (locations.COURSE / path).exists():
+            logger.warning("the link %s names no file of the course", url, location=page)
+        return None
     elif suffix not in PAGE_SUFFIXES:
-        return url if Path(app.srcdir, path).is_file() else None
+        return url
     if target not in app.env.found_docs:
         return None
     anchor = _anchor(app, target, unquote(parts.fragment)) if parts.fragment else ""

@@ -1,0 +1,56 @@
+"""Collect the manual's pages for the book: those in docs/, and those that are generated only for the website."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from labsupport import locations
+from labsupport.publish import edition, planning
+from labsupport.publish.api_reference import pages as api_reference
+from labsupport.publish.site.book import download
+
+DOCS = locations.COURSE / "docs"
+OUTLINES = "outlines.md"
+# The sidebar lists the pages in this order, followed by any that a fork has added.
+ORDER = (
+    "learning",
+    "install",
+    "teaching",
+    "first-week",
+    "grading",
+    "hosting",
+    "writing-an-exercise",
+    "your-service",
+    "servers",
+    "api",
+    "contributing",
+    "upgrading",
+)
+
+
+def write(folder: Path) -> list[str]:
+    """Write the pages to `folder` as MyST Markdown, and return the names of the sidebar's top-level pages.
+
+    The subpages of `NAME.md` are in the folder `NAME`. The sidebar lists them in the order in which the page links to
+    them.
+    """
+    paths = sorted(path for path in DOCS.rglob("*.md") if path.parent == DOCS or Path(f"{path.parent}.md").exists())
+    pages = {path.relative_to(DOCS).as_posix(): path.read_text("utf-8") for path in paths}
+    pages |= api_reference.for_website()
+    if planning.PAGE.name in pages:
+        pages[f"{planning.PAGE.stem}/{OUTLINES}"] = planning.outlines_page().replace("](../", "](../../")
+    for name, text in pages.items():
+        path = Path(name)
+        if name == "install.md":
+            text = text.replace("\n## ", f"\n## Getting the course\n\n{download.instructions('../')}\n## ", 1)
+        if subpages := [f"{path.stem}/{one.name}" for one in map(Path, pages) if one.parent == path.with_suffix("")]:
+            text += _hidden_contents(sorted(subpages, key=text.find))
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(edition.WITHHELD_LINK.sub(r"\1", text), "utf-8")
+    names = [name.removesuffix(".md") for name in pages if "/" not in name]
+    return sorted(names, key=lambda name: ORDER.index(name) if name in ORDER else len(ORDER))
+
+
+def _hidden_contents(names: Iterable[str]) -> str:
+    return "\n".join(["", "```{toctree}", ":hidden:", *names, "```", ""])
