@@ -13,6 +13,11 @@ from tests.manual import CODE_BLOCK, DOCS, PAGES, code_lines
 
 URL = re.compile(r"https?://\S+")
 PAGE_NAME = re.compile(r"\bdocs/[\w/-]+\.(?:md|html|toml)(?:#[\w-]+)?")
+# The website generates the first of these pages, and `update` finds the second in an older clone.
+PAGES_ELSEWHERE = {
+    ("labsupport/publish/site/book/templates/landing.md.jinja", "docs/teaching/outlines.md"),
+    ("labsupport/workspace/three_way.py", "docs/planning.md"),
+}
 
 
 @pytest.fixture
@@ -81,7 +86,14 @@ def test_the_pages_that_code_and_notebooks_name_exist():
             text = re.sub(r"""["']docs/|\\n *docs/""", "", text)
         named |= {(name, address.replace(".html", ".md")) for address in PAGE_NAME.findall(URL.sub("", text))}
     assert ("labsupport/browser/recordings.py", "docs/install.md") in named
-    assert [(name, address) for name, address in named if not leads_somewhere(ROOT, address)] == []
+    assert [(name, address) for name, address in named - PAGES_ELSEWHERE if not leads_somewhere(ROOT, address)] == []
+
+
+def test_the_source_files_that_the_guide_for_contributors_names_exist():
+    guide = (DOCS / "contributing.md").read_text("utf-8")
+    names = re.findall(r"`((?:labsupport|tests)/[a-z_/.]+)`", guide)
+    # The reader writes this file in the guide's example.
+    assert [name for name in names if not (ROOT / name).exists()] == ["labsupport/services/web.py"]
 
 
 def test_the_pages_that_released_lessons_name_keep_their_names():
