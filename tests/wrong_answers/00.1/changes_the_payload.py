@@ -1,22 +1,12 @@
 """Makes text of whatever comes."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Echo:
-    number: int
-    payload: object
-    trace_id: str = ""
-
-
-@message
-class EchoOk:
-    number: int
-    payload: object
-    trace_id: str = ""
-
-
-class Echoer(Node):
-    def on_echo(self, message, sender, ctx):
-        ctx.reply(message, EchoOk(message.number, f"{message.payload}", message.trace_id))
+edited_answer(
+    globals(),
+    "right_answers/00.1/one_line.py",
+    (
+        "ctx.reply(message, EchoOk(message.number, message.payload, message.trace_id))",
+        'ctx.reply(message, EchoOk(message.number, f"{message.payload}", message.trace_id))',
+    ),
+)

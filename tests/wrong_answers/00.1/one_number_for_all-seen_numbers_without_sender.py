@@ -1,28 +1,20 @@
 """Drops numbers that it has seen, though both askers count from 1. Breaks "reply to each Echo"."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Echo:
-    number: int
-    payload: object
-    trace_id: str = ""
-
-
-@message
-class EchoOk:
-    number: int
-    payload: object
-    trace_id: str = ""
-
-
-class Echoer(Node):
-    def on_start(self, ctx):
-        self.seen = set()
-
-    def on_echo(self, message, sender, ctx):
+edited_answer(
+    globals(),
+    "right_answers/00.1/remembers_sender_and_number.py",
+    (
+        """\
+        if (sender, message.number) in self.seen:
+            return
+        self.seen.add((sender, message.number))
+""",
+        """\
         if message.number in self.seen:
             return
         self.seen.add(message.number)
-        ctx.reply(message, EchoOk(message.number, message.payload, message.trace_id))
+""",
+    ),
+)

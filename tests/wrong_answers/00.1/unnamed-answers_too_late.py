@@ -1,23 +1,9 @@
 """Sleeps a second and a half before it replies. Breaks "within a second"."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Echo:
-    number: int
-    payload: object
-    trace_id: str = ""
-
-
-@message
-class EchoOk:
-    number: int
-    payload: object
-    trace_id: str = ""
-
-
-class Echoer(Node):
-    async def on_echo(self, message, sender, ctx):
-        await ctx.sleep(1.5)
-        ctx.reply(message, EchoOk(message.number, message.payload, message.trace_id))
+edited_answer(
+    globals(),
+    "right_answers/00.1/async_short_pause.py",
+    ("await ctx.sleep(0.05)", "await ctx.sleep(1.5)"),
+)

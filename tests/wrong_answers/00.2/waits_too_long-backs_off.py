@@ -1,24 +1,20 @@
 """Doubles the wait with each repetition. Breaks "about every 0.2 seconds"."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
+edited_answer(
+    globals(),
+    "right_answers/00.2/one_timer_set_anew.py",
+    (
+        """\
+    def ping(self, ctx):
+        ctx.send("ponger", Ping(self.number))
+        ctx.set_timer("again", 0.2)
 
-@message
-class Ping:
-    number: int
-
-
-@message
-class Pong:
-    number: int
-
-
-class Pinger(Node):
-    def on_start(self, ctx):
-        self.number = 1
-        self.total = 0
+    def on_timer(self, name, ctx):
         self.ping(ctx)
-
+""",
+        """\
     def ping(self, ctx, wait_s=0.2):
         self.wait_s = wait_s
         ctx.send("ponger", Ping(self.number))
@@ -26,14 +22,6 @@ class Pinger(Node):
 
     def on_timer(self, name, ctx):
         self.ping(ctx, 2 * self.wait_s)
-
-    def on_pong(self, message, sender, ctx):
-        if message.number != self.number:
-            return
-        self.total += 1
-        ctx.note("counted", total=self.total)
-        self.number += 1
-        if self.number <= 5:
-            self.ping(ctx)
-        else:
-            ctx.cancel_timer("again")
+""",
+    ),
+)

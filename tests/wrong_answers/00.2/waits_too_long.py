@@ -1,27 +1,9 @@
 """Half a second is safer than a fifth."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Ping:
-    number: int
-
-
-@message
-class Pong:
-    number: int
-
-
-class Pinger(Node):
-    async def on_start(self, ctx):
-        self.answered = set()
-        for number in range(1, 6):
-            while number not in self.answered:
-                ctx.send("ponger", Ping(number))
-                await ctx.sleep(0.5)
-
-    def on_pong(self, message, sender, ctx):
-        if message.number not in self.answered:
-            self.answered.add(message.number)
-            ctx.note("counted", total=len(self.answered))
+edited_answer(
+    globals(),
+    "right_answers/00.2/a_set_of_answered.py",
+    ("await ctx.sleep(0.2)", "await ctx.sleep(0.5)"),
+)

@@ -1,35 +1,21 @@
 """A short silence is taken for a bad link, and who is behind one is never suspected again."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Heartbeat:
-    count: int
-    clock_s: float
-
-
-class Detector(Node):
-    def on_start(self, ctx):
-        self.count = 0
-        self.heard = {peer: ctx.now() for peer in ctx.peers}
-        self.patience = {peer: 0.5 for peer in ctx.peers}
-        self.suspects = set()
-        self.on_timer("beat", ctx)
-
+edited_answer(
+    globals(),
+    "wrong_answers/01.1/gives_up_on_who_came_back.py",
+    (
+        """\
+    def on_heartbeat(self, message, sender, ctx):
+""",
+        """\
     def on_heartbeat(self, message, sender, ctx):
         silence = ctx.now() - self.heard[sender]
-        self.heard[sender] = ctx.now()
-        if sender in self.suspects:
-            self.suspects.remove(sender)
-            self.patience[sender] = float("inf") if silence < 1.8 else 4
-            ctx.note("restore", peer=sender)
-
-    def on_timer(self, name, ctx):
-        self.count += 1
-        for peer in ctx.peers:
-            ctx.send(peer, Heartbeat(self.count, ctx.now()))
-            if peer not in self.suspects and ctx.now() - self.heard[peer] > self.patience[peer]:
-                self.suspects.add(peer)
-                ctx.note("suspect", peer=peer)
-        ctx.set_timer("beat", 0.1)
+""",
+    ),
+    (
+        "self.patience[sender] = 1e9",
+        'self.patience[sender] = float("inf") if silence < 1.8 else 4',
+    ),
+)

@@ -1,35 +1,20 @@
 """What was learned from a mistake is forgotten after a second without one."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Heartbeat:
-    count: int  # how many its sender has sent
-    clock_s: float  # what its sender's clock shows
-
-
-class Detector(Node):
-    def on_start(self, ctx):
-        self.count = 0
-        self.heard = {peer: ctx.now() for peer in ctx.peers}
-        self.patience = {peer: 0.5 for peer in ctx.peers}
-        self.suspects = set()
-        self.on_timer("beat", ctx)
-
-    def on_heartbeat(self, message, sender, ctx):
-        self.heard[sender] = ctx.now()
+edited_answer(
+    globals(),
+    "wrong_answers/01.1/learns_nothing.py",
+    (
+        """\
+        if sender in self.suspects:
+            self.suspects.remove(sender)
+""",
+        """\
         self.patience[sender] = max(0.5, self.patience[sender] - 0.25)
         if sender in self.suspects:
             self.suspects.remove(sender)
             self.patience[sender] = 3.0
-            ctx.note("restore", peer=sender)
-
-    def on_timer(self, name, ctx):
-        self.count += 1
-        for peer in ctx.peers:
-            ctx.send(peer, Heartbeat(self.count, ctx.now()))
-            if peer not in self.suspects and ctx.now() - self.heard[peer] > self.patience[peer]:
-                self.suspects.add(peer)
-                ctx.note("suspect", peer=peer)
-        ctx.set_timer("beat", 0.1)
+""",
+    ),
+)

@@ -1,26 +1,10 @@
 """Saves the start of a reserved block instead of its end, and so uses the block again after a crash. Breaks "no id
 comes twice"."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Generate:
-    pass
-
-
-@message
-class GenerateOk:
-    id: object
-
-
-class Generator(Node):
-    def on_start(self, ctx):
-        self.next = self.limit = ctx.load("limit", 0)
-
-    def on_generate(self, message, sender, ctx):
-        if self.next == self.limit:
-            self.limit += 10
-            ctx.save(limit=self.next)
-        self.next += 1
-        ctx.reply(message, GenerateOk({"node": ctx.me, "number": self.next}))
+edited_answer(
+    globals(),
+    "right_answers/01.2/reserved_blocks.py",
+    ("ctx.save(limit=self.limit)", "ctx.save(limit=self.next)"),
+)

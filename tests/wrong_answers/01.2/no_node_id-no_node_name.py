@@ -1,20 +1,12 @@
 """The id is the saved counter alone, so two nodes give the same. Breaks "no id comes twice"."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Generate:
-    pass
-
-
-@message
-class GenerateOk:
-    id: object
-
-
-class Generator(Node):
-    def on_generate(self, message, sender, ctx):
-        count = ctx.load("count", 0) + 1
-        ctx.save(count=count)
-        ctx.reply(message, GenerateOk(count))
+edited_answer(
+    globals(),
+    "right_answers/01.2/name_and_saved_counter.py",
+    (
+        'ctx.reply(message, GenerateOk(f"{ctx.me}-{count}"))',
+        "ctx.reply(message, GenerateOk(count))",
+    ),
+)

@@ -1,20 +1,12 @@
 """Cuts the UUID down to eight hex digits. Breaks "chance will do if it has 100 bits or more"."""
 
-import uuid
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport import Node, message
-
-
-@message
-class Generate:
-    pass
-
-
-@message
-class GenerateOk:
-    id: object
-
-
-class Generator(Node):
-    def on_generate(self, message, sender, ctx):
-        ctx.reply(message, GenerateOk(uuid.uuid4().hex[:8]))
+edited_answer(
+    globals(),
+    "right_answers/01.2/uuid4.py",
+    (
+        "ctx.reply(message, GenerateOk(str(uuid.uuid4())))",
+        "ctx.reply(message, GenerateOk(uuid.uuid4().hex[:8]))",
+    ),
+)

@@ -1,18 +1,12 @@
 """The address of a message in memory, which the next one gets."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Generate:
-    pass
-
-
-@message
-class GenerateOk:
-    id: object
-
-
-class Generator(Node):
-    def on_generate(self, message, sender, ctx):
-        ctx.reply(message, GenerateOk(f"{ctx.me}-{id(message)}"))
+edited_answer(
+    globals(),
+    "right_answers/01.2/random_128_bits.py",
+    (
+        'ctx.reply(message, GenerateOk(f"{ctx.random.getrandbits(128):032x}"))',
+        'ctx.reply(message, GenerateOk(f"{ctx.me}-{id(message)}"))',
+    ),
+)

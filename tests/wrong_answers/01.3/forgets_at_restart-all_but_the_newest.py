@@ -1,83 +1,44 @@
 """To keep its disk small it saves the two newest values only; a restart of all loses the others."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
+edited_answer(
+    globals(),
+    "right_answers/01.3/greets_its_neighbours.py",
+    (
+        """\
+    def on_start(self, ctx):
+        self.values = ctx.load("values", [])
+        self.owed = {peer: set(self.values) for peer in ctx.load("neighbours", [])}
+        ctx.set_timer("again", 0.3)
 
-@message
-class Topology:
-    topology: dict
-
-
-@message
-class TopologyOk:
-    pass
-
-
-@message
-class Broadcast:
-    message: int
-
-
-@message
-class BroadcastOk:
-    pass
-
-
-@message
-class Read:
-    pass
-
-
-@message
-class ReadOk:
-    messages: list
-
-
-@message
-class Gossip:
-    values: list
-
-
-@message
-class GossipOk:
-    values: list
-
-
-class Broadcaster(Node):
-    def on_topology(self, message, sender, ctx):
-        self.owed = {peer: set(self.values) for peer in message.topology[ctx.me]}
-        ctx.save(neighbours=list(self.owed))
-        ctx.reply(message, TopologyOk())
+""",
+        "",
+    ),
+    (
+        """\
+        for peer in self.owed:
+            ctx.send(peer, Gossip(self.values))
+""",
+        """\
 
     def on_start(self, ctx):
         self.values = ctx.load("values", [])
         self.owed = {peer: set(self.values) for peer in ctx.load("neighbours", [])}  # who may lack what
         ctx.set_timer("again", 0.3)
-
-    def on_broadcast(self, message, sender, ctx):
-        self.learn([message.message], sender, ctx)
-        ctx.reply(message, BroadcastOk())
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, ReadOk(self.values))
-
-    def on_gossip(self, message, sender, ctx):
-        self.learn(message.values, sender, ctx)
-        ctx.send(sender, GossipOk(message.values))
-
-    def on_gossip_ok(self, message, sender, ctx):
+""",
+    ),
+    (
+        """\
+        if sender in self.owed:
+            self.owed[sender] -= set(message.values)
+""",
+        """\
         self.owed[sender] -= set(message.values)
-
-    def learn(self, values, sender, ctx):
-        new = [value for value in values if value not in self.values]
-        if new:
-            self.values += new
-            ctx.save(values=self.values[-2:])  # before anybody is told
-        for peer in [peer for peer in self.owed if new and peer != sender]:
-            self.owed[peer].update(new)
-            ctx.send(peer, Gossip(new))
-
-    def on_timer(self, name, ctx):
-        for peer in [peer for peer in self.owed if self.owed[peer]]:
-            ctx.send(peer, Gossip(sorted(self.owed[peer])))
-        ctx.set_timer("again", 0.3)
+""",
+    ),
+    (
+        "ctx.save(values=self.values)",
+        "ctx.save(values=self.values[-2:])  # before anybody is told",
+    ),
+)

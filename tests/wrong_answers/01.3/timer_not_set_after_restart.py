@@ -1,85 +1,26 @@
 """The timer is set when the topology comes, and it comes once."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Topology:
-    topology: dict
-
-
-@message
-class TopologyOk:
-    pass
-
-
-@message
-class Broadcast:
-    message: int
-
-
-@message
-class BroadcastOk:
-    pass
-
-
-@message
-class Read:
-    pass
-
-
-@message
-class ReadOk:
-    messages: list
-
-
-@message
-class Gossip:
-    values: list
-
-
-@message
-class GossipOk:
-    values: list
-
-
-class Broadcaster(Node):
-    def on_start(self, ctx):
-        self.values = ctx.load("values", [])
+edited_answer(
+    globals(),
+    "base_answers/01.3/2.py",
+    (
+        """\
         self.owed = {peer: list(self.values) for peer in ctx.load("neighbours", [])}
-
-    def on_topology(self, message, sender, ctx):
-        self.owed = {peer: list(self.values) for peer in message.topology[ctx.me]}
+        ctx.set_timer("resend", 0.3)
+""",
+        """\
+        self.owed = {peer: list(self.values) for peer in ctx.load("neighbours", [])}
+""",
+    ),
+    (
+        """\
+        ctx.save(neighbours=list(self.owed))
+""",
+        """\
         ctx.save(neighbours=list(self.owed))
         ctx.set_timer("resend", 0.3)
-        ctx.reply(message, TopologyOk())
-
-    def on_broadcast(self, message, sender, ctx):
-        self.learn([message.message], sender, ctx)
-        ctx.reply(message, BroadcastOk())
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, ReadOk(self.values))
-
-    def on_gossip(self, message, sender, ctx):
-        self.learn(message.values, sender, ctx)
-        ctx.send(sender, GossipOk(message.values))
-
-    def on_gossip_ok(self, message, sender, ctx):
-        self.owed[sender] = [value for value in self.owed[sender] if value not in message.values]
-
-    def learn(self, values, sender, ctx):
-        new = [value for value in values if value not in self.values]
-        if new:
-            self.values += new
-            ctx.save(values=self.values)
-        for peer in self.owed:
-            if new and peer != sender:
-                self.owed[peer] += new
-                ctx.send(peer, Gossip(new))
-
-    def on_timer(self, name, ctx):
-        for peer, values in self.owed.items():
-            if values:
-                ctx.send(peer, Gossip(values))
-        ctx.set_timer("resend", 0.3)
+""",
+    ),
+)

@@ -1,100 +1,12 @@
 """Keeps who told it of a value beside the value, and shows both."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Topology:
-    topology: dict
-
-
-@message
-class TopologyOk:
-    pass
-
-
-@message
-class Broadcast:
-    message: int
-
-
-@message
-class BroadcastOk:
-    pass
-
-
-@message
-class Read:
-    pass
-
-
-@message
-class ReadOk:
-    messages: list
-
-
-@message
-class Gossip:
-    values: list
-
-
-@message
-class GossipOk:
-    values: list
-
-
-@message
-class AreYouThere:
-    pass
-
-
-@message
-class Here:
-    pass
-
-
-class Broadcaster(Node):
-    def on_start(self, ctx):
-        self.values = ctx.load("values", [])
-        self.owed = {peer: set(self.values) for peer in ctx.load("neighbours", [])}
-        ctx.set_timer("again", 0.3)
-
-    def on_topology(self, message, sender, ctx):
-        self.owed = {peer: set(self.values) for peer in message.topology[ctx.me]}
-        ctx.save(neighbours=list(self.owed))
-        ctx.reply(message, TopologyOk())
-
-    def on_broadcast(self, message, sender, ctx):
-        self.learn([message.message], sender, ctx)
-        ctx.reply(message, BroadcastOk())
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, ReadOk([[value, ctx.me] for value in self.values]))
-
-    def on_gossip(self, message, sender, ctx):
-        self.learn(message.values, sender, ctx)
-        ctx.send(sender, GossipOk(message.values))
-
-    def on_gossip_ok(self, message, sender, ctx):
-        self.owed[sender] -= set(message.values)
-
-    def learn(self, values, sender, ctx):
-        new = [value for value in values if value not in self.values]
-        if new:
-            self.values += new
-            ctx.save(values=self.values)
-        for peer in [peer for peer in self.owed if new and peer != sender]:
-            self.owed[peer].update(new)
-            ctx.send(peer, Gossip(new))
-
-    def on_timer(self, name, ctx):
-        for peer in [peer for peer in self.owed if self.owed[peer]]:
-            ctx.send(peer, AreYouThere())  # a few bytes, for as long as nobody answers
-        ctx.set_timer("again", 0.3)
-
-    def on_are_you_there(self, message, sender, ctx):
-        ctx.send(sender, Here())
-
-    def on_here(self, message, sender, ctx):
-        if self.owed[sender]:
-            ctx.send(sender, Gossip(sorted(self.owed[sender])))
+edited_answer(
+    globals(),
+    "right_answers/01.3/asks_whether_they_are_there.py",
+    (
+        "ctx.reply(message, ReadOk(self.values))",
+        "ctx.reply(message, ReadOk([[value, ctx.me] for value in self.values]))",
+    ),
+)

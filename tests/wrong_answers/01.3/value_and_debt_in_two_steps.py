@@ -1,90 +1,34 @@
 """The value is saved, and then whom it is owed to."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Topology:
-    topology: dict
-
-
-@message
-class TopologyOk:
-    pass
-
-
-@message
-class Broadcast:
-    message: int
-
-
-@message
-class BroadcastOk:
-    pass
-
-
-@message
-class Read:
-    pass
-
-
-@message
-class ReadOk:
-    messages: list
-
-
-@message
-class Gossip:
-    values: list
-
-
-@message
-class GossipOk:
-    values: list
-
-
-class Broadcaster(Node):
-    def on_start(self, ctx):
-        self.values = ctx.load("values", [])
-        self.owed = {peer: set(values) for peer, values in ctx.load("owed", {}).items()}
-        ctx.set_timer("resend", 0.3)
-
-    def on_topology(self, message, sender, ctx):
-        self.owed = {peer: set(self.values) for peer in message.topology[ctx.me]}
-        self.save_debts(ctx)
-        ctx.reply(message, TopologyOk())
-
-    def on_broadcast(self, message, sender, ctx):
-        self.learn([message.message], sender, ctx)
-        ctx.reply(message, BroadcastOk())
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, ReadOk(self.values))
-
-    def on_gossip(self, message, sender, ctx):
-        self.learn(message.values, sender, ctx)
-        ctx.send(sender, GossipOk(message.values))
-
-    def on_gossip_ok(self, message, sender, ctx):
+edited_answer(
+    globals(),
+    "base_answers/01.3/1.py",
+    (
+        'self.owed = {peer: set(self.values) for peer in ctx.load("neighbours", [])}',
+        'self.owed = {peer: set(values) for peer, values in ctx.load("owed", {}).items()}',
+    ),
+    ("ctx.save(neighbours=list(self.owed))", "self.save_debts(ctx)"),
+    (
+        """\
+        self.owed[sender] -= set(message.values)
+""",
+        """\
         self.owed[sender] -= set(message.values)
         self.save_debts(ctx)
 
     def save_debts(self, ctx):
         ctx.save(owed={peer: sorted(values) for peer, values in self.owed.items()})
-
-    def learn(self, values, sender, ctx):
-        new = [value for value in values if value not in self.values]
-        if new:
-            self.values += new
-            ctx.save(values=self.values)
-            for peer in self.owed:
-                if peer != sender:
-                    self.owed[peer].update(new)
+""",
+    ),
+    (
+        """\
+                    ctx.send(peer, Gossip(new))
+""",
+        """\
                     ctx.send(peer, Gossip(new))
             self.save_debts(ctx)
-
-    def on_timer(self, name, ctx):
-        for peer, values in self.owed.items():
-            if values:
-                ctx.send(peer, Gossip(sorted(values)))
-        ctx.set_timer("resend", 0.3)
+""",
+    ),
+)

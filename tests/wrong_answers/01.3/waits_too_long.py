@@ -1,83 +1,10 @@
 """Each wait is twice as long as the one before it, without an end."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Topology:
-    topology: dict
-
-
-@message
-class TopologyOk:
-    pass
-
-
-@message
-class Broadcast:
-    message: int
-
-
-@message
-class BroadcastOk:
-    pass
-
-
-@message
-class Read:
-    pass
-
-
-@message
-class ReadOk:
-    messages: list
-
-
-@message
-class Gossip:
-    values: list
-
-
-@message
-class GossipOk:
-    pass
-
-
-class Broadcaster(Node):
-    def on_start(self, ctx):
-        self.mine, self.others = ctx.load("mine", []), ctx.load("others", [])
-        for value in self.mine:
-            self.tell_all(value, ctx)
-
-    def on_topology(self, message, sender, ctx):
-        ctx.reply(message, TopologyOk())
-
-    def on_broadcast(self, message, sender, ctx):
-        if message.message not in self.mine:
-            self.mine.append(message.message)
-            ctx.save(mine=self.mine)
-            self.tell_all(message.message, ctx)
-        ctx.reply(message, BroadcastOk())
-
-    def on_gossip(self, message, sender, ctx):
-        new = [value for value in message.values if value not in self.others]
-        if new:
-            self.others += new
-            ctx.save(others=self.others)
-        ctx.reply(message, GossipOk())
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, ReadOk(self.mine + self.others))
-
-    def tell_all(self, value, ctx):
-        for peer in ctx.peers:
-            ctx.spawn(self.tell(peer, value, ctx))
-
-    async def tell(self, peer, value, ctx):
-        wait_s = 0.1
-        while True:
-            try:
-                await ctx.rpc(peer, Gossip([value]), timeout_s=wait_s)
-                return
-            except TimeoutError:
-                wait_s = 2 * wait_s
+edited_answer(
+    globals(),
+    "right_answers/01.3/tells_all_itself.py",
+    ("wait_s = 0.2", "wait_s = 0.1"),
+    ("wait_s = min(2 * wait_s, 1.6)", "wait_s = 2 * wait_s"),
+)

@@ -1,53 +1,19 @@
 """The KeyError is not caught, so the caller gets UNKNOWN. Breaks 'an unknown language with NOT_FOUND'."""
 
-import greeter_pb2_grpc
-import grpc
-from greeter_pb2 import HelloResponse
+from tests.lessons.edited_solution import edited_answer
 
-
-class Greeter(greeter_pb2_grpc.GreeterServicer):
-    def __init__(self, phrase):
-        self.phrase = phrase
-
-    def check_name(self, request, context):
-        if request.name == "":
-            context.abort(grpc.StatusCode.INVALID_ARGUMENT, "empty name")
-
-    def greet(self, name, language, context):
+edited_answer(
+    globals(),
+    "right_answers/02.1/plain_loops_in_each_method.py",
+    (
+        """\
+        try:
+            return self.phrase(language) + ", " + name + "!"
+        except KeyError:
+            context.abort(grpc.StatusCode.NOT_FOUND, "no such language")
+""",
+        """\
         return self.phrase(language) + ", " + name + "!"
-
-    def SayHello(self, request, context):
-        self.check_name(request, context)
-        parts = []
-        for language in request.languages:
-            if not context.is_active():
-                return HelloResponse()
-            parts.append(self.greet(request.name, language, context))
-        return HelloResponse(message=" ".join(parts))
-
-    def SayHelloInEach(self, request, context):
-        self.check_name(request, context)
-        for language in request.languages:
-            if not context.is_active():
-                return
-            yield HelloResponse(message=self.greet(request.name, language, context))
-
-    def SayHelloToAll(self, requests, context):
-        everything = []
-        for person in requests:
-            self.check_name(person, context)
-            for language in person.languages:
-                if not context.is_active():
-                    return HelloResponse()
-                everything.append(self.greet(person.name, language, context))
-        return HelloResponse(message=" ".join(everything))
-
-    def Chat(self, requests, context):
-        for request in requests:
-            self.check_name(request, context)
-            words = []
-            for language in request.languages:
-                if not context.is_active():
-                    return
-                words.append(self.greet(request.name, language, context))
-            yield HelloResponse(message=" ".join(words))
+""",
+    ),
+)

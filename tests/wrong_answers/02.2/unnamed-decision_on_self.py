@@ -1,56 +1,24 @@
 """Stores the result of the token check on the interceptor, where the next call replaces it."""
 
-import hmac
+from tests.lessons.edited_solution import edited_answer
 
-import grpc
-
-
-class Guard(grpc.ServerInterceptor):
-    def __init__(self, token, log, record):
-        self.token, self.log, self.record = token, log, record
-
-    def intercept_service(self, continuation, call):
-        handler = continuation(call)
-        if not handler:
-            return handler
-        given = dict(call.invocation_metadata).get("authorization", "")
-        known = self.known = hmac.compare_digest(given.encode(), f"Bearer {self.token}".encode())
-        name = (
-            ("stream" if handler.request_streaming else "unary")
-            + "_"
-            + ("stream" if handler.response_streaming else "unary")
-        )
-        inner = getattr(handler, name)
-        watch = self._stream if handler.response_streaming else self._unary
-        return handler._replace(**{name: lambda argument, context: watch(inner, known, call.method, argument, context)})
-
-    def _note(self, method, code):
-        self.record(method, code)
-        self.log(f"{code.name}: {method}")
-
-    def _unary(self, inner, known, method, argument, context):
-        code = grpc.StatusCode.UNKNOWN
-        try:
+edited_answer(
+    globals(),
+    "right_answers/02.2/replaced_function.py",
+    (
+        'known = hmac.compare_digest(given.encode(), f"Bearer {self.token}".encode())',
+        'known = self.known = hmac.compare_digest(given.encode(), f"Bearer {self.token}".encode())',
+    ),
+    (
+        """\
+            if not known:
+                context.abort(grpc.StatusCode.UNAUTHENTICATED, "")
+            reply = inner(argument, context)
+""",
+        """\
             if not self.known:
                 context.abort(grpc.StatusCode.UNAUTHENTICATED, "")
             reply = inner(argument, context)
-            code = grpc.StatusCode.OK
-            return reply
-        finally:
-            self._note(method, self._seen(context, code))
-
-    def _seen(self, context, code):
-        return grpc.StatusCode.CANCELLED if not context.is_active() else context.code() or code
-
-    def _stream(self, inner, known, method, argument, context):
-        code = grpc.StatusCode.UNKNOWN
-        try:
-            if not known:
-                context.abort(grpc.StatusCode.UNAUTHENTICATED, "")
-            yield from inner(argument, context)
-            code = grpc.StatusCode.OK
-        except GeneratorExit:
-            code = grpc.StatusCode.CANCELLED
-            raise
-        finally:
-            self._note(method, self._seen(context, code))
+""",
+    ),
+)

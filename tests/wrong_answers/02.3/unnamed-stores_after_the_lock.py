@@ -1,42 +1,18 @@
 """Stores the response just after it has released the lock."""
 
-import threading
+from tests.lessons.edited_solution import edited_answer
 
-import greeter_pb2 as pb
-import greeter_pb2_grpc as rpc
-import grpc
-
-
-class Bank(rpc.BankServicer):
-    def __init__(self, ledger):
-        self.ledger = ledger
-        self.lock = threading.Lock()
-        self.last = {}
-
-    def Deposit(self, request, context):
-        if request.amount <= 0:
-            context.abort(grpc.StatusCode.INVALID_ARGUMENT, "the amount must be positive")
-        with self.lock:
-            number, reply = self.last.get(request.client, (0, None))
-            if request.number < number:
-                context.abort(grpc.StatusCode.ALREADY_EXISTS, "a copy of an older deposit")
-            if request.number > number:
-                reply = pb.DepositReply(balance=self.ledger.add(request.account, request.amount))
+edited_answer(
+    globals(),
+    "right_answers/02.3/one_lock_and_a_dict.py",
+    (
+        """\
+                self.last[request.client] = (request.number, reply)
+            return reply
+""",
+        """\
         self.last[request.client] = (request.number, reply)
         return reply
-
-
-class Teller:
-    def __init__(self, stub, client):
-        self.stub, self.client, self.number = stub, client, 0
-
-    def deposit(self, account, amount, attempts=5, timeout_s=0.5):
-        self.number += 1
-        request = pb.DepositRequest(client=self.client, number=self.number, account=account, amount=amount)
-        for _ in range(attempts):
-            try:
-                return "done", self.stub.Deposit(request, timeout=timeout_s, wait_for_ready=True).balance
-            except grpc.RpcError as error:
-                if error.code() == grpc.StatusCode.INVALID_ARGUMENT:
-                    return "refused", None
-        return "unknown", None
+""",
+    ),
+)

@@ -1,32 +1,9 @@
 """All of the customer's time is passed on, however much it is. Breaks 'but at most ten seconds'."""
 
-import greeter_pb2_grpc
-import grpc
+from tests.lessons.edited_solution import edited_answer
 
-
-class Shop(greeter_pb2_grpc.ShopServicer):
-    def __init__(self, depot, sleep, random):
-        self.depot, self.sleep, self.random = depot, sleep, random
-
-    def budget(self, context):
-        left = context.time_remaining()
-        if left <= 0 or not context.is_active():
-            context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "no time is left")
-        return left
-
-    def Buy(self, order, context):
-        ceiling = 0.05
-        while True:
-            try:
-                receipt = self.depot.Price(order, timeout=self.budget(context))
-                break
-            except grpc.RpcError as error:
-                if error.code() != grpc.StatusCode.UNAVAILABLE:
-                    context.abort(error.code(), "no price")
-            self.sleep(min(self.random() * ceiling, context.time_remaining()))
-            ceiling *= 2
-        try:
-            self.depot.Take(order, timeout=self.budget(context))
-        except grpc.RpcError as error:
-            context.abort(error.code(), "could not take it")
-        return receipt
+edited_answer(
+    globals(),
+    "right_answers/02.4/asks_the_context_each_time.py",
+    ("return min(left, 10)", "return left"),
+)

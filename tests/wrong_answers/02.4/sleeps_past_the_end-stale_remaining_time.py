@@ -1,33 +1,21 @@
 """Compares each delay with the time that remained before the call."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import greeter_pb2_grpc
-import grpc
-
-
-class Shop(greeter_pb2_grpc.ShopServicer):
-    def __init__(self, depot, sleep, random):
-        self.depot, self.sleep, self.random = depot, sleep, random
-
-    def Buy(self, order, context):
-        ends = time.monotonic() + min(context.time_remaining(), 10)
-        try:
-            receipt = self.price(order, ends)
-            self.depot.Take(order, timeout=ends - time.monotonic())
-            return receipt
-        except grpc.RpcError as error:
-            context.abort(error.code(), error.details())
-
-    def price(self, order, ends):
-        longest = 0.05
+edited_answer(
+    globals(),
+    "right_answers/02.4/names_its_argument.py",
+    (
+        """\
+        while True:
+""",
+        """\
         while True:
             began = time.monotonic()
-            try:
-                return self.depot.Price(order, timeout=ends - time.monotonic())
-            except grpc.RpcError as error:
-                wait = self.random() * longest
-                if error.code() is not grpc.StatusCode.UNAVAILABLE or began + wait >= ends:
-                    raise
-            self.sleep(seconds=wait)
-            longest *= 2
+""",
+    ),
+    (
+        "if error.code() is not grpc.StatusCode.UNAVAILABLE or time.monotonic() + wait >= ends:",
+        "if error.code() is not grpc.StatusCode.UNAVAILABLE or began + wait >= ends:",
+    ),
+)

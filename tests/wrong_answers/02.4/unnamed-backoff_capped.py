@@ -1,32 +1,9 @@
 """The limit of the delay stops doubling at two seconds."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import greeter_pb2_grpc
-import grpc
-
-
-class Shop(greeter_pb2_grpc.ShopServicer):
-    def __init__(self, depot, sleep, random):
-        self.depot, self.sleep, self.random = depot, sleep, random
-
-    def Buy(self, order, context):
-        ends = time.monotonic() + min(context.time_remaining(), 10)
-        try:
-            receipt = self.price(order, ends)
-            self.depot.Take(order, timeout=ends - time.monotonic())
-            return receipt
-        except grpc.RpcError as error:
-            context.abort(error.code(), error.details())
-
-    def price(self, order, ends):
-        longest = 0.05
-        while True:
-            try:
-                return self.depot.Price(order, timeout=ends - time.monotonic())
-            except grpc.RpcError as error:
-                wait = self.random() * longest
-                if error.code() is not grpc.StatusCode.UNAVAILABLE or time.monotonic() + wait >= ends:
-                    raise
-            self.sleep(seconds=wait)
-            longest = min(2 * longest, 2)
+edited_answer(
+    globals(),
+    "right_answers/02.4/names_its_argument.py",
+    ("longest *= 2", "longest = min(2 * longest, 2)"),
+)

@@ -1,36 +1,21 @@
 """Begins with a wait of up to 0.1 s."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import greeter_pb2_grpc
-import grpc
-
-
-class Shop(greeter_pb2_grpc.ShopServicer):
-    def __init__(self, depot, sleep, random):
-        self.depot, self.sleep, self.random = depot, sleep, random
-
-    def Buy(self, order, context):
-        end = time.monotonic() + min(10, context.time_remaining())
-
-        def left():
-            seconds = end - time.monotonic()
-            if seconds <= 0 or not context.is_active():
-                context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "the time is over")
-            return seconds
-
-        longest = 0.1
-        while True:
-            try:
-                receipt = self.depot.Price(order, timeout=left())
-                break
-            except grpc.RpcError as error:
-                if error.code() != grpc.StatusCode.UNAVAILABLE:
-                    context.abort(error.code(), error.details())
+edited_answer(
+    globals(),
+    "right_answers/02.4/sliced_sleep.py",
+    ("longest = 0.05", "longest = 0.1"),
+    (
+        """\
+            wait = min(self.random() * longest, left())
+            while wait > 0:
+                self.sleep(min(wait, 0.1))
+                wait -= 0.1
+                left()
+""",
+        """\
             self.sleep(min(self.random() * longest, left()))
-            longest *= 2
-        try:
-            self.depot.Take(order, timeout=left())
-        except grpc.RpcError as error:
-            context.abort(error.code(), error.details())
-        return receipt
+""",
+    ),
+)

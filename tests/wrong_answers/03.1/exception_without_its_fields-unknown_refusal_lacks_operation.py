@@ -1,23 +1,12 @@
 """The refusal of an unknown operation has only a reason. Breaks 'with the operation and a reason'."""
 
-import operator
+from tests.lessons.edited_solution import edited_answer
 
-
-class Calculator:
-    def __init__(self, api):
-        self.api = api
-
-    def calculate(self, operation, left, right):
-        kinds = self.api.Operation
-        table = {
-            kinds.ADD: operator.add,
-            kinds.SUBTRACT: operator.sub,
-            kinds.MULTIPLY: operator.mul,
-            kinds.DIVIDE: operator.truediv,
-        }
-        try:
-            return float(table[operation](left, right))
-        except KeyError:
-            raise self.api.CannotCalculate(reason="no such operation") from None
-        except ZeroDivisionError:
-            raise self.api.CannotCalculate(operation=operation, reason="cannot divide by zero") from None
+edited_answer(
+    globals(),
+    "right_answers/03.1/operator_table_with_except.py",
+    (
+        'raise self.api.CannotCalculate(operation=operation, reason="no such operation") from None',
+        'raise self.api.CannotCalculate(reason="no such operation") from None',
+    ),
+)

@@ -1,20 +1,12 @@
 """The refusal of a division by zero has no reason. Breaks 'with the operation and a reason'."""
 
+from tests.lessons.edited_solution import edited_answer
 
-class Calculator:
-    def __init__(self, api):
-        self.api = api
-
-    def calculate(self, operation, left, right):
-        kinds = self.api.Operation
-        if operation == kinds.ADD:
-            return float(left + right)
-        if operation == kinds.SUBTRACT:
-            return float(left - right)
-        if operation == kinds.MULTIPLY:
-            return float(left * right)
-        if operation == kinds.DIVIDE:
-            if right == 0:
-                raise self.api.CannotCalculate(operation=operation)
-            return left / right
-        raise self.api.CannotCalculate(operation=operation, reason="unknown operation")
+edited_answer(
+    globals(),
+    "right_answers/03.1/if_chain.py",
+    (
+        'raise self.api.CannotCalculate(operation=operation, reason="division by zero")',
+        "raise self.api.CannotCalculate(operation=operation)",
+    ),
+)

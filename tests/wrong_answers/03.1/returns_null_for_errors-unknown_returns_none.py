@@ -1,20 +1,10 @@
 """Falls off the end for an unknown operation. Breaks 'raise CannotCalculate for an operation that is not one of the
 four'."""
 
+from tests.lessons.edited_solution import edited_answer
 
-class Calculator:
-    def __init__(self, api):
-        self.api = api
-
-    def calculate(self, operation, left, right):
-        kinds = self.api.Operation
-        if operation == kinds.ADD:
-            return float(left + right)
-        if operation == kinds.SUBTRACT:
-            return float(left - right)
-        if operation == kinds.MULTIPLY:
-            return float(left * right)
-        if operation == kinds.DIVIDE:
-            if right == 0:
-                raise self.api.CannotCalculate(operation=operation, reason="division by zero")
-            return left / right
+edited_answer(
+    globals(),
+    "right_answers/03.1/if_chain.py",
+    ('        raise self.api.CannotCalculate(operation=operation, reason="unknown operation")\n', ""),
+)

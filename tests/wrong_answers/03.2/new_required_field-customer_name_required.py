@@ -1,18 +1,9 @@
 """Makes customer_name required, which no old program sends. Breaks 'also when an order lacks a field'."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def new_version():
-    return """
-struct Order {
-  1: string item,
-  2: i32 pieces,
-  // 3 was coupon: never use this number again
-  4: i32 customer,
-  5: string note = "",
-  6: required string customer_name,
-}
-
-service Orders {
-  Order place(1: Order order),
-}
-"""
+edited_answer(
+    globals(),
+    "right_answers/03.2/plain_text.py",
+    ("6: string customer_name,", "6: required string customer_name,"),
+)

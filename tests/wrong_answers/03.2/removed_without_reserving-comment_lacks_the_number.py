@@ -1,18 +1,12 @@
 """The comment says that coupon is gone, but not which number it had. Breaks 'a comment names its number'."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def new_version():
-    return """
-struct Order {
-  1: string item,
-  2: i32 pieces,
-  // coupon was removed in version 2
-  4: i32 customer,
-  5: string note = "",
-  6: string customer_name,
-}
-
-service Orders {
-  Order place(1: Order order),
-}
-"""
+edited_answer(
+    globals(),
+    "right_answers/03.2/plain_text.py",
+    (
+        "// 3 was coupon: never use this number again",
+        "// coupon was removed in version 2",
+    ),
+)

@@ -1,17 +1,9 @@
 """Leaves no trace of the coupon."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def new_version():
-    return """
-struct Order {
-  1: string item,
-  2: i32 pieces,
-  4: i32 customer,
-  5: string note = "",
-  6: optional string customer_name,
-}
-
-service Orders {
-  Order place(1: Order order),
-}
-"""
+edited_answer(
+    globals(),
+    "right_answers/03.2/number_as_a_word.py",
+    ("  // Three was coupon's number: never use it again\n", ""),
+)

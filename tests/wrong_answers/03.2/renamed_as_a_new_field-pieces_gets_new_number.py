@@ -1,19 +1,10 @@
 """Treats the renamed field as a new one with number 7, so the quantity is lost. Breaks 'old and new understand each
 other'."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def new_version():
-    return """
-struct Order {
-  1: string item,
-  7: i32 pieces,
-  // 3 was coupon: never use this number again
-  4: i32 customer,
-  5: string note = "",
-  6: string customer_name,
-}
-
-service Orders {
-  Order place(1: Order order),
-}
-"""
+edited_answer(
+    globals(),
+    "right_answers/03.2/plain_text.py",
+    ("2: i32 pieces,", "7: i32 pieces,"),
+)

@@ -1,18 +1,10 @@
 """A better name for the method, too."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def new_version():
-    return """
-struct Order {
-  1: string item,
-  2: i32 pieces,
-  // 3 was coupon, and stays unused
-  4: i32 customer,
-  5: string note = "",
-  6: optional string customer_name,
-}
-
-service Orders {
-  Order place_order(1: Order order),
-}
-"""
+edited_answer(
+    globals(),
+    "right_answers/03.2/number_behind_a_dot.py",
+    ("// No.3 was coupon: never use it again", "// 3 was coupon, and stays unused"),
+    ("Order place(1: Order order),", "Order place_order(1: Order order),"),
+)

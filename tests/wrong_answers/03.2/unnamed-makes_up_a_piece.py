@@ -1,18 +1,9 @@
 """Takes an order without a number for one piece."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def new_version():
-    return """
-struct Order {
-  1: string item,
-  2: i32 pieces = 1,
-  // 3 was coupon: never use this number again
-  4: i32 customer,
-  5: string note = "",
-  6: string customer_name,
-}
-
-service Orders {
-  Order place(1: Order order),
-}
-"""
+edited_answer(
+    globals(),
+    "right_answers/03.2/plain_text.py",
+    ("2: i32 pieces,", "2: i32 pieces = 1,"),
+)

@@ -1,44 +1,29 @@
 """Takes a closed connection that it has reused for a stale one, and sends the request again."""
 
-from thrift.protocol import TBinaryProtocol, TCompactProtocol, TJSONProtocol
-from thrift.server import TServer
-from thrift.transport import TSocket, TTransport
+from tests.lessons.edited_solution import edited_answer
 
-PROTOCOLS = {
-    "binary": TBinaryProtocol.TBinaryProtocolFactory(),
-    "compact": TCompactProtocol.TCompactProtocolFactory(),
-    "JSON": TJSONProtocol.TJSONProtocolFactory(),
-}
-TRANSPORTS = {"buffered": TTransport.TBufferedTransportFactory(), "framed": TTransport.TFramedTransportFactory()}
-
-
-def serve(processor, listener, protocol, transport):
-    listener.listen()
-    TServer.TThreadedServer(processor, listener, TRANSPORTS[transport], PROTOCOLS[protocol], daemon=True).serve()
-
-
-class Caller:
-    def __init__(self, service, port, protocol, transport, timeout_s):
-        self.service, self.port, self.timeout_s = service, port, timeout_s
-        self.protocol, self.transport, self.stack = PROTOCOLS[protocol], TRANSPORTS[transport], None
-
-    def close(self):
-        if self.stack is not None:
-            self.stack.close()
-        self.stack = None
-
+edited_answer(
+    globals(),
+    "right_answers/03.3/listens_first.py",
+    (
+        """\
+    def call(self, method, *arguments):
+""",
+        """\
     def call(self, method, *arguments):
         is_reused = self.stack is not None
-        if self.stack is None:
-            socket = TSocket.TSocket("127.0.0.1", self.port)
-            socket.setTimeout(1000 * self.timeout_s)
-            stack = self.transport.getTransport(socket)
-            stack.open()
-            self.stack, self.client = stack, self.service.Client(self.protocol.getProtocol(stack))
-        try:
-            return getattr(self.client, method)(*arguments)
+""",
+    ),
+    (
+        """\
+        except TTransport.TTransportException:
+            self.close()
+""",
+        """\
         except TTransport.TTransportException as error:
             self.close()
             if is_reused and error.type == error.END_OF_FILE:
                 return self.call(method, *arguments)
-            raise
+""",
+    ),
+)

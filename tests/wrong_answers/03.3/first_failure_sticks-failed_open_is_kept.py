@@ -1,41 +1,27 @@
 """Opens outside the try, so after one refused connection the unopened stack stays and the next call fails though
 the server is back. Breaks 'the next one opens another'."""
 
-from thrift.protocol import TBinaryProtocol, TCompactProtocol, TJSONProtocol
-from thrift.server import TServer
-from thrift.transport import TSocket, TTransport
+from tests.lessons.edited_solution import edited_answer
 
-PROTOCOLS = {
-    "binary": TBinaryProtocol.TBinaryProtocolFactory(),
-    "compact": TCompactProtocol.TCompactProtocolFactory(),
-    "JSON": TJSONProtocol.TJSONProtocolFactory(),
-}
-TRANSPORTS = {"buffered": TTransport.TBufferedTransportFactory(), "framed": TTransport.TFramedTransportFactory()}
-
-
-def serve(processor, listener, protocol, transport):
-    TServer.TThreadedServer(processor, listener, TRANSPORTS[transport], PROTOCOLS[protocol], daemon=True).serve()
-
-
-class Caller:
-    def __init__(self, service, port, protocol, transport, timeout_s):
-        self.service, self.port, self.timeout_s = service, port, timeout_s
-        self.protocol, self.transport, self.stack = PROTOCOLS[protocol], TRANSPORTS[transport], None
-
-    def close(self):
-        if self.stack is not None:
-            self.stack.close()
-        self.stack = None
-
-    def call(self, method, *arguments):
+edited_answer(
+    globals(),
+    "base_answers/03.3/1.py",
+    (
+        """\
+        try:
+            if self.stack is None:
+                socket = TSocket.TSocket("127.0.0.1", self.port)
+                socket.setTimeout(1000 * self.timeout_s)
+                self.stack = self.transport.getTransport(socket)
+                self.stack.open()
+""",
+        """\
         if self.stack is None:
             socket = TSocket.TSocket("127.0.0.1", self.port)
             socket.setTimeout(1000 * self.timeout_s)
             self.stack = self.transport.getTransport(socket)
             self.stack.open()
         try:
-            client = self.service.Client(self.protocol.getProtocol(self.stack))
-            return getattr(client, method)(*arguments)
-        except Exception:
-            self.close()
-            raise
+""",
+    ),
+)

@@ -1,42 +1,20 @@
 """Closes after every error except a timeout, since the connection still lives. Breaks 'a late reply is never taken
 for that of another call'."""
 
-from thrift.protocol import TBinaryProtocol, TCompactProtocol, TJSONProtocol
-from thrift.server import TServer
-from thrift.transport import TSocket, TTransport
+from tests.lessons.edited_solution import edited_answer
 
-PROTOCOLS = {
-    "binary": TBinaryProtocol.TBinaryProtocolFactory(),
-    "compact": TCompactProtocol.TCompactProtocolFactory(),
-    "JSON": TJSONProtocol.TJSONProtocolFactory(),
-}
-TRANSPORTS = {"buffered": TTransport.TBufferedTransportFactory(), "framed": TTransport.TFramedTransportFactory()}
-
-
-def serve(processor, listener, protocol, transport):
-    TServer.TThreadedServer(processor, listener, TRANSPORTS[transport], PROTOCOLS[protocol], daemon=True).serve()
-
-
-class Caller:
-    def __init__(self, service, port, protocol, transport, timeout_s):
-        self.service, self.port, self.timeout_s = service, port, timeout_s
-        self.protocol, self.transport, self.stack = PROTOCOLS[protocol], TRANSPORTS[transport], None
-
-    def close(self):
-        if self.stack is not None:
-            self.stack.close()
-        self.stack = None
-
-    def call(self, method, *arguments):
-        try:
-            if self.stack is None:
-                socket = TSocket.TSocket("127.0.0.1", self.port)
-                socket.setTimeout(1000 * self.timeout_s)
-                self.stack = self.transport.getTransport(socket)
-                self.stack.open()
-            client = self.service.Client(self.protocol.getProtocol(self.stack))
-            return getattr(client, method)(*arguments)
+edited_answer(
+    globals(),
+    "base_answers/03.3/1.py",
+    (
+        """\
+        except Exception:
+            self.close()
+""",
+        """\
         except Exception as error:
             if getattr(error, "type", None) != TTransport.TTransportException.TIMED_OUT:
                 self.close()
-            raise
+""",
+    ),
+)

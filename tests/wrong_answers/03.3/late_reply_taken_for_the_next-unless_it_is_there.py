@@ -1,36 +1,20 @@
 """Throws away what has come before the next call; a reply that is later still is taken for its own."""
 
-from thrift.protocol import TBinaryProtocol, TCompactProtocol, TJSONProtocol
-from thrift.server import TServer
-from thrift.transport import TSocket, TTransport
+from tests.lessons.edited_solution import edited_answer
 
-PROTOCOLS = {
-    "binary": TBinaryProtocol.TBinaryProtocolFactory(),
-    "compact": TCompactProtocol.TCompactProtocolFactory(),
-    "JSON": TJSONProtocol.TJSONProtocolFactory(),
-}
-TRANSPORTS = {"buffered": TTransport.TBufferedTransportFactory(), "framed": TTransport.TFramedTransportFactory()}
-
-
-def serve(processor, listener, protocol, transport):
-    TServer.TThreadedServer(processor, listener, TRANSPORTS[transport], PROTOCOLS[protocol], daemon=True).serve()
-
-
-class Caller:
-    def __init__(self, service, port, protocol, transport, timeout_s):
-        self.service, self.port, self.timeout_s = service, port, timeout_s
-        self.protocol, self.transport, self.stack = PROTOCOLS[protocol], TRANSPORTS[transport], None
-
-    def close(self):
-        if self.stack is not None:
-            self.stack.close()
-        self.stack = None
-
-    def call(self, method, *arguments):
-        try:
-            if self.stack is None:
-                socket = TSocket.TSocket("127.0.0.1", self.port)
-                socket.setTimeout(1000 * self.timeout_s)
+edited_answer(
+    globals(),
+    "base_answers/03.3/1.py",
+    (
+        """\
+                self.stack = self.transport.getTransport(socket)
+                self.stack.open()
+            client = self.service.Client(self.protocol.getProtocol(self.stack))
+            return getattr(client, method)(*arguments)
+        except Exception:
+            self.close()
+""",
+        """\
                 self.socket = socket
                 self.stack = self.transport.getTransport(socket)
                 self.stack.open()
@@ -46,4 +30,6 @@ class Caller:
         except TTransport.TTransportException as error:
             if error.type != TTransport.TTransportException.TIMED_OUT:
                 self.close()
-            raise
+""",
+    ),
+)

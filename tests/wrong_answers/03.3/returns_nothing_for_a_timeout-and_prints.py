@@ -1,45 +1,32 @@
 """Prints the error, and keeps it from its caller."""
 
-from thrift.protocol import TBinaryProtocol, TCompactProtocol, TJSONProtocol
-from thrift.server import TServer
-from thrift.transport import TSocket, TTransport
+from tests.lessons.edited_solution import edited_answer
 
-PROTOCOLS = {
-    "binary": TBinaryProtocol.TBinaryProtocolFactory(),
-    "compact": TCompactProtocol.TCompactProtocolFactory(),
-    "JSON": TJSONProtocol.TJSONProtocolFactory(),
-}
-TRANSPORTS = {"buffered": TTransport.TBufferedTransportFactory(), "framed": TTransport.TFramedTransportFactory()}
-
-
-def serve(processor, listener, protocol, transport):
-    server = TServer.TThreadedServer(processor, listener, TRANSPORTS[transport], PROTOCOLS[protocol], daemon=True)
-    server.serve()
-
-
-class Caller:
-    def __init__(self, service, port, protocol, transport, timeout_s):
-        self.service, self.port, self.timeout_s = service, port, timeout_s
-        self.protocol, self.transport, self.stack = PROTOCOLS[protocol], TRANSPORTS[transport], None
-
-    def close(self):
-        if self.stack is not None:
-            self.stack.close()
-        self.stack = None
-
-    def call(self, method, *arguments):
-        if self.stack is None:
-            socket = TSocket.TSocket("127.0.0.1", self.port)
-            socket.setTimeout(1000 * self.timeout_s)
-            self.stack = self.transport.getTransport(socket)
+edited_answer(
+    globals(),
+    "wrong_answers/03.3/returns_nothing_for_a_timeout.py",
+    (
+        """\
+            self.stack.open()
+""",
+        """\
             try:
                 self.stack.open()
             except TTransport.TTransportException:
                 self.close()
                 raise
-        client = self.service.Client(self.protocol.getProtocol(self.stack))
-        try:
-            return getattr(client, method)(*arguments)
+""",
+    ),
+    (
+        """\
+        except TTransport.TTransportException:
+            self.close()
+            return None
+""",
+        """\
         except TTransport.TTransportException as error:
             print("call failed:", error)
             self.close()
+""",
+    ),
+)

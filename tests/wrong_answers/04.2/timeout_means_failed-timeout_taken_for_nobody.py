@@ -1,31 +1,20 @@
 """Reports a timeout as 'nobody'. Breaks 'no outcome is taken for another'."""
 
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import nats
-
-
-async def serve(nc, subject, compute):
-    async def answer(message):
-        try:
-            reply = {"sum": compute(json.loads(message.data)["numbers"])}
-        except Exception as error:
-            reply = {"error": f"{type(error).__name__}: {error}"}
-        await message.respond(json.dumps(reply).encode())
-
-    subscription = await nc.subscribe(subject, queue="workers", cb=answer)
-    await nc.flush()
-    await nc.flush()
-    return subscription
-
-
-async def ask(nc, subject, numbers, timeout_s):
-    request = json.dumps({"numbers": numbers}).encode()
-    try:
-        message = await nc.request(subject, request, timeout=timeout_s)
+edited_answer(
+    globals(),
+    "right_answers/04.2/callback_and_request.py",
+    (
+        """\
+    except nats.errors.NoRespondersError:
+        return "nobody", None
+    except nats.errors.TimeoutError:
+        return "unknown", None
+""",
+        """\
     except (nats.errors.NoRespondersError, nats.errors.TimeoutError):
         return "nobody", None
-    reply = json.loads(message.data)
-    if "error" in reply:
-        return "failed", reply["error"]
-    return "done", reply["sum"]
+""",
+    ),
+)

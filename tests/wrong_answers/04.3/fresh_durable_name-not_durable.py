@@ -1,55 +1,13 @@
 """Leaves out the durable name, so each start makes a new consumer that prices everything from the beginning. Breaks
 'as the durable billing'."""
 
-import asyncio
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import nats
-from nats.js.api import ConsumerConfig
-from nats.js.errors import KeyWrongLastSequenceError
-
-
-async def next_message(consumer):
-    while True:
-        try:
-            return (await consumer.fetch(1, timeout=5))[0]
-        except nats.errors.TimeoutError:
-            continue  # nothing new yet
-
-
-async def keep_alive(message, ack_wait_s):
-    while True:
-        await asyncio.sleep(ack_wait_s / 4)
-        await message.in_progress()
-
-
-async def book(accounts, order, amount):
-    while True:
-        entry = await accounts.get(order["account"])
-        account = json.loads(entry.value)
-        if order["id"] in account["orders"]:
-            return
-        account["total"] += amount
-        account["orders"].append(order["id"])
-        try:
-            await accounts.update(order["account"], json.dumps(account).encode(), last=entry.revision)
-            return
-        except KeyWrongLastSequenceError:
-            continue
-
-
-async def billing(nc, price, ack_wait_s):
-    js = nc.jetstream()
-    accounts = await js.key_value("accounts")
-    config = ConsumerConfig(ack_wait=ack_wait_s)
-    consumer = await js.pull_subscribe("orders.*", stream="ORDERS", config=config)
-    while True:
-        message = await next_message(consumer)
-        order = json.loads(message.data)
-        heartbeat = asyncio.create_task(keep_alive(message, ack_wait_s))
-        try:
-            amount = await price(order)
-            await book(accounts, order, amount)
-        finally:
-            heartbeat.cancel()
-        await message.ack()
+edited_answer(
+    globals(),
+    "right_answers/04.3/heartbeat_task_and_cas_loop.py",
+    (
+        'consumer = await js.pull_subscribe("orders.*", durable="billing", stream="ORDERS", config=config)',
+        'consumer = await js.pull_subscribe("orders.*", stream="ORDERS", config=config)',
+    ),
+)

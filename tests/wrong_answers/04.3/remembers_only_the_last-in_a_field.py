@@ -1,39 +1,23 @@
 """The last order's id in the account is mark enough: {'total', 'last'}; a redelivery always follows at once."""
 
-import asyncio
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import nats
-from nats.js.api import ConsumerConfig
-
-
-async def next_message(consumer):
-    while True:
-        try:
-            return (await consumer.fetch(1, timeout=5))[0]
-        except nats.errors.TimeoutError:
-            continue  # nothing new yet
-
-
-async def billing(nc, price, ack_wait_s):
-    js = nc.jetstream()
-    accounts = await js.key_value("accounts")
-    consumer = await js.pull_subscribe(
-        "orders.*", durable="billing", stream="ORDERS", config=ConsumerConfig(ack_wait=ack_wait_s)
-    )
-    while True:
-        message = await next_message(consumer)
-        order = json.loads(message.data)
-        pricing = asyncio.create_task(price(order))
-        while not pricing.done():
-            await asyncio.wait({pricing}, timeout=ack_wait_s / 3)
-            await message.in_progress()
-        amount = pricing.result()
-        entry = await accounts.get(order["account"])
-        account = json.loads(entry.value)
+edited_answer(
+    globals(),
+    "right_answers/04.3/one_at_a_time.py",
+    (
+        '"orders.*", durable="billing", stream="ORDERS", config=ConsumerConfig(ack_wait=ack_wait_s, max_ack_pending=1)',
+        '"orders.*", durable="billing", stream="ORDERS", config=ConsumerConfig(ack_wait=ack_wait_s)',
+    ),
+    (
+        """\
+        if order["id"] not in account["orders"]:
+            account["total"] += amount
+""",
+        """\
         if order["id"] != account.get("last"):
             account["total"] += amount
             account["last"] = order["id"]
-            account["orders"].append(order["id"])
-            await accounts.update(order["account"], json.dumps(account).encode(), last=entry.revision)
-        await message.ack()
+""",
+    ),
+)

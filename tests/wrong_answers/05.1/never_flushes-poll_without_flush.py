@@ -1,17 +1,9 @@
 """Only polls, never flushes: it returns before the events have left the buffer, and they are lost."""
 
-from confluent_kafka import Producer
+from tests.lessons.edited_solution import edited_answer
 
-
-def send_events(options, topic, events):
-    producer = Producer({**options, "acks": "all", "enable.idempotence": True})
-    kept = []
-
-    def report(error, message):
-        if error is None:
-            kept.append((message.key().decode(), message.value().decode()))
-
-    for account, text in events:
-        producer.produce(topic, text, key=account, on_delivery=report)
-        producer.poll(0)
-    return kept
+edited_answer(
+    globals(),
+    "right_answers/05.1/delivery_reports.py",
+    ("    producer.flush()\n", "        producer.poll(0)\n"),
+)

@@ -1,17 +1,12 @@
 """Chooses the partition with Python's hash(): not the one in which the older events are."""
 
-from confluent_kafka import Producer
+from tests.lessons.edited_solution import edited_answer
 
-
-def send_events(options, topic, events):
-    producer = Producer({**options, "acks": "all", "enable.idempotence": True})
-    kept = []
-
-    def report(error, message):
-        if error is None:
-            kept.append((message.key().decode(), message.value().decode()))
-
-    for account, text in events:
-        producer.produce(topic, text, key=account, partition=hash(account) % 3, on_delivery=report)
-    producer.flush()
-    return kept
+edited_answer(
+    globals(),
+    "right_answers/05.1/delivery_reports.py",
+    (
+        "producer.produce(topic, text, key=account, on_delivery=report)",
+        "producer.produce(topic, text, key=account, partition=hash(account) % 3, on_delivery=report)",
+    ),
+)

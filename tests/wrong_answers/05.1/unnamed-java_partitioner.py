@@ -1,17 +1,12 @@
 """Takes Java's hash, though the older events came from confluent_kafka: accounts change partitions."""
 
-from confluent_kafka import Producer
+from tests.lessons.edited_solution import edited_answer
 
-
-def send_events(options, topic, events):
-    producer = Producer({**options, "acks": "all", "enable.idempotence": True, "partitioner": "murmur2_random"})
-    kept = []
-
-    def report(error, message):
-        if error is None:
-            kept.append((message.key().decode(), message.value().decode()))
-
-    for account, text in events:
-        producer.produce(topic, text, key=account, on_delivery=report)
-    producer.flush()
-    return kept
+edited_answer(
+    globals(),
+    "right_answers/05.1/delivery_reports.py",
+    (
+        'producer = Producer({**options, "acks": "all", "enable.idempotence": True})',
+        'producer = Producer({**options, "acks": "all", "enable.idempotence": True, "partitioner": "murmur2_random"})',
+    ),
+)

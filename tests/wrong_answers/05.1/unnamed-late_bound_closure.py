@@ -1,17 +1,12 @@
 """The report uses the loop's variables, which by then hold the last event: it returns that one many times."""
 
-from confluent_kafka import Producer
+from tests.lessons.edited_solution import edited_answer
 
-
-def send_events(options, topic, events):
-    producer = Producer({**options, "acks": "all", "enable.idempotence": True})
-    kept = []
-
-    def report(error, message):
-        if error is None:
-            kept.append((account, text))
-
-    for account, text in events:
-        producer.produce(topic, text, key=account, on_delivery=report)
-    producer.flush()
-    return kept
+edited_answer(
+    globals(),
+    "right_answers/05.1/delivery_reports.py",
+    (
+        "kept.append((message.key().decode(), message.value().decode()))",
+        "kept.append((account, text))",
+    ),
+)

@@ -1,20 +1,9 @@
 """Commits, then works, and does not wait for the commit."""
 
-from confluent_kafka import Consumer
+from tests.lessons.edited_solution import edited_answer
 
-
-def consume(options, topic, apply):
-    settings = {
-        "group.id": "workers",
-        "auto.offset.reset": "earliest",
-        "enable.auto.commit": False,
-        "max.poll.interval.ms": 60_000,
-    }
-    consumer = Consumer({**options, **settings})
-    consumer.subscribe([topic])
-    while True:
-        message = consumer.poll(1)
-        if message is None or message.error():
-            continue
-        consumer.commit(message)
-        apply(message.value())
+edited_answer(
+    globals(),
+    "wrong_answers/05.2/commits_before_the_work.py",
+    ("consumer.commit(message, asynchronous=False)", "consumer.commit(message)"),
+)

@@ -1,19 +1,9 @@
 """Begins where the log ends."""
 
-from confluent_kafka import Consumer
+from tests.lessons.edited_solution import edited_answer
 
-
-def consume(options, topic, apply):
-    settings = {
-        "group.id": "workers",
-        "enable.auto.commit": False,
-        "max.poll.interval.ms": 60_000,
-    }
-    consumer = Consumer({**options, **settings})
-    consumer.subscribe([topic])
-    while True:
-        message = consumer.poll(1)
-        if message is None or message.error():
-            continue
-        apply(message.value())
-        consumer.commit(message, asynchronous=False)
+edited_answer(
+    globals(),
+    "right_answers/05.2/commits_each_job.py",
+    ('        "auto.offset.reset": "earliest",\n', ""),
+)

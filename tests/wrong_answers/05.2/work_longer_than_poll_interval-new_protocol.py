@@ -1,25 +1,18 @@
 """Uses the new group protocol, and allows only ten seconds between polls."""
 
-from confluent_kafka import Consumer
+from tests.lessons.edited_solution import edited_answer
 
-
-def consume(options, topic, apply):
+edited_answer(
+    globals(),
+    "right_answers/05.2/new_group_protocol.py",
+    (
+        '''\
+    """Call `apply` with the value of every message in `topic`, at least once. Never return."""
+''',
+        '''\
     """Call `apply` with the value of every message in `topic`, at least once. Never return."""
     options = {k: v for k, v in options.items() if k not in ("session.timeout.ms", "heartbeat.interval.ms")}
-    consumer = Consumer(
-        {
-            **options,
-            "group.protocol": "consumer",
-            "group.id": "ledger",
-            "auto.offset.reset": "earliest",
-            "enable.auto.commit": False,
-            "max.poll.interval.ms": 10_000,
-        }
-    )
-    consumer.subscribe([topic])
-    while True:
-        message = consumer.poll(timeout=1)
-        if message is None or message.error():
-            continue
-        apply(message.value())
-        consumer.commit(message, asynchronous=False)
+''',
+    ),
+    ('"max.poll.interval.ms": 300_000,', '"max.poll.interval.ms": 10_000,'),
+)

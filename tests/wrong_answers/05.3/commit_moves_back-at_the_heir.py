@@ -1,112 +1,18 @@
 """Guards the offsets on n1 and lets n2 take over what it is told. Breaks "a commit that comes late does not move an
 offset back": n1 passes the late one on as it is, and after its death n2 answers with it."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Send:
-    key: str
-    msg: object
-
-
-@message
-class SendOk:
-    offset: int
-
-
-@message
-class Poll:
-    offsets: dict  # for each key from which offset on
-
-
-@message
-class PollOk:
-    msgs: dict  # for each key a list of [offset, msg]
-
-
-@message
-class CommitOffsets:
-    offsets: dict
-
-
-@message
-class CommitOffsetsOk:
-    pass
-
-
-@message
-class ListCommittedOffsets:
-    keys: list
-
-
-@message
-class ListCommittedOffsetsOk:
-    offsets: dict
-
-
-@message
-class Copy:
-    key: str
-    record: list  # [offset, msg]
-
-
-@message
-class CopyOk:
-    pass
-
-
-class Log(Node):
-    def on_start(self, ctx):
-        self.logs = ctx.load("logs", {})
-        self.committed = ctx.load("committed", {})
-        self.copied = {}  # how many records of a key the other node has
-
-    async def tell(self, request, ctx):
-        while True:
-            try:
-                return await ctx.rpc(ctx.peers[0], request, 0.1)
-            except TimeoutError:
-                pass
-
-    async def level(self, key, end, ctx):
-        while ctx.me == "n1" and (offset := self.copied.get(key, 0)) < end:
-            await self.tell(Copy(key, [offset, self.logs[key][offset]]), ctx)
-            self.copied[key] = max(offset + 1, self.copied.get(key, 0))
-
-    async def on_send(self, message, sender, ctx):
-        log = self.logs.setdefault(message.key, [])
-        offset = len(log)
-        log.append(message.msg)
-        ctx.save(logs=self.logs)
-        await self.level(message.key, offset + 1, ctx)
-        ctx.reply(message, SendOk(offset))
-
-    def on_copy(self, message, sender, ctx):
-        offset, msg = message.record
-        log = self.logs.setdefault(message.key, [])
-        if offset == len(log):
-            log.append(msg)
-            ctx.save(logs=self.logs)
-        ctx.reply(message, CopyOk())
-
-    async def on_poll(self, message, sender, ctx):
-        msgs = {}
-        for key, begin in message.offsets.items():
-            msgs[key] = [[offset, msg] for offset, msg in enumerate(self.logs.get(key, [])) if offset >= begin]
-            await self.level(key, begin + len(msgs[key]), ctx)
-        ctx.reply(message, PollOk(msgs))
-
-    async def on_commit_offsets(self, message, sender, ctx):
-        if ctx.me == "n1":
-            await self.tell(message, ctx)
-        for key, offset in message.offsets.items():
+edited_answer(
+    globals(),
+    "base_answers/05.3/2.py",
+    (
+        """\
+            self.committed[key] = max(offset, self.committed.get(key, 0))
+""",
+        """\
             if ctx.me == "n2" or offset > self.committed.get(key, 0):
                 self.committed[key] = offset
-        ctx.save(committed=self.committed)
-        ctx.reply(message, CommitOffsetsOk())
-
-    def on_list_committed_offsets(self, message, sender, ctx):
-        ctx.reply(
-            message, ListCommittedOffsetsOk({key: self.committed[key] for key in message.keys if key in self.committed})
-        )
+""",
+    ),
+)

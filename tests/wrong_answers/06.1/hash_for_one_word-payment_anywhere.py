@@ -1,15 +1,9 @@
 """Billing binds #.payment.#, and also gets events of other kinds that have this word further behind."""
 
-PATTERNS = {
-    "billing": ["#.payment.#"],
-    "europe": ["eu.#"],
-    "on-call": ["*.*.error.#", "*.fire.#"],
-}
+from tests.lessons.edited_solution import edited_answer
 
-
-def subscribe(channel, department):
-    channel.exchange_declare("events", "topic")
-    channel.queue_declare(department, durable=True)
-    for pattern in PATTERNS[department]:
-        channel.queue_bind(department, "events", pattern)
-    return department
+edited_answer(
+    globals(),
+    "right_answers/06.1/pattern_table.py",
+    ('"billing": ["*.payment.#"],', '"billing": ["#.payment.#"],'),
+)

@@ -1,15 +1,9 @@
 """One pattern for on-call's two wishes: it gets only fires that are errors."""
 
-PATTERNS = {
-    "billing": ["*.payment.#"],
-    "europe": ["eu.#"],
-    "on-call": ["*.fire.error.#"],
-}
+from tests.lessons.edited_solution import edited_answer
 
-
-def subscribe(channel, department):
-    channel.exchange_declare("events", "topic")
-    channel.queue_declare(department, durable=True)
-    for pattern in PATTERNS[department]:
-        channel.queue_bind(department, "events", pattern)
-    return department
+edited_answer(
+    globals(),
+    "right_answers/06.1/pattern_table.py",
+    ('"on-call": ["*.*.error.#", "*.fire.#"],', '"on-call": ["*.fire.error.#"],'),
+)

@@ -1,27 +1,18 @@
 """Publishes as mandatory, but appends each order first, so an unroutable one stays in the result."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-
-
-def publish_orders(rabbit_url, orders):
-    queued, left = [], list(orders)
-    while left:
-        try:
-            with pika.BlockingConnection(pika.URLParameters(rabbit_url)) as connection:
-                channel = connection.channel()
-                channel.confirm_delivery()
-                channel.queue_declare("orders", durable=True)
-                channel.queue_bind("orders", "shop", "order")
-                while left:
-                    key, order = left[0]
-                    try:
+edited_answer(
+    globals(),
+    "right_answers/06.2/one_by_one.py",
+    (
+        """\
+                        channel.basic_publish("shop", key, order, pika.BasicProperties(delivery_mode=2), mandatory=True)
+                        queued.append(order)
+""",
+        """\
                         queued.append(order)
                         channel.basic_publish("shop", key, order, pika.BasicProperties(delivery_mode=2), mandatory=True)
-                    except (pika.exceptions.UnroutableError, pika.exceptions.NackError):
-                        pass
-                    del left[0]
-        except pika.exceptions.AMQPConnectionError:
-            time.sleep(0.2)
-    return queued
+""",
+    ),
+)

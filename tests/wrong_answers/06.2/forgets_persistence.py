@@ -1,27 +1,12 @@
 """The queue survives the restart, what is in it does not."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-
-
-def publish_orders(rabbit_url, orders):
-    queued, left = [], list(orders)
-    while left:
-        try:
-            with pika.BlockingConnection(pika.URLParameters(rabbit_url)) as connection:
-                channel = connection.channel()
-                channel.confirm_delivery()
-                channel.queue_declare("orders", durable=True)
-                channel.queue_bind("orders", "shop", "order")
-                while left:
-                    key, order = left[0]
-                    try:
-                        channel.basic_publish("shop", key, order, pika.BasicProperties(), mandatory=True)
-                        queued.append(order)
-                    except (pika.exceptions.UnroutableError, pika.exceptions.NackError):
-                        pass
-                    del left[0]
-        except pika.exceptions.AMQPConnectionError:
-            time.sleep(0.2)
-    return queued
+edited_answer(
+    globals(),
+    "right_answers/06.2/one_by_one.py",
+    (
+        'channel.basic_publish("shop", key, order, pika.BasicProperties(delivery_mode=2), mandatory=True)',
+        'channel.basic_publish("shop", key, order, pika.BasicProperties(), mandatory=True)',
+    ),
+)

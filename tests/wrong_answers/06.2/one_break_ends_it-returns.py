@@ -1,25 +1,16 @@
 """The first lost connection ends it, with what is known."""
 
-import pika
+from tests.lessons.edited_solution import edited_answer
 
+edited_answer(
+    globals(),
+    "right_answers/06.2/one_by_one.py",
+    (
+        """\
+import time
 
-def publish_orders(rabbit_url, orders):
-    queued, left = [], list(orders)
-    while left:
-        try:
-            with pika.BlockingConnection(pika.URLParameters(rabbit_url)) as connection:
-                channel = connection.channel()
-                channel.confirm_delivery()
-                channel.queue_declare("orders", durable=True)
-                channel.queue_bind("orders", "shop", "order")
-                while left:
-                    key, order = left[0]
-                    try:
-                        channel.basic_publish("shop", key, order, pika.BasicProperties(delivery_mode=2), mandatory=True)
-                        queued.append(order)
-                    except (pika.exceptions.UnroutableError, pika.exceptions.NackError):
-                        pass
-                    del left[0]
-        except pika.exceptions.AMQPConnectionError:
-            break
-    return queued
+""",
+        "",
+    ),
+    ("time.sleep(0.2)", "break"),
+)

@@ -1,41 +1,25 @@
 """Switches confirms on for the first channel only: after a reconnect it returns whatever it has written to the
 socket."""
 
-import time
-from contextlib import suppress
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-from pika.exceptions import AMQPError, NackError, UnroutableError
-
-PERSISTENT = pika.BasicProperties(delivery_mode=2)
-
-
-def connect(rabbit_url):
-    channel = pika.BlockingConnection(pika.URLParameters(rabbit_url)).channel()
-    channel.queue_declare("orders", durable=True)
-    channel.queue_bind("orders", "shop", "order")
-    return channel
-
-
-def publish_orders(rabbit_url, orders):
-    queued, channel, done, first = [], None, 0, True
-    while channel is None or done < len(orders):
-        try:
-            if channel is None:
+edited_answer(
+    globals(),
+    "right_answers/06.2/index_and_reconnect.py",
+    ("    channel.confirm_delivery()\n", ""),
+    (
+        "queued, channel, done = [], None, 0",
+        "queued, channel, done, first = [], None, 0, True",
+    ),
+    (
+        """\
+                channel = connect(rabbit_url)
+""",
+        """\
                 channel = connect(rabbit_url)
                 if first:
                     channel.confirm_delivery()
                     first = False
-                continue
-            key, body = orders[done]
-            channel.basic_publish("shop", key, body, PERSISTENT, mandatory=True)
-            queued.append(body)
-            done += 1
-        except (UnroutableError, NackError):
-            done += 1
-        except (AMQPError, OSError):
-            channel = None
-            time.sleep(0.3)
-    with suppress(AMQPError):
-        channel.connection.close()
-    return queued
+""",
+    ),
+)

@@ -1,17 +1,9 @@
 """The last arrival decides."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def audit(sent, received):
-    place = {}
-    for number, message in enumerate(received):
-        place[message] = number
-    late = set()
-    for number, (key, message, _) in enumerate(sent):
-        followers = [other for other_key, other, _ in sent[number + 1 :] if other_key == key and other in place]
-        if message in place and any(place[other] < place[message] for other in followers):
-            late.add(message)
-    return {
-        "lost": {message for _, message, confirmed in sent if confirmed and message not in place},
-        "repeated": {message for message in place if received.count(message) > 1},
-        "late": late,
-    }
+edited_answer(
+    globals(),
+    "right_answers/06.3/word_by_word.py",
+    ("place.setdefault(message, number)", "place[message] = number"),
+)

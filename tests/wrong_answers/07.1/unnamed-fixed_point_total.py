@@ -1,25 +1,17 @@
 """Shares 2000 points among the nodes: when one comes, old nodes lose points, and keys move between them."""
 
-import bisect
-import hashlib
+from tests.lessons.edited_solution import edited_answer
 
-
-def number(text):
-    return int.from_bytes(hashlib.sha256(text.encode()).digest()[:8], "big")
-
-
-class Ring:
-    def __init__(self, nodes):
+edited_answer(
+    globals(),
+    "right_answers/07.1/walk_clockwise.py",
+    (
+        """\
+        self.points = sorted((number(f"{node}/{each}"), node) for node in nodes for each in range(200))
+""",
+        """\
         many = 2000 // len(nodes)
         self.points = sorted((number(f"{node}/{each}"), node) for node in nodes for each in range(many))
-
-    def owners(self, key, count):
-        start = bisect.bisect(self.points, (number(key), ""))
-        found = []
-        for step in range(len(self.points)):
-            node = self.points[(start + step) % len(self.points)][1]
-            if node not in found:
-                found.append(node)
-            if len(found) == count:
-                break
-        return found
+""",
+    ),
+)

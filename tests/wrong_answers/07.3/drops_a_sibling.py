@@ -1,23 +1,12 @@
 """Whoever was first is kept, if the other has not seen it."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def sees(one, other):
-    return all(one.get(name, 0) >= count for name, count in other.items())
-
-
-def write(seen, writer, value):
-    clock = {}
-    for other, _ in seen:
-        for name, count in other.items():
-            clock[name] = max(clock.get(name, 0), count)
-    clock[writer] = clock.get(writer, 0) + 1
-    return clock, value
-
-
-def merge(mine, theirs):
-    kept = list(mine)
-    for clock, value in theirs:
-        if any(sees(clock, other) and clock != other for other, _ in kept) or not kept:
-            kept = [(other, old) for other, old in kept if not sees(clock, other)]
-            kept.append((clock, value))
-    return kept
+edited_answer(
+    globals(),
+    "right_answers/07.3/compares_each_writer.py",
+    (
+        "if not any(sees(other, clock) for other, _ in kept):",
+        "if any(sees(clock, other) and clock != other for other, _ in kept) or not kept:",
+    ),
+)

@@ -1,24 +1,12 @@
 """Asks for a greater count in every place: a seen version with one equal count stays."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def write(seen, writer, value):
-    clock = {}
-    for other, _ in seen:
-        for name, count in other.items():
-            clock[name] = max(clock.get(name, 0), count)
-    clock[writer] = clock.get(writer, 0) + 1
-    return clock, value
-
-
-def covers(one, other):
-    return all(one.get(name, 0) > count for name, count in other.items())
-
-
-def merge(mine, theirs):
-    both = []
-    for version in mine + theirs:
-        if version not in both:
-            both.append(version)
-    return [
-        (clock, value) for clock, value in both if not any(other != clock and covers(other, clock) for other, _ in both)
-    ]
+edited_answer(
+    globals(),
+    "right_answers/07.3/filter_the_union.py",
+    (
+        "return all(one.get(name, 0) >= count for name, count in other.items())",
+        "return all(one.get(name, 0) > count for name, count in other.items())",
+    ),
+)

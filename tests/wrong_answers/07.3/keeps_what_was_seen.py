@@ -1,22 +1,9 @@
 """Every version is kept for ever."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def sees(one, other):
-    return all(one.get(name, 0) >= count for name, count in other.items())
-
-
-def write(seen, writer, value):
-    clock = {}
-    for other, _ in seen:
-        for name, count in other.items():
-            clock[name] = max(clock.get(name, 0), count)
-    clock[writer] = clock.get(writer, 0) + 1
-    return clock, value
-
-
-def merge(mine, theirs):
-    kept = list(mine)
-    for clock, value in theirs:
-        if not any(sees(other, clock) for other, _ in kept):
-            kept.append((clock, value))
-    return kept
+edited_answer(
+    globals(),
+    "right_answers/07.3/compares_each_writer.py",
+    ("            kept = [(other, old) for other, old in kept if not sees(clock, other)]\n", ""),
+)

@@ -1,24 +1,9 @@
 """A writer who is in the clock already does not count up: the new version does not replace what it has read."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def write(seen, writer, value):
-    clock = {}
-    for other, _ in seen:
-        for name, count in other.items():
-            clock[name] = max(clock.get(name, 0), count)
-    clock.setdefault(writer, 1)
-    return clock, value
-
-
-def covers(one, other):
-    return all(one.get(name, 0) >= count for name, count in other.items())
-
-
-def merge(mine, theirs):
-    both = []
-    for version in mine + theirs:
-        if version not in both:
-            both.append(version)
-    return [
-        (clock, value) for clock, value in both if not any(other != clock and covers(other, clock) for other, _ in both)
-    ]
+edited_answer(
+    globals(),
+    "right_answers/07.3/filter_the_union.py",
+    ("clock[writer] = clock.get(writer, 0) + 1", "clock.setdefault(writer, 1)"),
+)

@@ -1,53 +1,12 @@
 """One total for all nodes."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Read:
-    key: str = ""
-
-
-@message
-class ReadOk:
-    value: object
-
-
-@message
-class Add:
-    delta: int
-
-
-@message
-class AddOk:
-    pass
-
-
-@message
-class Totals:
-    up: dict
-    down: dict
-
-
-class Counter(Node):
-    def on_start(self, ctx):
-        self.up, self.down = {}, {}
-        ctx.set_timer("tell", 0.1)
-
-    def on_add(self, message, sender, ctx):
-        mine = self.up if message.delta > 0 else self.down
-        mine[""] = mine.get("", 0) + abs(message.delta)
-        ctx.reply(message, AddOk())
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, ReadOk(sum(self.up.values()) - sum(self.down.values())))
-
-    def on_timer(self, name, ctx):
-        for peer in ctx.peers:
-            ctx.send(peer, Totals(self.up, self.down))
-        ctx.set_timer("tell", 0.1)
-
-    def on_totals(self, message, sender, ctx):
-        for mine, theirs in [(self.up, message.up), (self.down, message.down)]:
-            for node, total in theirs.items():
-                mine[node] = max(mine.get(node, 0), total)
+edited_answer(
+    globals(),
+    "base_answers/07.4/1.py",
+    (
+        "mine[ctx.me] = mine.get(ctx.me, 0) + abs(message.delta)",
+        'mine[""] = mine.get("", 0) + abs(message.delta)',
+    ),
+)

@@ -1,64 +1,37 @@
 """A node stops gossiping ten seconds after its last Add, so a longer partition is never repaired."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Read:
-    key: str = ""
-
-
-@message
-class ReadOk:
-    value: object
-
-
-@message
-class Add:
-    delta: int
-
-
-@message
-class AddOk:
-    pass
-
-
-@message
-class Totals:
-    increments: dict
-    decrements: dict
-
-
-class Counter(Node):
-    """A counter that any node can update and that converges on all nodes."""
-
-    def on_start(self, ctx):
-        self.increments = {}
+edited_answer(
+    globals(),
+    "production_answers/07.4/forgets_totals_in_a_crash.py",
+    (
+        """\
+        self.decrements = {}
+""",
+        """\
         self.decrements = {}
         self.changed_at = ctx.now()
-        ctx.set_timer("gossip", 0.1)
-
-    def on_add(self, message, sender, ctx):
-        totals = self.increments if message.delta > 0 else self.decrements
+""",
+    ),
+    (
+        """\
+        totals[ctx.me] = totals.get(ctx.me, 0) + abs(message.delta)
+""",
+        """\
         totals[ctx.me] = totals.get(ctx.me, 0) + abs(message.delta)
         self.changed_at = ctx.now()
-        ctx.reply(message, AddOk())
-
-    def on_read(self, message, sender, ctx):
-        value = sum(self.increments.values()) - sum(self.decrements.values())
-        ctx.reply(message, ReadOk(value))
-
-    def on_timer(self, name, ctx):
+""",
+    ),
+    (
+        """\
+        for peer in ctx.peers:
+            ctx.send(peer, Totals(self.increments, self.decrements))
+""",
+        """\
         if ctx.now() - self.changed_at < 10:
             for peer in ctx.peers:
                 ctx.send(peer, Totals(self.increments, self.decrements))
-        ctx.set_timer("gossip", 0.1)
-
-    def on_totals(self, message, sender, ctx):
-        self.merge(self.increments, message.increments)
-        self.merge(self.decrements, message.decrements)
-
-    def merge(self, local_totals, received_totals):
-        # Totals only grow, so the higher number is always the more recent one.
-        for node, total in received_totals.items():
-            local_totals[node] = max(local_totals.get(node, 0), total)
+""",
+    ),
+)

@@ -1,56 +1,39 @@
 """The node gossips for only seven seconds after each change, but a partition may last longer."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Read:
-    key: str = ""
-
-
-@message
-class ReadOk:
-    value: object
-
-
-@message
-class Add:
-    delta: int
-
-
-@message
-class AddOk:
-    pass
-
-
-@message
-class Totals:
-    up: dict
-    down: dict
-
-
-class Counter(Node):
-    def on_start(self, ctx):
+edited_answer(
+    globals(),
+    "base_answers/07.4/1.py",
+    (
+        """\
+        self.up, self.down = {}, {}
+        ctx.set_timer("tell", 0.1)
+""",
+        """\
         self.up, self.down, self.left = {}, {}, 0
-
-    def on_add(self, message, sender, ctx):
-        mine = self.up if message.delta > 0 else self.down
-        mine[ctx.me] = mine.get(ctx.me, 0) + abs(message.delta)
+""",
+    ),
+    (
+        """\
+        ctx.reply(message, AddOk())
+""",
+        """\
         ctx.reply(message, AddOk())
         self.left = 70
         ctx.set_timer("tell", 0.1)
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, ReadOk(sum(self.up.values()) - sum(self.down.values())))
-
-    def on_timer(self, name, ctx):
-        for peer in ctx.peers:
+""",
+    ),
+    (
+        """\
+            ctx.send(peer, Totals(self.up, self.down))
+        ctx.set_timer("tell", 0.1)
+""",
+        """\
             ctx.send(peer, Totals(self.up, self.down))
         self.left -= 1
         if self.left:
             ctx.set_timer("tell", 0.1)
-
-    def on_totals(self, message, sender, ctx):
-        for mine, theirs in [(self.up, message.up), (self.down, message.down)]:
-            for node, total in theirs.items():
-                mine[node] = max(mine.get(node, 0), total)
+""",
+    ),
+)

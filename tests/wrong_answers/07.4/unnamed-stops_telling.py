@@ -1,60 +1,36 @@
 """Tells its totals only for two seconds after an Add: after a longer partition the others stay behind."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Read:
-    key: str = ""
-
-
-@message
-class ReadOk:
-    value: object
-
-
-@message
-class Add:
-    delta: int
-
-
-@message
-class AddOk:
-    pass
-
-
-@message
-class Totals:
-    up: dict
-    down: dict
-
-
-class Counter(Node):
-    def on_start(self, ctx):
+edited_answer(
+    globals(),
+    "right_answers/07.4/up_and_down.py",
+    (
+        """\
+        self.up, self.down = {}, {}
+""",
+        """\
         self.up, self.down = {}, {}
         self.left = 0
-        ctx.set_timer("tell", 0.2)
-
-    def tell(self, ctx):
-        for peer in ctx.peers:
-            ctx.send(peer, Totals(dict(self.up), dict(self.down)))
-
-    def on_timer(self, name, ctx):
+""",
+    ),
+    (
+        """\
+        self.tell(ctx)
+""",
+        """\
         if self.left > 0:
             self.left -= 1
             self.tell(ctx)
-        ctx.set_timer("tell", 0.2)
-
-    def on_add(self, message, sender, ctx):
-        side = self.up if message.delta >= 0 else self.down
+""",
+    ),
+    (
+        """\
+        side[ctx.me] = side.get(ctx.me, 0) + abs(message.delta)
+""",
+        """\
         side[ctx.me] = side.get(ctx.me, 0) + abs(message.delta)
         self.left = 10
-        ctx.reply(message, AddOk())
-
-    def on_totals(self, message, sender, ctx):
-        for mine, theirs in ((self.up, message.up), (self.down, message.down)):
-            for node, total in theirs.items():
-                mine[node] = max(mine.get(node, 0), total)
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, ReadOk(sum(self.up.values()) - sum(self.down.values())))
+""",
+    ),
+)

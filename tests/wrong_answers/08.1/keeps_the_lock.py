@@ -1,25 +1,9 @@
 """Leaves the lock to its time to live."""
 
-import time
-import uuid
+from tests.lessons.edited_solution import edited_answer
 
-import redis
-
-WRITE = """
-if redis.call('GET', KEYS[1]) ~= ARGV[1] then
-    return 0
-end
-redis.call('SET', KEYS[2], ARGV[2])
-return 1
-"""
-
-
-def update(store_url, change, ttl_ms):
-    store = redis.Redis.from_url(store_url, decode_responses=True)
-    while True:
-        me = str(uuid.uuid4())
-        while not store.set("lock", me, nx=True, px=ttl_ms):
-            time.sleep(0.01)
-        text = change(store.get("document") or "")
-        if store.eval(WRITE, 2, "lock", "document", me, text):
-            return
+edited_answer(
+    globals(),
+    "right_answers/08.1/one_script.py",
+    ("redis.call('DEL', KEYS[1])\n", ""),
+)

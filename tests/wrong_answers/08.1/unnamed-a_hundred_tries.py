@@ -1,22 +1,11 @@
 """Gives up when the lock is still taken after a hundred tries, and returns as if all was done."""
 
-import time
-import uuid
+from tests.lessons.edited_solution import edited_answer
 
-import redis
-
-FINISH = """
-    if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
-    redis.call('SET', KEYS[2], ARGV[2])
-    return redis.call('DEL', KEYS[1])"""
-
-
-def update(store_url, change, ttl_ms):
-    store = redis.Redis.from_url(store_url, decode_responses=True)
-    me = uuid.uuid4().hex
-    for _ in range(100):
-        if store.set("lock", me, nx=True, px=ttl_ms):
-            new = change(store.get("document") or "")
-            if store.eval(FINISH, 2, "lock", "document", me, new):
-                return
-        time.sleep(0.1)
+edited_answer(
+    globals(),
+    "right_answers/08.1/backoff_capped_at_20_ms.py",
+    ("import itertools\n", ""),
+    ("for n in itertools.count():", "for _ in range(100):"),
+    ("time.sleep(min(0.02, 0.001 * 2**n))", "time.sleep(0.1)"),
+)

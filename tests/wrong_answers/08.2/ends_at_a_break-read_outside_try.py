@@ -1,29 +1,20 @@
 """Guards the watch but not the read: a read while the connection is down ends the mirror."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
-
-
-def replace(table, fresh):
-    for key in set(table) - set(fresh):
-        del table[key]
-    table.update(fresh)
-
-
-def apply(table, key, value):
-    if value is None:
-        table.pop(key, None)
-    else:
-        table[key] = value
-
-
-def mirror(url, prefix, table):
-    while True:
+edited_answer(
+    globals(),
+    "right_answers/08.2/always_read_again.py",
+    (
+        """\
+        try:
+            fresh, revision = read(url, prefix)
+            replace(table, fresh)
+""",
+        """\
         fresh, revision = read(url, prefix)
         replace(table, fresh)
         try:
-            for _, key, value in changes(url, prefix, revision + 1):
-                apply(table, key, value)
-        except (Compacted, OSError):
-            time.sleep(0.1)
+""",
+    ),
+)

@@ -1,21 +1,9 @@
 """Nobody catches the broken connection."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
-
-
-def mirror(url, prefix, table):
-    while True:
-        try:
-            found, revision = read(url, prefix)
-            for key in set(table) - set(found):
-                del table[key]
-            table.update(found)
-            for _, key, value in changes(url, prefix, revision + 1):
-                if value is None:
-                    table.pop(key, None)
-                else:
-                    table[key] = value
-        except Compacted:
-            time.sleep(0.1)
+edited_answer(
+    globals(),
+    "right_answers/08.2/reads_again_at_each_break.py",
+    ("except (OSError, Compacted):", "except Compacted:"),
+)

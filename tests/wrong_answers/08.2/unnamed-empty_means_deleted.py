@@ -1,29 +1,9 @@
 """Takes an empty value for a deletion: such a key is missing from the copy."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
-
-
-def replace(table, fresh):
-    for key in set(table) - set(fresh):
-        del table[key]
-    table.update(fresh)
-
-
-def apply(table, key, value):
-    if not value:
-        table.pop(key, None)
-    else:
-        table[key] = value
-
-
-def mirror(url, prefix, table):
-    while True:
-        try:
-            fresh, revision = read(url, prefix)
-            replace(table, fresh)
-            for _, key, value in changes(url, prefix, revision + 1):
-                apply(table, key, value)
-        except (Compacted, OSError):
-            time.sleep(0.1)
+edited_answer(
+    globals(),
+    "right_answers/08.2/always_read_again.py",
+    ("if value is None:", "if not value:"),
+)

@@ -1,32 +1,21 @@
 """Takes a change whose revision it has seen for a double: of several keys changed in one step only the first is
 copied."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
-
-
-def replace(table, fresh):
-    for key in set(table) - set(fresh):
-        del table[key]
-    table.update(fresh)
-
-
-def apply(table, key, value):
-    if value is None:
-        table.pop(key, None)
-    else:
-        table[key] = value
-
-
-def mirror(url, prefix, table):
-    while True:
-        try:
-            fresh, revision = read(url, prefix)
-            replace(table, fresh)
+edited_answer(
+    globals(),
+    "right_answers/08.2/always_read_again.py",
+    (
+        """\
+            for _, key, value in changes(url, prefix, revision + 1):
+                apply(table, key, value)
+""",
+        """\
             for at, key, value in changes(url, prefix, revision + 1):
                 if at > revision:
                     apply(table, key, value)
                     revision = at
-        except (Compacted, OSError):
-            time.sleep(0.1)
+""",
+    ),
+)

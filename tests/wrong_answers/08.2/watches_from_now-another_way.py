@@ -1,29 +1,12 @@
 """Watches without a revision: a change between the read and the watch is missed."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
-
-
-def replace(table, fresh):
-    for key in set(table) - set(fresh):
-        del table[key]
-    table.update(fresh)
-
-
-def apply(table, key, value):
-    if value is None:
-        table.pop(key, None)
-    else:
-        table[key] = value
-
-
-def mirror(url, prefix, table):
-    while True:
-        try:
-            fresh, revision = read(url, prefix)
-            replace(table, fresh)
-            for _, key, value in changes(url, prefix):
-                apply(table, key, value)
-        except (Compacted, OSError):
-            time.sleep(0.1)
+edited_answer(
+    globals(),
+    "right_answers/08.2/always_read_again.py",
+    (
+        "for _, key, value in changes(url, prefix, revision + 1):",
+        "for _, key, value in changes(url, prefix):",
+    ),
+)

@@ -1,16 +1,9 @@
 """Returns False when no answer comes: the person may own the seat and not know."""
 
-from cassandra import OperationTimedOut, ReadTimeout, WriteTimeout
-from cassandra.cluster import NoHostAvailable
+from tests.lessons.edited_solution import edited_answer
 
-NO_ANSWER = (OperationTimedOut, ReadTimeout, WriteTimeout, NoHostAvailable)
-BOOK = "INSERT INTO seats (seat, person) VALUES (%s, %s) IF NOT EXISTS"
-
-
-def book(session, seat, person):
-    while True:
-        try:
-            row = session.execute(BOOK, (seat, person)).one()
-            return row.applied or row.person == person
-        except NO_ANSWER:
-            return False
+edited_answer(
+    globals(),
+    "right_answers/08.3/ask_until_answered.py",
+    ("continue", "return False"),
+)

@@ -1,33 +1,18 @@
 """Answers False to any failed condition: a transfer that was done before is reported as not done."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-
-def key(name):
-    return {"id": {"S": name}}
-
-
-def move(client, transfer, source, target, amount):
-    mark = {"TableName": "transfers", "Item": key(transfer), "ConditionExpression": "attribute_not_exists(id)"}
-    take = {
-        "TableName": "accounts",
-        "Key": key(source),
-        "UpdateExpression": "SET balance = balance - :amount",
-        "ConditionExpression": "balance >= :amount",
-        "ExpressionAttributeValues": {":amount": {"N": str(amount)}},
-    }
-    give = {
-        "TableName": "accounts",
-        "Key": key(target),
-        "UpdateExpression": "SET balance = balance + :amount",
-        "ExpressionAttributeValues": {":amount": {"N": str(amount)}},
-    }
-    while True:
-        try:
-            client.transact_write_items(TransactItems=[{"Put": mark}, {"Update": take}, {"Update": give}])
-            return True
-        except client.exceptions.TransactionCanceledException as error:
-            codes = [reason.get("Code") for reason in error.response["CancellationReasons"]]
+edited_answer(
+    globals(),
+    "right_answers/08.4/one_transaction_too.py",
+    (
+        """\
+            if codes[0] == "ConditionalCheckFailed":
+                return True
+            if codes[1] == "ConditionalCheckFailed" and "TransactionConflict" not in codes:
+""",
+        """\
             if "ConditionalCheckFailed" in codes and "TransactionConflict" not in codes:
-                return False
-            time.sleep(0.02)
+""",
+    ),
+)

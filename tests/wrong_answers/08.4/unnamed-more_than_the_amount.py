@@ -1,41 +1,13 @@
 """Asks for balance > amount. Breaks "False if the source has too little": an account that has exactly the amount has
 enough, and is refused."""
 
+from tests.lessons.edited_solution import edited_answer
 
-def move(client, transfer, source, target, amount):
-    value = {":a": {"N": str(amount)}}
-    while True:
-        try:
-            client.transact_write_items(
-                TransactItems=[
-                    {
-                        "Put": {
-                            "TableName": "transfers",
-                            "Item": {"id": {"S": transfer}},
-                            "ConditionExpression": "attribute_not_exists(id)",
-                        }
-                    },
-                    {
-                        "Update": {
-                            "TableName": "accounts",
-                            "Key": {"id": {"S": source}},
-                            "UpdateExpression": "SET balance = balance - :a",
-                            "ConditionExpression": "balance > :a",
-                            "ExpressionAttributeValues": value,
-                        }
-                    },
-                    {
-                        "Update": {
-                            "TableName": "accounts",
-                            "Key": {"id": {"S": target}},
-                            "UpdateExpression": "SET balance = balance + :a",
-                            "ExpressionAttributeValues": value,
-                        }
-                    },
-                ]
-            )
-            return True
-        except client.exceptions.TransactionCanceledException as error:
-            done, poor, _ = [r["Code"] == "ConditionalCheckFailed" for r in error.response["CancellationReasons"]]
-            if done or poor:
-                return done
+edited_answer(
+    globals(),
+    "base_answers/08.4/1.py",
+    (
+        '"ConditionExpression": "balance >= :a",',
+        '"ConditionExpression": "balance > :a",',
+    ),
+)

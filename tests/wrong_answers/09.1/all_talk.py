@@ -1,36 +1,13 @@
 """Each node tells all others ten times a second that it lives."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class WhoLeads:
-    pass
-
-
-@message
-class Leads:
-    node: str | None
-
-
-@message
-class Here:
-    pass
-
-
-class Bully(Node):
-    def on_start(self, ctx):
-        self.heard = {}
-        self.on_timer("tell", ctx)
-
-    def on_timer(self, name, ctx):
-        for peer in ctx.peers:
-            ctx.send(peer, Here())
-        ctx.set_timer("tell", 0.1)
-
-    def on_here(self, message, sender, ctx):
-        self.heard[sender] = ctx.now()
-
-    def on_who_leads(self, message, sender, ctx):
-        alive = [peer for peer, at in self.heard.items() if ctx.now() - at < 0.5]
-        ctx.reply(message, Leads(max([ctx.me, *alive])))
+edited_answer(
+    globals(),
+    "right_answers/09.1/tells_all_slowly.py",
+    ('ctx.set_timer("tell", 0.5)', 'ctx.set_timer("tell", 0.1)'),
+    (
+        "alive = [peer for peer, at in self.heard.items() if ctx.now() - at < 1.2]",
+        "alive = [peer for peer, at in self.heard.items() if ctx.now() - at < 0.5]",
+    ),
+)

@@ -1,74 +1,47 @@
 """Breaks “two seconds after whatever has happened”: the leader is saved and loaded at the start to be quick, and
 only a leader that was heard since then is ever missed; if it has died meanwhile too, its name stays."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class WhoLeads:
-    pass
-
-
-@message
-class Leads:
-    node: str | None  # None: there is no leader at the moment
-
-
-@message
-class Election:
-    pass
-
-
-@message
-class Alive:
-    pass
-
-
-@message
-class Coordinator:
-    pass
-
-
-class Bully(Node):
-    def on_start(self, ctx):
+edited_answer(
+    globals(),
+    "base_answers/09.1/2.py",
+    (
+        """\
+        self.leader = None
+        self.elect(ctx)
+""",
+        """\
         self.leader = ctx.load("leader")
         if self.leader in (None, ctx.me) or ctx.me > self.leader:
             self.elect(ctx)
-
-    def elect(self, ctx):
+""",
+    ),
+    (
+        """\
         self.leader = None
-        for peer in ctx.peers:
-            if peer > ctx.me:
-                ctx.send(peer, Election())
-        ctx.set_timer("nobody above", 0.1)
-
-    def on_election(self, message, sender, ctx):
-        ctx.send(sender, Alive())
-        if self.leader == ctx.me:
-            ctx.send(sender, Coordinator())
-
-    def on_alive(self, message, sender, ctx):
-        if self.leader is None:
-            ctx.cancel_timer("nobody above")
-            ctx.set_timer("silence", 0.5)
-
-    def on_coordinator(self, message, sender, ctx):
-        if sender > ctx.me:
+        ctx.cancel_timer("say it again")
+""",
+        """\
+        self.leader = None
+""",
+    ),
+    (
+        """\
+            self.leader = sender
+""",
+        """\
             self.leader = sender
             ctx.save(leader=sender)
-            ctx.cancel_timer("nobody above")
-            ctx.cancel_timer("say it again")
-            ctx.set_timer("silence", 0.8)
-
-    def on_timer(self, name, ctx):
-        if name == "silence":
-            self.elect(ctx)
-        else:
+""",
+    ),
+    (
+        """\
+            self.leader = ctx.me
+""",
+        """\
             self.leader = ctx.me
             ctx.save(leader=ctx.me)
-            for peer in ctx.peers:
-                ctx.send(peer, Coordinator())
-            ctx.set_timer("say it again", 0.3)
-
-    def on_who_leads(self, message, sender, ctx):
-        ctx.reply(message, Leads(self.leader))
+""",
+    ),
+)

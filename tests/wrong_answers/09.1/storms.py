@@ -1,69 +1,20 @@
 """Each answer begins a new election, as the one who has answered may be dead by now."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class WhoLeads:
-    pass
-
-
-@message
-class Leads:
-    node: str | None
-
-
-@message
-class Election:
-    pass
-
-
-@message
-class Alive:
-    pass
-
-
-@message
-class Coordinator:
-    pass
-
-
-class Bully(Node):
-    def on_start(self, ctx):
-        self.elect(ctx)
-
-    def elect(self, ctx):
-        self.leader = None
-        for peer in ctx.peers:
-            if peer > ctx.me:
-                ctx.send(peer, Election())
-        ctx.set_timer("lead", 0.1)
-
-    def on_election(self, message, sender, ctx):
-        ctx.reply(message, Alive())
-
-    def on_alive(self, message, sender, ctx):
+edited_answer(
+    globals(),
+    "base_answers/09.1/1.py",
+    (
+        """\
+        ctx.cancel_timer("lead")
+        ctx.set_timer("silence", 0.5)
+""",
+        """\
         ctx.cancel_timer("lead")
         for peer in ctx.peers:
             if peer > ctx.me:
                 ctx.send(peer, Election())
-
-    def on_coordinator(self, message, sender, ctx):
-        if sender < ctx.me:
-            self.elect(ctx)
-        else:
-            self.leader = sender
-            ctx.cancel_timer("lead")
-            ctx.set_timer("silence", 0.5)
-
-    def on_timer(self, name, ctx):
-        if name == "silence":
-            self.elect(ctx)
-        else:
-            self.leader = ctx.me
-            for peer in ctx.peers:
-                ctx.send(peer, Coordinator())
-            ctx.set_timer("lead", 0.1)
-
-    def on_who_leads(self, message, sender, ctx):
-        ctx.reply(message, Leads(self.leader))
+""",
+    ),
+)

@@ -1,69 +1,18 @@
 """Whoever leads does not listen to others who say that they do."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class WhoLeads:
-    pass
-
-
-@message
-class Leads:
-    node: str | None
-
-
-@message
-class Election:
-    pass
-
-
-@message
-class Alive:
-    pass
-
-
-@message
-class Coordinator:
-    pass
-
-
-class Bully(Node):
-    def on_start(self, ctx):
-        self.elect(ctx)
-
-    def elect(self, ctx):
-        self.leader = None
-        for peer in ctx.peers:
-            if peer > ctx.me:
-                ctx.send(peer, Election())
-        ctx.set_timer("lead", 0.1)
-
-    def on_election(self, message, sender, ctx):
-        ctx.reply(message, Alive())
-
-    def on_alive(self, message, sender, ctx):
-        ctx.cancel_timer("lead")
-        ctx.set_timer("silence", 0.5)
-
+edited_answer(
+    globals(),
+    "base_answers/09.1/1.py",
+    (
+        """\
+    def on_coordinator(self, message, sender, ctx):
+""",
+        """\
     def on_coordinator(self, message, sender, ctx):
         if self.leader == ctx.me:
             return
-        if sender < ctx.me:
-            self.elect(ctx)
-        else:
-            self.leader = sender
-            ctx.cancel_timer("lead")
-            ctx.set_timer("silence", 0.5)
-
-    def on_timer(self, name, ctx):
-        if name == "silence":
-            self.elect(ctx)
-        else:
-            self.leader = ctx.me
-            for peer in ctx.peers:
-                ctx.send(peer, Coordinator())
-            ctx.set_timer("lead", 0.1)
-
-    def on_who_leads(self, message, sender, ctx):
-        ctx.reply(message, Leads(self.leader))
+""",
+    ),
+)

@@ -1,74 +1,19 @@
 """Breaks “Answer each WhoLeads at once, with Leads(None) while you do not know”: during an election the question
 is kept until there is a leader."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class WhoLeads:
-    pass
-
-
-@message
-class Leads:
-    node: str | None  # None: there is no leader at the moment
-
-
-@message
-class Election:
-    pass
-
-
-@message
-class Alive:
-    pass
-
-
-@message
-class Coordinator:
-    pass
-
-
-class Bully(Node):
-    def on_start(self, ctx):
-        self.leader = None
-        self.elect(ctx)
-
-    def elect(self, ctx):
-        self.leader = None
-        ctx.cancel_timer("say it again")
-        for peer in ctx.peers:
-            if peer > ctx.me:
-                ctx.send(peer, Election())
-        ctx.set_timer("nobody above", 0.1)
-
-    def on_election(self, message, sender, ctx):
-        ctx.send(sender, Alive())
-        if self.leader == ctx.me:
-            ctx.send(sender, Coordinator())
-
-    def on_alive(self, message, sender, ctx):
-        if self.leader is None:
-            ctx.cancel_timer("nobody above")
-            ctx.set_timer("silence", 0.5)
-
-    def on_coordinator(self, message, sender, ctx):
-        if sender > ctx.me:
-            self.leader = sender
-            ctx.cancel_timer("nobody above")
-            ctx.cancel_timer("say it again")
-            ctx.set_timer("silence", 0.8)
-
-    def on_timer(self, name, ctx):
-        if name == "silence":
-            self.elect(ctx)
-        else:
-            self.leader = ctx.me
-            for peer in ctx.peers:
-                ctx.send(peer, Coordinator())
-            ctx.set_timer("say it again", 0.3)
-
+edited_answer(
+    globals(),
+    "base_answers/09.1/2.py",
+    (
+        """\
+    def on_who_leads(self, message, sender, ctx):
+""",
+        """\
     async def on_who_leads(self, message, sender, ctx):
         while self.leader is None:
             await ctx.sleep(0.02)
-        ctx.reply(message, Leads(self.leader))
+""",
+    ),
+)

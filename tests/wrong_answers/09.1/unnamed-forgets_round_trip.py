@@ -1,55 +1,12 @@
 """Waits 20 ms for an answer, though there and back take up to 40: living leaders are passed over."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class WhoLeads:
-    pass
-
-
-@message
-class Leads:
-    node: str | None
-
-
-@message
-class Election:
-    pass
-
-
-@message
-class Alive:
-    pass
-
-
-@message
-class Coordinator:
-    pass
-
-
-class Bully(Node):
-    def on_start(self, ctx):
-        self.leader = None
-        ctx.spawn(self.keep_looking(ctx))
-
-    async def keep_looking(self, ctx):
-        while True:
-            self.leader = await self.highest(ctx)
-            await ctx.sleep(0.4)
-
-    async def highest(self, ctx):
-        for peer in sorted(ctx.peers, reverse=True):
-            if peer > ctx.me:
-                try:
-                    await ctx.rpc(peer, Election(), timeout_s=0.02)
-                    return peer
-                except TimeoutError:
-                    pass
-        return ctx.me
-
-    def on_election(self, message, sender, ctx):
-        ctx.reply(message, Alive())
-
-    def on_who_leads(self, message, sender, ctx):
-        ctx.reply(message, Leads(self.leader))
+edited_answer(
+    globals(),
+    "right_answers/09.1/asks_from_top.py",
+    (
+        "await ctx.rpc(peer, Election(), timeout_s=0.1)",
+        "await ctx.rpc(peer, Election(), timeout_s=0.02)",
+    ),
+)

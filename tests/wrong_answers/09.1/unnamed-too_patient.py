@@ -1,49 +1,9 @@
 """Waits 2.5 s for a silent peer, so a dead leader is still named after two seconds."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class WhoLeads:
-    pass
-
-
-@message
-class Leads:
-    node: str | None
-
-
-@message
-class Election:
-    pass
-
-
-@message
-class Alive:
-    pass
-
-
-@message
-class Coordinator:
-    pass
-
-
-class Bully(Node):
-    def on_start(self, ctx):
-        self.living = {ctx.me}
-        self.on_timer("beat", ctx)
-
-    def on_timer(self, name, ctx):
-        if name == "beat":
-            for peer in ctx.peers:
-                ctx.send(peer, Alive())
-            ctx.set_timer("beat", 0.5)
-        else:
-            self.living.discard(name)
-
-    def on_alive(self, message, sender, ctx):
-        self.living.add(sender)
-        ctx.set_timer(sender, 2.5)
-
-    def on_who_leads(self, message, sender, ctx):
-        ctx.reply(message, Leads(max(self.living)))
+edited_answer(
+    globals(),
+    "right_answers/09.1/everybody_beats.py",
+    ("ctx.set_timer(sender, 1.2)", "ctx.set_timer(sender, 2.5)"),
+)

@@ -1,20 +1,13 @@
 """Resigns by deleting the key, which may be the new leader's by then."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport.lessons.l09_leader_election.leases import create, delete, grant, keep_alive, put_if, revoke
-
-
-def lead(url, me, work):
-    while True:
-        lease = grant(url, ttl_s=2)
-        token = create(url, "leader", me, lease)
-        while token and keep_alive(url, lease):
-            text = work()
-            if text is None:
-                delete(url, "leader")
-                return
-            if not put_if(url, "schedule", text, "leader", token):
-                break
-        revoke(url, lease)
-        time.sleep(0.2)
+edited_answer(
+    globals(),
+    "right_answers/09.2/two_loops.py",
+    (
+        "from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke",
+        "from labsupport.lessons.l09_leader_election.leases import create, delete, grant, keep_alive, put_if, revoke",
+    ),
+    ("                revoke(url, lease)\n", '                delete(url, "leader")\n'),
+)

@@ -1,20 +1,12 @@
 """Does not write an empty text, so the old schedule stays in the store."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
-
-
-def lead(url, me, work):
-    while True:
-        lease = grant(url, ttl_s=2)
-        token = create(url, "leader", me, lease)
-        while token and keep_alive(url, lease):
-            text = work()
-            if text is None:
-                revoke(url, lease)
-                return
-            if text and not put_if(url, "schedule", text, "leader", token):
-                break
-        revoke(url, lease)
-        time.sleep(0.2)
+edited_answer(
+    globals(),
+    "right_answers/09.2/two_loops.py",
+    (
+        'if not put_if(url, "schedule", text, "leader", token):',
+        'if text and not put_if(url, "schedule", text, "leader", token):',
+    ),
+)

@@ -1,34 +1,25 @@
 """Knows its place only from create's answer; when that is lost it takes a second place, behind its own."""
 
-import queue
-import time
-import uuid
+from tests.lessons.edited_solution import edited_answer
 
-from kazoo.exceptions import ConnectionLoss, NoNodeError, SessionExpiredError
-
-
-def stand_in_line(client, work):
+edited_answer(
+    globals(),
+    "right_answers/09.3/looks_each_round.py",
+    (
+        """\
+    me, leaving, unsure = uuid.uuid4().hex, False, False
+""",
+        """\
     me, leaving, unsure = uuid.uuid4().hex, False, False
     taken = None
-    while True:
-        try:
-            if unsure:
-                client.sync("/line")
-                unsure = False
-            line = sorted(client.get_children("/line"), key=lambda name: name[-10:])
-            mine = next((name for name in line if f"/line/{name}" == taken), None)
-            if leaving:
-                if mine:
-                    client.delete(f"/line/{mine}")
-                return
-            if mine is None:
-                taken = client.create(f"/line/{me}-", ephemeral=True, sequence=True)
-            elif mine == line[0]:
-                leaving = not work()
-            else:
-                woken = queue.Queue()
-                if client.exists(f"/line/{line[line.index(mine) - 1]}", watch=woken.put):
-                    woken.get()
-        except (ConnectionLoss, SessionExpiredError, NoNodeError):
-            unsure = True
-            time.sleep(0.1)
+""",
+    ),
+    (
+        "mine = next((name for name in line if name.startswith(me)), None)",
+        'mine = next((name for name in line if f"/line/{name}" == taken), None)',
+    ),
+    (
+        'client.create(f"/line/{me}-", ephemeral=True, sequence=True)',
+        'taken = client.create(f"/line/{me}-", ephemeral=True, sequence=True)',
+    ),
+)

@@ -1,28 +1,17 @@
 """Everybody watches the folder."""
 
-import queue
-import time
-import uuid
+from tests.lessons.edited_solution import edited_answer
 
-from kazoo.exceptions import ConnectionLoss, SessionExpiredError
-
-
-def stand_in_line(client, work):
-    me, woken, stays = uuid.uuid4().hex, queue.Queue(), True
-    while True:
-        try:
-            line = sorted(client.get_children("/line"), key=lambda name: name[-10:])
-            mine = [name for name in line if name.startswith(me)]
-            if not stays:
-                for place in mine:
-                    client.delete(f"/line/{place}")
-                return
-            if not mine:
-                client.create(f"/line/{me}-", ephemeral=True, sequence=True)
-            elif mine[0] != line[0]:
+edited_answer(
+    globals(),
+    "wrong_answers/09.3/wakes_the_herd.py",
+    (
+        """\
+                before = line[0]
+                if client.exists(f"/line/{before}", watch=woken.put):
+""",
+        """\
                 if len(client.get_children("/line", watch=woken.put)) == len(line):
-                    woken.get()
-            else:
-                stays = work()
-        except (ConnectionLoss, SessionExpiredError):
-            time.sleep(0.1)  # done or not: the line says it
+""",
+    ),
+)

@@ -1,54 +1,19 @@
 """Stops only at LOST, not at SUSPENDED; that comes after reconnecting, when the next one works already."""
 
-import threading
-import time
-import uuid
+from tests.lessons.edited_solution import edited_answer
 
-from kazoo.exceptions import ConnectionLoss, NoNodeError, SessionExpiredError
-
-
-def insist(call, *args, **kwargs):
-    while True:
-        try:
-            return call(*args, **kwargs)
-        except (ConnectionLoss, SessionExpiredError):
-            time.sleep(0.1)
-
-
-def leave(client, path):
-    try:
-        insist(client.delete, path)
-    except NoNodeError:
-        pass
-
-
-def stand_in_line(client, work):
-    me, changed = uuid.uuid4().hex, threading.Event()
-
+edited_answer(
+    globals(),
+    "right_answers/09.3/state_listener.py",
+    (
+        """\
+    def wake(what):
+        changed.set()
+""",
+        """\
     def wake(what):  # a state of the connection, or the event of a watch
         if what not in ("SUSPENDED", "CONNECTED"):
             changed.set()
-
-    client.add_listener(wake)
-    try:
-        while True:
-            changed.clear()
-            try:
-                client.sync("/line")
-                line = sorted(client.get_children("/line"), key=lambda name: int(name.rsplit("-", 1)[1]))
-                mine = [name for name in line if name.startswith(me)]
-                if not mine:
-                    client.create(f"/line/{me}-", ephemeral=True, sequence=True)
-                elif ahead := line.index(mine[0]):
-                    client.get(f"/line/{line[ahead - 1]}", watch=wake)
-                    changed.wait()
-                else:
-                    while not changed.is_set():
-                        if not work():
-                            return leave(client, f"/line/{mine[0]}")
-            except NoNodeError:
-                pass
-            except (ConnectionLoss, SessionExpiredError):
-                time.sleep(0.1)
-    finally:
-        client.remove_listener(wake)
+""",
+    ),
+)

@@ -1,18 +1,10 @@
 """Saves the log as 'entries': after a snapshot, which cuts 'log', a restart puts old entries in wrong places."""
 
-from labsupport.lessons.l10_raft.raft import Log, WithoutPersistence
+from tests.lessons.edited_solution import edited_answer
 
-
-class Persistence(WithoutPersistence):
-    def recall(self, ctx):
-        self.term = ctx.load("term", 0)
-        self.vote = ctx.load("vote", None)
-        self.log = Log(ctx.load("entries", []))
-
-    def change_term(self, term, vote, ctx):
-        self.term, self.vote = term, vote
-        ctx.save(term=term, vote=vote)
-
-    def change_log(self, count, entries, ctx):
-        self.log[count:] = entries
-        ctx.save(entries=list(self.log))
+edited_answer(
+    globals(),
+    "right_answers/10.3/plain_saves.py",
+    ('self.log = Log(ctx.load("log", []))', 'self.log = Log(ctx.load("entries", []))'),
+    ("ctx.save(log=list(self.log))", "ctx.save(entries=list(self.log))"),
+)

@@ -5,8 +5,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/proposes_twice-tells_what_is_chosen.py",
-    ("if message.ballot != self.ballot:", "if message.ballot != self.ballot or self.value is not None:"),
+    "base_answers/11.1/2.py",
     (
         """\
             self.promised = message.ballot

@@ -4,7 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/tells_too_soon-one_vote.py",
+    "base_answers/11.1/1.py",
     (
         """\
             self.promised, self.accepted = message.ballot, [message.ballot, message.value]
@@ -15,5 +15,4 @@ edited_answer(
             ctx.save(accepted=self.accepted)
 """,
     ),
-    ("if self.votes:", "if len(self.votes) > len(ctx.peers) / 2:"),
 )

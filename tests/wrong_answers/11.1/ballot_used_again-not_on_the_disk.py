@@ -6,7 +6,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/proposes_twice-tells_what_is_chosen.py",
+    "base_answers/11.1/2.py",
     (
         """\
         self.ballot = self.promised = [self.promised[0] + 1, ctx.me]
@@ -16,5 +16,4 @@ edited_answer(
         self.ballot = [self.promised[0] + 1, ctx.me]
 """,
     ),
-    ("if message.ballot != self.ballot:", "if message.ballot != self.ballot or self.value is not None:"),
 )

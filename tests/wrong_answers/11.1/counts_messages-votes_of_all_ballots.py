@@ -5,20 +5,10 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/answers_one_client.py",
+    "base_answers/11.1/4.py",
     (
-        """\
-        self.ballot, self.promises, self.votes = None, {}, set()
-
-    def on_propose(self, message, sender, ctx):
-        self.waiting = [message]
-""",
-        """\
-        self.ballot, self.promises, self.votes = None, {}, {}
-
-    def on_propose(self, message, sender, ctx):
-        self.waiting.append(message)
-""",
+        "self.ballot, self.promises, self.votes = None, {}, set()",
+        "self.ballot, self.promises, self.votes = None, {}, {}",
     ),
     ("self.promises, self.votes = {}, set()", "self.promises = {}"),
     (

@@ -4,14 +4,12 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/tells_too_soon-one_vote.py",
+    "base_answers/11.1/1.py",
     (
         """\
-
 class Paxos(Member):
 """,
         """\
-
 @message
 class Refused:
     ballot: list
@@ -45,5 +43,4 @@ class Paxos(Member):
             ctx.send(sender, Refused(self.promised))
 """,
     ),
-    ("if self.votes:", "if len(self.votes) > len(ctx.peers) / 2:"),
 )

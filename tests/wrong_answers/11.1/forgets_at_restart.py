@@ -4,7 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/tells_too_soon-one_vote.py",
+    "base_answers/11.1/1.py",
     (
         """\
             self.ballot = self.promised = [self.promised[0] + 1, ctx.me]
@@ -14,23 +14,6 @@ edited_answer(
             self.ballot = self.promised = [self.promised[0] + 1, ctx.me]
 """,
     ),
-    (
-        """\
-            self.promised = message.ballot
-            ctx.save(promised=self.promised)
-""",
-        """\
-            self.promised = message.ballot
-""",
-    ),
-    (
-        """\
-            self.promised, self.accepted = message.ballot, [message.ballot, message.value]
-            ctx.save(promised=self.promised, accepted=self.accepted)
-""",
-        """\
-            self.promised, self.accepted = message.ballot, [message.ballot, message.value]
-""",
-    ),
-    ("if self.votes:", "if len(self.votes) > len(ctx.peers) / 2:"),
+    ("            ctx.save(promised=self.promised)\n", ""),
+    ("            ctx.save(promised=self.promised, accepted=self.accepted)\n", ""),
 )

@@ -4,7 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/tells_too_soon-one_vote.py",
+    "base_answers/11.1/1.py",
     (
         """\
                 _, value = max(self.promises.values()) or [None, self.waiting[0].value]
@@ -14,5 +14,4 @@ edited_answer(
                 value = known[0] if known else self.waiting[0].value
 """,
     ),
-    ("if self.votes:", "if len(self.votes) > len(ctx.peers) / 2:"),
 )

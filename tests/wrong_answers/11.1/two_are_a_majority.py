@@ -4,7 +4,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/answers_one_client.py",
-    ("self.waiting = [message]", "self.waiting.append(message)"),
+    "base_answers/11.1/4.py",
     ("return len(nodes) > (len(ctx.peers) + 1) / 2", "return len(nodes) >= 2"),
 )

@@ -4,7 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/tells_too_soon-one_vote.py",
+    "base_answers/11.1/1.py",
     (
         'self.promised, self.accepted = ctx.load("promised", [0, ""]), ctx.load("accepted", [])',
         'self.promised, self.accepted = ctx.load("promised", [0]), ctx.load("accepted", [])',
@@ -13,5 +13,4 @@ edited_answer(
         "self.ballot = self.promised = [self.promised[0] + 1, ctx.me]",
         "self.ballot = self.promised = [self.promised[0] + 1]",
     ),
-    ("if self.votes:", "if len(self.votes) > len(ctx.peers) / 2:"),
 )

@@ -5,16 +5,14 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.1/answers_one_client.py",
+    "base_answers/11.1/4.py",
     (
         """\
-        self.waiting = [message]
         if self.chosen is not None:
             self.answer(self.chosen, ctx)
         elif len(self.waiting) == 1:
 """,
         """\
-        self.waiting.append(message)
         if self.chosen is None and len(self.waiting) == 1:
 """,
     ),

@@ -1,149 +1,25 @@
 """Takes the log of any NewLeader, also an older epoch's that comes late, and loses acknowledged writes."""
 
-import contextlib
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport import Node, message
-
-
-@message
-class Lead:
-    pass
-
-
-@message
-class Write:
-    value: str
-
-
-@message
-class Read:
-    pass
-
-
-@message
-class Values:
-    values: list
-
-
-@message
-class Proposal:
-    epoch: int
-    place: int
-    value: str
-
-
-@message
-class Commit:
-    epoch: int
-    place: int
-
-
-@message
-class Ok:
-    pass
-
-
-class Voter(Node):
-    async def majority(self, question, ctx):
-        answers = {}
-        while ctx.me not in answers or len(answers) <= (1 + len(ctx.peers)) / 2:
-            for node in (ctx.me, *ctx.peers):
-                if node not in answers:
-                    with contextlib.suppress(TimeoutError):  # down, cut off, or silent
-                        answers[node] = await ctx.rpc(node, question, 0.1)
-        return list(answers.values())
-
-
-class Broadcast(Voter):
-    def on_start(self, ctx):
-        # The newest epoch that it knows of: no older leader counts.
-        self.promised = ctx.load("promised", 0)
-        self.epoch = ctx.load("epoch", 0)  # of the leader that its log comes from
-        self.log = ctx.load("log", [])  # [epoch, value] for each change
-        self.leads = 0  # the epoch in which it leads itself
-        self.commit = 0  # so many changes count, and may be read
-
-    async def on_write(self, message, sender, ctx):
-        if self.leads == self.promised > 0:
-            self.log.append([self.epoch, message.value])
-            ctx.save(log=self.log)
-            place = len(self.log)
-            await self.majority(Proposal(self.epoch, place, message.value), ctx)
-            self.commit = max(self.commit, place)
-            ctx.reply(message, Ok())
-            for peer in ctx.peers:
-                ctx.send(peer, Commit(self.epoch, place))
-
-    def on_proposal(self, message, sender, ctx):
-        if message.epoch == self.epoch == self.promised and message.place <= len(self.log) + 1:
-            if message.place > len(self.log):
-                self.log.append([message.epoch, message.value])
-                ctx.save(log=self.log)
-            ctx.reply(message, Ok())
-
-    def on_commit(self, message, sender, ctx):
-        if message.epoch == self.epoch:
-            self.commit = max(self.commit, message.place)
-
-    def on_read(self, message, sender, ctx):
-        ctx.reply(message, Values([value for _, value in self.log[: self.commit]]))
-
-
-@message
-class AskEpoch:
-    pass
-
-
-@message
-class NewEpoch:
-    epoch: int
-
-
-@message
-class History:
-    epoch: int
-    log: list
-
-
-@message
-class NewLeader:
-    epoch: int
-    log: list
-
-
-class Zab(Broadcast):
-    async def on_lead(self, message, sender, ctx):
-        known = await self.majority(AskEpoch(), ctx)
-        epoch = self.promised = self.own_epoch(max(answer.epoch for answer in known), ctx)
-        ctx.save(promised=epoch)
-        histories = await self.majority(NewEpoch(epoch), ctx)
-        log = list(max(histories, key=lambda history: (history.epoch, len(history.log))).log)
-        await self.majority(NewLeader(epoch, log), ctx)
-        self.take_office(epoch, len(log), ctx)
-
-    def own_epoch(self, above, ctx):
-        """A higher epoch that no other node would take."""
-        names = sorted([ctx.me, *ctx.peers])
-        return (max(above, self.promised) // len(names) + 1) * len(names) + names.index(ctx.me)
-
-    def take_office(self, epoch, count, ctx):
-        if self.promised == epoch:
-            self.leads, self.commit = epoch, max(self.commit, count)
-            for peer in ctx.peers:
-                ctx.send(peer, Commit(epoch, count))
-
-    def on_ask_epoch(self, message, sender, ctx):
-        ctx.reply(message, NewEpoch(self.promised))
-
-    def on_new_epoch(self, message, sender, ctx):
+edited_answer(
+    globals(),
+    "base_answers/11.2/1.py",
+    (
+        """\
         if message.epoch >= self.promised:
-            self.promised = message.epoch
-            ctx.save(promised=self.promised)
-            ctx.reply(message, History(self.epoch, list(self.log)))
-
-    def on_new_leader(self, message, sender, ctx):
+            if message.epoch != self.epoch:
+                self.promised = self.epoch = message.epoch
+                self.log = list(message.log)
+                ctx.save(promised=self.promised, epoch=self.epoch, log=self.log)
+            ctx.reply(message, Ok())
+""",
+        """\
         if message.epoch != self.epoch:
             self.promised = self.epoch = message.epoch
             self.log = list(message.log)
             ctx.save(promised=self.promised, epoch=self.epoch, log=self.log)
         ctx.reply(message, Ok())
+""",
+    ),
+)

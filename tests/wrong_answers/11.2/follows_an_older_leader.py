@@ -5,16 +5,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/11.2/tries_until_high_enough.py",
-    (
-        """\
-                break
-""",
-        """\
-                break
-            await ctx.sleep(0.05 * ctx.random.random())  # two that lead must not chase each other
-""",
-    ),
+    "base_answers/11.2/3.py",
     (
         """\
         if message.epoch >= self.promised:

@@ -5,24 +5,10 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/11.2/tries_until_high_enough.py",
+    "base_answers/11.2/3.py",
+    ("            ctx.save(promised=self.promised)\n", ""),
     (
-        """\
-                break
-""",
-        """\
-                break
-            await ctx.sleep(0.05 * ctx.random.random())  # two that lead must not chase each other
-""",
+        "ctx.save(promised=self.promised, epoch=self.epoch, log=self.log)",
+        "ctx.save(epoch=self.epoch, log=self.log)",
     ),
-    (
-        """\
-            self.promised = message.epoch
-            ctx.save(promised=self.promised)
-""",
-        """\
-            self.promised = message.epoch
-""",
-    ),
-    ("ctx.save(promised=self.promised, epoch=self.epoch, log=self.log)", "ctx.save(epoch=self.epoch, log=self.log)"),
 )

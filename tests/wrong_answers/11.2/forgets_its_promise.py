@@ -4,19 +4,10 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.2/longest_log_wins.py",
+    "base_answers/11.2/2.py",
+    ("            ctx.save(promised=self.promised)\n", ""),
     (
-        "newest = max(histories, key=lambda history: len(history.log))",
-        "newest = max(histories, key=lambda history: [history.epoch, len(history.log)])",
+        "ctx.save(epoch=self.epoch, log=self.log)",
+        "ctx.save(promised=self.promised, epoch=self.epoch, log=self.log)",
     ),
-    (
-        """\
-            self.promised = message.epoch
-            ctx.save(promised=self.promised)
-""",
-        """\
-            self.promised = message.epoch
-""",
-    ),
-    ("ctx.save(epoch=self.epoch, log=self.log)", "ctx.save(promised=self.promised, epoch=self.epoch, log=self.log)"),
 )

@@ -4,18 +4,10 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.2/longest_log_wins.py",
+    "base_answers/11.2/2.py",
     (
-        """\
-        epoch = 1 + max(known.epoch for known in await self.majority(AskEpoch(), ctx))
-        histories = await self.majority(NewEpoch(epoch), ctx)
-        newest = max(histories, key=lambda history: len(history.log))
-""",
-        """\
-        epoch = max(1, *(known.epoch for known in await self.majority(AskEpoch(), ctx)))
-        histories = await self.majority(NewEpoch(epoch), ctx)
-        newest = max(histories, key=lambda history: [history.epoch, len(history.log)])
-""",
+        "epoch = 1 + max(known.epoch for known in await self.majority(AskEpoch(), ctx))",
+        "epoch = max(1, *(known.epoch for known in await self.majority(AskEpoch(), ctx)))",
     ),
     ("if message.epoch > self.promised:", "if message.epoch >= self.promised:"),
 )

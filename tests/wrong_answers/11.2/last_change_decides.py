@@ -4,13 +4,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/11.2/longest_log_wins.py",
+    "base_answers/11.2/2.py",
     (
-        """\
-        newest = max(histories, key=lambda history: len(history.log))
-""",
-        """\
-        newest = max(histories, key=lambda history: [history.log[-1][0] if history.log else 0, len(history.log)])
-""",
+        "newest = max(histories, key=lambda history: [history.epoch, len(history.log)])",
+        "newest = max(histories, key=lambda history: [history.log[-1][0] if history.log else 0, len(history.log)])",
     ),
 )

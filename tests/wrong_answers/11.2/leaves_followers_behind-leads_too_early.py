@@ -5,19 +5,14 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/11.2/tries_until_high_enough.py",
+    "base_answers/11.2/3.py",
     (
         """\
-            epoch = max(history.promised for history in histories) + 1
-        best = max(histories, key=lambda history: (history.epoch, len(history.log)))
         await self.majority(NewLeader(epoch, best.log), ctx)
         if self.epoch != epoch:
             return  # somebody newer leads
 """,
         """\
-            await ctx.sleep(0.05 * ctx.random.random())  # two that lead must not chase each other
-            epoch = max(history.promised for history in histories) + 1
-        best = max(histories, key=lambda history: (history.epoch, len(history.log)))
         if self.promised != epoch:
             return  # somebody newer leads
         self.epoch, self.log = epoch, best.log

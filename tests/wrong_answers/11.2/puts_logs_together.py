@@ -5,10 +5,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/11.2/tries_until_high_enough.py",
+    "base_answers/11.2/3.py",
     (
         """\
-            epoch = max(history.promised for history in histories) + 1
         best = max(histories, key=lambda history: (history.epoch, len(history.log)))
         await self.majority(NewLeader(epoch, best.log), ctx)
         if self.epoch != epoch:
@@ -19,8 +18,6 @@ edited_answer(
             ctx.send(peer, Commit(epoch, len(best.log)))
 """,
         """\
-            await ctx.sleep(0.05 * ctx.random.random())  # two that lead must not chase each other
-            epoch = max(history.promised for history in histories) + 1
         log = max((history.log for history in histories), key=len)
         for history in histories:
             log = log + [change for change in history.log if change not in log]

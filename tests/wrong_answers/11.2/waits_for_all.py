@@ -5,7 +5,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/11.2/tries_until_high_enough.py",
+    "base_answers/11.2/3.py",
     (
         """\
             histories = await self.majority(NewEpoch(epoch), ctx)
@@ -19,17 +19,6 @@ edited_answer(
                         break
                     except TimeoutError:
                         pass
-""",
-    ),
-    (
-        """\
-                break
-            epoch = max(history.promised for history in histories) + 1
-""",
-        """\
-                break
-            await ctx.sleep(0.05 * ctx.random.random())  # two that lead must not chase each other
-            epoch = max(history.promised for history in histories) + 1
 """,
     ),
 )

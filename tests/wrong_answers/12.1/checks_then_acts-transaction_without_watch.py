@@ -1,45 +1,29 @@
 """Asks whether the job is done, then writes in a transaction without WATCH. Breaks 'also when two workers have the
 same job'."""
 
-import json
-import signal
-import threading
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-import redis
+edited_answer(
+    globals(),
+    "right_answers/12.1/script_and_generator.py",
+    (
+        '''\
 
-
-def parse(body):
-    """The id and the sum of a job, or None if the body is no job."""
-    try:
-        job = json.loads(body)
-        job_id, a, b = job["id"], job["a"], job["b"]
-    except (ValueError, KeyError, TypeError):
-        return None
-    if job_id is None or not isinstance(a, int) or not isinstance(b, int):
-        return None
-    return str(job_id), a + b
-
-
-def worker(rabbit_url, store_url, queue):
-    leaving = threading.Event()
-    signal.signal(signal.SIGTERM, lambda *_: leaving.set())
-    store = redis.Redis.from_url(store_url)
-    connection = pika.BlockingConnection(pika.URLParameters(rabbit_url))
-    channel = connection.channel()
-    channel.basic_qos(prefetch_count=10)
-    for method, _, body in channel.consume(queue, inactivity_timeout=0.2):
-        if leaving.is_set():
-            break
-        if method is None:
-            continue
-        job = parse(body)
-        if job is None:
-            channel.basic_reject(method.delivery_tag, requeue=False)
-            continue
-        job_id, value = job
+ADD_ONCE = """
+if redis.call('HSETNX', KEYS[1], ARGV[1], ARGV[2]) == 1 then
+    redis.call('INCRBY', KEYS[2], ARGV[2])
+end
+"""
+''',
+        "",
+    ),
+    (
+        """\
+        store.eval(ADD_ONCE, 2, "sums", "total", job_id, value)
+""",
+        """\
         if not store.hexists("sums", job_id):
             store.pipeline().hset("sums", job_id, value).incrby("total", value).execute()
-        channel.basic_ack(method.delivery_tag)
-    channel.cancel()
-    connection.close()
+""",
+    ),
+)

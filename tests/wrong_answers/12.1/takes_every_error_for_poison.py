@@ -1,34 +1,25 @@
 """any exception means a bad job: also when the store is away for a moment, the job is dead-lettered"""
 
-import json
-import signal
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-import redis
-
-BOOK = """
-if redis.call('HSETNX', KEYS[1], ARGV[1], ARGV[2]) == 1 then
-    redis.call('INCRBY', KEYS[2], ARGV[2])
-end
-"""
-
-
-def worker(rabbit_url, store_url, queue):
-    leaving = []
-    signal.signal(signal.SIGTERM, lambda *_: leaving.append(True))
-    store = redis.Redis.from_url(store_url)
-    connection = pika.BlockingConnection(pika.URLParameters(rabbit_url))
-    channel = connection.channel()
-    channel.basic_qos(prefetch_count=10)
-    for method, _, body in channel.consume(queue, inactivity_timeout=0.2):
-        if method:
-            try:
-                job = json.loads(body)
+edited_answer(
+    globals(),
+    "right_answers/12.1/script_and_flag.py",
+    (
+        """\
+                name, total = str(job["id"]), int(job["a"]) + int(job["b"])
+            except (ValueError, KeyError, TypeError):
+                channel.basic_reject(method.delivery_tag, requeue=False)
+            else:
+                store.eval(BOOK, 2, "sums", "total", name, total)
+                channel.basic_ack(method.delivery_tag)
+""",
+        """\
                 name, value = job["id"], int(job["a"] + job["b"])
                 store.eval(BOOK, 2, "sums", "total", name, value)
                 channel.basic_ack(method.delivery_tag)
             except Exception:
                 channel.basic_reject(method.delivery_tag, requeue=False)
-        if leaving:
-            break
-    connection.close()
+""",
+    ),
+)

@@ -1,24 +1,12 @@
 """Replaces the message's headers with its counter. Breaks 'Keep its body, headers and properties'."""
 
-import pika
+from tests.lessons.edited_solution import edited_answer
 
-
-def retrying_worker(rabbit_url, queue, delays_ms, handle):
-    with pika.BlockingConnection(pika.URLParameters(rabbit_url)) as connection:
-        channel = connection.channel()
-        channel.confirm_delivery()
-        channel.basic_qos(prefetch_count=10)
-        back = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue}
-        for delay in delays_ms:
-            channel.queue_declare(f"{queue}.wait.{delay}", durable=True, arguments={**back, "x-message-ttl": delay})
-        for method, properties, body in channel.consume(queue):
-            try:
-                handle(body, properties)
-            except Exception:
-                headers = dict(properties.headers or {})
-                failures = headers.get("x-failures-so-far", 0)
-                target = f"{queue}.wait.{delays_ms[failures]}" if failures < len(delays_ms) else f"{queue}.dead"
-                properties.headers = {"x-failures-so-far": failures + 1}
-                properties.expiration = None  # it would cut the wait short, or take it out of the dead queue
-                channel.basic_publish("", target, body, properties, mandatory=True)
-            channel.basic_ack(method.delivery_tag)
+edited_answer(
+    globals(),
+    "right_answers/12.2/queue_for_each_delay.py",
+    (
+        'properties.headers = {**headers, "x-failures-so-far": failures + 1}',
+        'properties.headers = {"x-failures-so-far": failures + 1}',
+    ),
+)

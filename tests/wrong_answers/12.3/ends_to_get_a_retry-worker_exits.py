@@ -1,38 +1,28 @@
 """The worker ends its process when label raises, so that the server fails the job; no worker may end for that."""
 
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "right_answers/12.3/one_by_one.py",
+    (
+        """\
+import time
+""",
+        """\
 import os
 import time
-
-import gearman
-
-
-def label_worker(hosts, label):
-    def do(worker, job):
+""",
+    ),
+    (
+        """\
+        label(job.data.decode())
+""",
+        """\
         try:
             label(job.data.decode())
         except Exception:
             os._exit(1)
-        return b"printed"
-
-    worker = gearman.GearmanWorker(hosts)
-    worker.register_task(b"label", do)
-    worker.work()
-
-
-def send_labels(hosts, texts):
-    given_up = []
-    for text in texts:
-        failures = 0
-        while failures < 3:
-            try:
-                request = gearman.GearmanClient(hosts).submit_job("label", text.encode(), poll_timeout=600)
-            except gearman.errors.GearmanError:
-                time.sleep(0.2)
-                continue
-            if request.state == "COMPLETE":
-                break
-            if request.state == "FAILED":
-                failures += 1
-        else:
-            given_up.append(text)
-    return given_up
+""",
+    ),
+)

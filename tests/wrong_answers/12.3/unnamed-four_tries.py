@@ -1,34 +1,9 @@
 """Off by one, a try and three retries: label is called four times for a bad text."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import gearman
-
-
-def label_worker(hosts, label):
-    def do(worker, job):
-        label(job.data.decode())
-        return b"printed"
-
-    worker = gearman.GearmanWorker(hosts)
-    worker.register_task(b"label", do)
-    worker.work()
-
-
-def send_labels(hosts, texts):
-    given_up = []
-    for text in texts:
-        failures = 0
-        while failures <= 3:
-            try:
-                request = gearman.GearmanClient(hosts).submit_job("label", text.encode(), poll_timeout=600)
-            except gearman.errors.GearmanError:
-                time.sleep(0.2)
-                continue
-            if request.state == "COMPLETE":
-                break
-            if request.state == "FAILED":
-                failures += 1
-        else:
-            given_up.append(text)
-    return given_up
+edited_answer(
+    globals(),
+    "right_answers/12.3/one_by_one.py",
+    ("while failures < 3:", "while failures <= 3:"),
+)

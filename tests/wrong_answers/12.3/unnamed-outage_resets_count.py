@@ -1,36 +1,18 @@
 """Begins the text anew when the server has gone: earlier failures are forgotten, and it gets more than three
 tries."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import gearman
-
-
-def label_worker(hosts, label):
-    def do(worker, job):
-        label(job.data.decode())
-        return b"printed"
-
-    worker = gearman.GearmanWorker(hosts)
-    worker.register_task(b"label", do)
-    worker.work()
-
-
-def send_labels(hosts, texts):
-    given_up = []
-    for text in texts:
-        failures = 0
-        while failures < 3:
-            try:
-                request = gearman.GearmanClient(hosts).submit_job("label", text.encode(), poll_timeout=600)
+edited_answer(
+    globals(),
+    "right_answers/12.3/one_by_one.py",
+    (
+        """\
+            except gearman.errors.GearmanError:
+""",
+        """\
             except gearman.errors.GearmanError:
                 failures = 0
-                time.sleep(0.2)
-                continue
-            if request.state == "COMPLETE":
-                break
-            if request.state == "FAILED":
-                failures += 1
-        else:
-            given_up.append(text)
-    return given_up
+""",
+    ),
+)

@@ -1,34 +1,18 @@
 """Waits half a second and asks once more when the server has gone; it is not back by then, and send_labels raises."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import gearman
-
-
-def label_worker(hosts, label):
-    def do(worker, job):
-        label(job.data.decode())
-        return b"printed"
-
-    worker = gearman.GearmanWorker(hosts)
-    worker.register_task(b"label", do)
-    worker.work()
-
-
-def send_labels(hosts, texts):
-    given_up = []
-    for text in texts:
-        failures = 0
-        while failures < 3:
-            try:
-                request = gearman.GearmanClient(hosts).submit_job("label", text.encode(), poll_timeout=600)
-            except gearman.errors.GearmanError:
+edited_answer(
+    globals(),
+    "right_answers/12.3/one_by_one.py",
+    (
+        """\
+                time.sleep(0.2)
+                continue
+""",
+        """\
                 time.sleep(0.5)
                 request = gearman.GearmanClient(hosts).submit_job("label", text.encode(), poll_timeout=600)
-            if request.state == "COMPLETE":
-                break
-            if request.state == "FAILED":
-                failures += 1
-        else:
-            given_up.append(text)
-    return given_up
+""",
+    ),
+)

@@ -1,16 +1,10 @@
-import celery
-import redis
+from tests.lessons.edited_solution import edited_answer
 
-ADD_ONCE = """
-if redis.call('HSETNX', KEYS[1], ARGV[1], ARGV[2]) == 1 then redis.call('INCRBY', KEYS[2], ARGV[2]) end"""
-
-
-def application(rabbit_url, store_url, read):
-    app = celery.Celery("ledger", broker=rabbit_url)
-    store = redis.Redis.from_url(store_url)
-
-    @app.task(name="book", retry_on_worker_lost=True, default_retry_delay=0)
-    def book(invoice):
-        store.eval(ADD_ONCE, 2, "amounts", "total", invoice, read(invoice))
-
-    return app
+edited_answer(
+    globals(),
+    "wrong_answers/13.1/acks_early.py",
+    (
+        '@app.task(name="book")',
+        '@app.task(name="book", retry_on_worker_lost=True, default_retry_delay=0)',
+    ),
+)

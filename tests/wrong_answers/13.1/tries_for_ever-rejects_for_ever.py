@@ -1,21 +1,12 @@
 """Takes reject_on_worker_lost, for which max_retries does not count: an invoice that kills is never given up."""
 
-import celery
-import redis
+from tests.lessons.edited_solution import edited_answer
 
-BOOK = """
-if redis.call('HSETNX', KEYS[1], ARGV[1], ARGV[2]) == 1 then
-    redis.call('INCRBY', KEYS[2], ARGV[2])
-end
-"""
-
-
-def application(rabbit_url, store_url, read):
-    app = celery.Celery("books", broker=rabbit_url)
-    store = redis.Redis.from_url(store_url)
-
-    @app.task(name="book", acks_late=True, reject_on_worker_lost=True, default_retry_delay=1, max_retries=5)
-    def book(invoice):
-        store.eval(BOOK, 2, "amounts", "total", invoice, read(invoice))
-
-    return app
+edited_answer(
+    globals(),
+    "right_answers/13.1/decorator_and_script.py",
+    (
+        '@app.task(name="book", acks_late=True, retry_on_worker_lost=True, default_retry_delay=1, max_retries=5)',
+        '@app.task(name="book", acks_late=True, reject_on_worker_lost=True, default_retry_delay=1, max_retries=5)',
+    ),
+)

@@ -1,28 +1,12 @@
 """Counts its attempts in Redis, and allows only two."""
 
-import celery
-import redis
+from tests.lessons.edited_solution import edited_answer
 
-
-def application(rabbit_url, store_url, read):
-    app = celery.Celery(broker=rabbit_url)
-    app.conf.update(task_acks_late=True, task_reject_on_worker_lost=True, worker_prefetch_multiplier=1)
-    store = redis.Redis.from_url(store_url)
-
-    @app.task(name="book")
-    def book(invoice):
-        if store.hincrby("tries", invoice, 1) > 2:
-            store.sadd("given up", invoice)
-            return
-        amount = read(invoice)
-
-        def once(pipe):
-            booked = pipe.hexists("amounts", invoice)
-            pipe.multi()
-            if not booked:
-                pipe.hset("amounts", invoice, amount)
-                pipe.incrby("total", amount)
-
-        store.transaction(once, "amounts")
-
-    return app
+edited_answer(
+    globals(),
+    "right_answers/13.1/counts_in_the_store.py",
+    (
+        'if store.hincrby("tries", invoice, 1) > 5:',
+        'if store.hincrby("tries", invoice, 1) > 2:',
+    ),
+)

@@ -1,44 +1,14 @@
 """Takes an empty result for none: when a part has no words, its reduce is given out for ever."""
 
-from labsupport import Node
-from labsupport.lessons.l13_task_frameworks.map_reduce import Counted, Leave, Task
+from tests.lessons.edited_solution import edited_answer
 
-
-class Coordinator(Node):
-    def on_start(self, ctx):
-        self.work, self.attempts, self.over = [], [], False
-
-    def add(self, step, inputs):
-        self.work += [{"step": step, "data": data, "at": None, "result": None} for data in inputs]
-
-    def on_count(self, message, sender, ctx):
-        self.job = message
-        self.add("map", message.texts)
-        self.go_on(ctx)
-
-    def on_free(self, message, sender, ctx):
-        if self.over:
-            ctx.send(sender, Leave())
-            return
-        for piece in self.work:
-            if not piece["result"] and (piece["at"] is None or ctx.now() > piece["at"] + 2):
-                piece["at"] = ctx.now()
-                self.attempts.append(piece)
-                ctx.send(sender, Task(len(self.attempts), piece["step"], piece["data"]))
-                return
-
-    def on_done(self, message, sender, ctx):
-        piece = self.attempts[message.id - 1]
-        if not piece["result"]:
-            piece["result"] = message.data
-            self.go_on(ctx)
-
-    def go_on(self, ctx):
-        results = [piece["result"] for piece in self.work]
-        if not all(results):
-            return
-        if len(results) == len(self.job.texts):
-            self.add("reduce", [[found[part] for found in results] for part in range(3)])
-        else:
-            self.over = True
-            ctx.reply(self.job, Counted({word: n for part in results[-3:] for word, n in part.items()}))
+edited_answer(
+    globals(),
+    "right_answers/13.2/id_per_attempt.py",
+    (
+        'if piece["result"] is None and (piece["at"] is None or ctx.now() > piece["at"] + 2):',
+        'if not piece["result"] and (piece["at"] is None or ctx.now() > piece["at"] + 2):',
+    ),
+    ('if piece["result"] is None:', 'if not piece["result"]:'),
+    ("if None in results:", "if not all(results):"),
+)

@@ -1,26 +1,9 @@
 """Publishes without confirms: the event is deleted although the broker may never have got it."""
 
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-
-from labsupport.lessons.l08_stores.etcd import delete, read
-from labsupport.lessons.l14_order_system.pieces import lead as lead
-from labsupport.lessons.l14_order_system.pieces import write_new
-
-
-def pay(store, broker, order):
-    event = json.dumps({"id": order, "order": order})
-    write_new(store, {f"orders/{order}": "paid", f"outbox/{order}": event})
-
-
-def relay(store, broker):
-    waiting, _ = read(store, "outbox/")
-    if not waiting:
-        return
-    with pika.BlockingConnection(pika.URLParameters(broker)) as connection:
-        channel = connection.channel()
-        lasting = pika.BasicProperties(delivery_mode=2)
-        for key, event in waiting.items():
-            channel.basic_publish("", "pack", event.encode(), lasting, mandatory=True)
-            delete(store, key)
+edited_answer(
+    globals(),
+    "right_answers/14.1/confirm_then_delete.py",
+    ("        channel.confirm_delivery()\n", ""),
+)

@@ -1,28 +1,13 @@
 """Sends no id at all."""
 
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-
-from labsupport.lessons.l08_stores.etcd import delete, read
-from labsupport.lessons.l14_order_system.pieces import lead as lead
-from labsupport.lessons.l14_order_system.pieces import write_new
-
-
-def publish(broker, *messages, confirm=True):
-    with pika.BlockingConnection(pika.URLParameters(broker)) as connection:
-        channel = connection.channel()
-        if confirm:
-            channel.confirm_delivery()
-        for message in messages:
-            channel.basic_publish("", "pack", json.dumps(message).encode(), pika.BasicProperties(delivery_mode=2))
-
-
-def pay(store, broker, order):
-    write_new(store, {f"orders/{order}": "paid", f"outbox/{order}": order})
-
-
-def relay(store, broker):
-    for key, order in read(store, "outbox/")[0].items():
-        publish(broker, {"order": order})
-        delete(store, key)
+edited_answer(
+    globals(),
+    "wrong_answers/14.1/new_id_each_time.py",
+    ("import uuid\n", ""),
+    (
+        'publish(broker, {"id": str(uuid.uuid4()), "order": order})',
+        'publish(broker, {"order": order})',
+    ),
+)

@@ -1,28 +1,17 @@
 """Writes the event first and the order second: a death between them has something packed that nobody has paid."""
 
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-
-from labsupport.lessons.l08_stores.etcd import delete, read
-from labsupport.lessons.l14_order_system.pieces import lead as lead
-from labsupport.lessons.l14_order_system.pieces import write_new
-
-
-def pay(store, broker, order):
-    event = json.dumps({"id": order, "order": order})
+edited_answer(
+    globals(),
+    "right_answers/14.1/confirm_then_delete.py",
+    (
+        """\
+    write_new(store, {f"orders/{order}": "paid", f"outbox/{order}": event})
+""",
+        """\
     write_new(store, {f"outbox/{order}": event})
     write_new(store, {f"orders/{order}": "paid"})
-
-
-def relay(store, broker):
-    waiting, _ = read(store, "outbox/")
-    if not waiting:
-        return
-    with pika.BlockingConnection(pika.URLParameters(broker)) as connection:
-        channel = connection.channel()
-        channel.confirm_delivery()
-        lasting = pika.BasicProperties(delivery_mode=2)
-        for key, event in waiting.items():
-            channel.basic_publish("", "pack", event.encode(), lasting, mandatory=True)
-            delete(store, key)
+""",
+    ),
+)

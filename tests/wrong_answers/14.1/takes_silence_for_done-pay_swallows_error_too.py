@@ -1,30 +1,20 @@
 """pay swallows a broken connection to the store: it returns although nothing may have been written, and the order is
 never packed."""
 
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-
-from labsupport.lessons.l08_stores.etcd import delete, read
-from labsupport.lessons.l14_order_system.pieces import lead as lead
-from labsupport.lessons.l14_order_system.pieces import write_new
-
-
-def pay(store, broker, order):
+edited_answer(
+    globals(),
+    "base_answers/14.1/1.py",
+    (
+        """\
+    write_new(store, {f"orders/{order}": "paid", f"outbox/{order}": json.dumps({"id": order, "order": order})})
+""",
+        """\
     try:
         write_new(store, {f"orders/{order}": "paid", f"outbox/{order}": json.dumps({"id": order, "order": order})})
     except OSError:
         pass
-
-
-def relay(store, broker):
-    waiting, _ = read(store, "outbox/")
-    if not waiting:
-        return
-    with pika.BlockingConnection(pika.URLParameters(broker)) as connection:
-        channel = connection.channel()
-        channel.confirm_delivery()
-        lasting = pika.BasicProperties(delivery_mode=2)
-        for key, event in waiting.items():
-            channel.basic_publish("", "pack", event.encode(), lasting, mandatory=True)
-            delete(store, key)
+""",
+    ),
+)

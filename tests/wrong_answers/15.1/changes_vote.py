@@ -4,38 +4,16 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/15.1/inquiry_aborts.py",
+    "base_answers/15.1/1.py",
     (
         """\
-    def on_inquiry(self, message, sender, ctx):
-""",
-        """\
-    def on_inquiry(self, message, sender, ctx):
-        if message.txid in self.requests:
-            return  # The votes are still being collected, and the participant will retry its inquiry.
-""",
-    ),
-    (
-        """\
-        txid = message.txid
         if txid not in self.states:
 """,
         """\
-        txid = message.txid
         if self.states.get(txid) == "prepared":
             ctx.send(sender, Vote(txid, False))
             return
         if txid not in self.states:
 """,
     ),
-    (
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-            del self.states[txid]
-""",
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-""",
-    ),
-    ('if self.states.get(name) == "prepared":', 'if self.states[name] == "prepared":'),
 )

@@ -4,29 +4,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/15.1/inquiry_aborts.py",
+    "base_answers/15.1/1.py",
     (
         "if self.yes_votes[txid] == set(self.requests[txid].items):",
         "if 2 * len(self.yes_votes[txid]) > len(self.requests[txid].items):",
     ),
-    (
-        """\
-    def on_inquiry(self, message, sender, ctx):
-""",
-        """\
-    def on_inquiry(self, message, sender, ctx):
-        if message.txid in self.requests:
-            return  # The votes are still being collected, and the participant will retry its inquiry.
-""",
-    ),
-    (
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-            del self.states[txid]
-""",
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-""",
-    ),
-    ('if self.states.get(name) == "prepared":', 'if self.states[name] == "prepared":'),
 )

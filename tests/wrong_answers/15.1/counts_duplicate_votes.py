@@ -4,7 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/15.1/inquiry_aborts.py",
+    "base_answers/15.1/1.py",
     ("self.yes_votes[txid] = set()", "self.yes_votes[txid] = []"),
     (
         """\
@@ -16,24 +16,4 @@ edited_answer(
         if len(self.yes_votes[txid]) == len(self.requests[txid].items):
 """,
     ),
-    (
-        """\
-    def on_inquiry(self, message, sender, ctx):
-""",
-        """\
-    def on_inquiry(self, message, sender, ctx):
-        if message.txid in self.requests:
-            return  # The votes are still being collected, and the participant will retry its inquiry.
-""",
-    ),
-    (
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-            del self.states[txid]
-""",
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-""",
-    ),
-    ('if self.states.get(name) == "prepared":', 'if self.states[name] == "prepared":'),
 )

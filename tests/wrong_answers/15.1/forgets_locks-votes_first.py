@@ -4,17 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/15.1/inquiry_aborts.py",
-    (
-        """\
-    def on_inquiry(self, message, sender, ctx):
-""",
-        """\
-    def on_inquiry(self, message, sender, ctx):
-        if message.txid in self.requests:
-            return  # The votes are still being collected, and the participant will retry its inquiry.
-""",
-    ),
+    "base_answers/15.1/1.py",
     (
         """\
             self.states[txid] = "prepared" if holder == txid else "aborted"
@@ -24,14 +14,4 @@ edited_answer(
             ctx.send(sender, Vote(txid, holder == txid))
 """,
     ),
-    (
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-            del self.states[txid]
-""",
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-""",
-    ),
-    ('if self.states.get(name) == "prepared":', 'if self.states[name] == "prepared":'),
 )

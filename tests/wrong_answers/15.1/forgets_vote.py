@@ -4,34 +4,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/15.1/inquiry_aborts.py",
-    (
-        """\
-    def on_inquiry(self, message, sender, ctx):
-""",
-        """\
-    def on_inquiry(self, message, sender, ctx):
-        if message.txid in self.requests:
-            return  # The votes are still being collected, and the participant will retry its inquiry.
-""",
-    ),
-    (
-        """\
-            self.states[txid] = "prepared" if holder == txid else "aborted"
-            ctx.save(states=self.states, locks=self.locks)
-""",
-        """\
-            self.states[txid] = "prepared" if holder == txid else "aborted"
-""",
-    ),
-    (
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-            del self.states[txid]
-""",
-        """\
-            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
-""",
-    ),
-    ('if self.states.get(name) == "prepared":', 'if self.states[name] == "prepared":'),
+    "base_answers/15.1/1.py",
+    ("            ctx.save(states=self.states, locks=self.locks)\n", ""),
 )

@@ -4,30 +4,15 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/15.1/inquiry_aborts.py",
+    "base_answers/15.1/1.py",
     (
         """\
-    def on_inquiry(self, message, sender, ctx):
-""",
-        """\
-    def on_inquiry(self, message, sender, ctx):
-        if message.txid in self.requests:
-            return  # The votes are still being collected, and the participant will retry its inquiry.
-""",
-    ),
-    (
-        """\
-            del self.states[txid]
+            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
         ctx.save(states=self.states, locks=self.locks)
-
-    def on_timer(self, name, ctx):
-        if self.states.get(name) == "prepared":
 """,
         """\
+            self.locks = {item: holder for item, holder in self.locks.items() if holder != txid}
         ctx.save(states=self.states)
-
-    def on_timer(self, name, ctx):
-        if self.states[name] == "prepared":
 """,
     ),
 )

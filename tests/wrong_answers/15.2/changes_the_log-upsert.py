@@ -4,15 +4,14 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/15.2/commits_without_decision.py",
+    "base_answers/15.2/1.py",
     (
         """\
-    log.execute("INSERT INTO decisions VALUES (%s, 'commit') ON CONFLICT DO NOTHING", [txid])
+    log.execute("INSERT INTO decisions VALUES (%s, 'abort') ON CONFLICT DO NOTHING", [txid])
     (decision,) = log.execute("SELECT decision FROM decisions WHERE txid = %s", [txid]).fetchone()
     return decision
 """,
-        '''\
-    """Return the transaction's decision, after logging an abort if it had none."""
+        """\
     row = log.execute("SELECT decision FROM decisions WHERE txid = %s", [txid]).fetchone()
     if row:
         return row[0]
@@ -20,6 +19,6 @@ edited_answer(
         "INSERT INTO decisions VALUES (%s, 'abort') ON CONFLICT (txid) DO UPDATE SET decision = 'abort'", [txid]
     )
     return "abort"
-''',
+""",
     ),
 )

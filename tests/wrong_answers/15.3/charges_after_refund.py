@@ -4,7 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/15.3/compensates_after_pivot.py",
+    "base_answers/15.3/1.py",
     (
         """\
         # This record is also the tombstone that declines a late charge.
@@ -14,9 +14,5 @@ edited_answer(
         if charge:
             charge["state"] = "refunded"
 """,
-    ),
-    (
-        'may_give_up = saga["step"] in ("reserve", "charge", "ship")',
-        'may_give_up = saga["step"] in ("reserve", "charge")',
     ),
 )

@@ -4,13 +4,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/15.3/compensates_after_pivot.py",
+    "base_answers/15.3/1.py",
     (
         "if message.order_id not in self.charges:",
         'if self.charges.get(message.order_id, {"state": "declined"})["state"] == "declined":',
-    ),
-    (
-        'may_give_up = saga["step"] in ("reserve", "charge", "ship")',
-        'may_give_up = saga["step"] in ("reserve", "charge")',
     ),
 )

@@ -4,10 +4,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/15.3/compensates_after_pivot.py",
-    (
-        'may_give_up = saga["step"] in ("reserve", "charge", "ship")',
-        'may_give_up = saga["step"] in ("reserve", "charge")',
-    ),
+    "base_answers/15.3/1.py",
     ("return result.ok", 'return result.ok or saga["step"] == "reserve"'),
 )

@@ -4,7 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/15.3/compensates_after_pivot.py",
+    "base_answers/15.3/1.py",
     (
         """\
             ctx.save(balances=self.balances, charges=self.charges)
@@ -13,9 +13,5 @@ edited_answer(
             ctx.save(balances=self.balances)
             ctx.save(charges=self.charges)
 """,
-    ),
-    (
-        'may_give_up = saga["step"] in ("reserve", "charge", "ship")',
-        'may_give_up = saga["step"] in ("reserve", "charge")',
     ),
 )

@@ -4,19 +4,12 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/15.3/compensates_after_pivot.py",
+    "base_answers/15.3/1.py",
     (
         """\
-            self.balances[charge["customer"]] += charge["amount"]
         # This record is also the tombstone that declines a late charge.
         self.charges[message.order_id] = {"state": "refunded"}
 """,
-        """\
-            self.balances[charge["customer"]] += charge["amount"]
-""",
-    ),
-    (
-        'may_give_up = saga["step"] in ("reserve", "charge", "ship")',
-        'may_give_up = saga["step"] in ("reserve", "charge")',
+        "",
     ),
 )

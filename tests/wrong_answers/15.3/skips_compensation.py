@@ -4,10 +4,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/15.3/compensates_after_pivot.py",
+    "base_answers/15.3/1.py",
     ('"refund": "release",', '"refund": "canceled",'),
-    (
-        'may_give_up = saga["step"] in ("reserve", "charge", "ship")',
-        'may_give_up = saga["step"] in ("reserve", "charge")',
-    ),
 )

@@ -4,14 +4,13 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/15.3/compensates_after_pivot.py",
+    "base_answers/15.3/1.py",
     (
         'self.balances[charge["customer"]] += charge["amount"]',
         'self.balances[list(self.balances)[-1]] += charge["amount"]',
     ),
     (
         """\
-
     AFTER_SUCCESS = {
         "reserve": "charge",
         "charge": "ship",
@@ -21,9 +20,7 @@ edited_answer(
     }
     AFTER_FAILURE = {"reserve": "release", "charge": "refund", "ship": "refund"}
 """,
-        """\
-
-""",
+        "",
     ),
     (
         """\
@@ -44,9 +41,5 @@ edited_answer(
     (
         "transitions = self.AFTER_SUCCESS if ok else self.AFTER_FAILURE",
         "transitions = after_success if ok else after_failure",
-    ),
-    (
-        'may_give_up = saga["step"] in ("reserve", "charge", "ship")',
-        'may_give_up = saga["step"] in ("reserve", "charge")',
     ),
 )

@@ -1,47 +1,17 @@
 """Rejects every tenth request, whatever the load."""
 
-from collections import deque
+from tests.lessons.edited_solution import edited_answer
 
-from labsupport import Error, Node
-from labsupport.lessons.l16_overload.prices import UNAVAILABLE, PriceQuery
-
-
-class PriceServer(Node):
-    """Serve as many requests as the database can finish in time, and reject the others."""
-
-    # The second query keeps the database busy while the first one's response is on the network.
-    max_in_flight = 2
-    # Two queries take up to 0.3 s on a slow database.
-    min_remaining_s = 0.35
-    max_queued = 100
-
-    def on_start(self, ctx):
-        self.queue = deque()
-        self.in_flight = 0
-
-    def on_get_price(self, message, sender, ctx):
+edited_answer(
+    globals(),
+    "production_answers/16.1/unnamed-database_error_escapes.py",
+    (
+        """\
+        if len(self.queue) >= self.max_queued:
+""",
+        """\
         self.n = getattr(self, "n", 0) + 1
         if self.n % 10 == 0 or len(self.queue) >= self.max_queued:
-            ctx.reply(message, Error(UNAVAILABLE, "the queue is full"))
-        else:
-            self.queue.append(message)
-        self.dispatch(ctx)
-
-    def dispatch(self, ctx):
-        while self.queue and self.in_flight < self.max_in_flight:
-            request = self.queue.popleft()
-            if request.deadline - ctx.now() < self.min_remaining_s:
-                ctx.reply(request, Error(UNAVAILABLE, "too little time is left"))
-            else:
-                self.in_flight += 1
-                ctx.spawn(self.serve(request, ctx))
-
-    async def serve(self, request, ctx):
-        try:
-            # A short timeout would free the slot while the database is still working on the query.
-            price = await ctx.rpc("db", PriceQuery(request.item), timeout_s=10)
-            ctx.reply(request, price)
-        except TimeoutError:
-            ctx.reply(request, Error(UNAVAILABLE, "the database did not respond"))
-        self.in_flight -= 1
-        self.dispatch(ctx)
+""",
+    ),
+)

@@ -1,34 +1,20 @@
 """End the span by hand, without setting its status."""
 
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-from opentelemetry import context, propagate, trace
-from opentelemetry.trace import SpanKind
-
-
-def outbox_record(order):
-    carrier = {}
-    propagate.inject(carrier)
-    return {"order": order, "trace_context": carrier}
-
-
-def publish(tracer, channel, record):
-    parent = propagate.extract(record["trace_context"])
-    with tracer.start_as_current_span("send pack", context=parent, kind=SpanKind.PRODUCER):
-        headers = {}
-        propagate.inject(headers)
-        channel.basic_publish(
-            exchange="",
-            routing_key="pack",
-            body=json.dumps({"order": record["order"]}).encode(),
-            properties=pika.BasicProperties(delivery_mode=pika.DeliveryMode.Persistent, headers=headers),
-            mandatory=True,
-        )
-
-
-def process(tracer, properties, body, pack):
-    parent = propagate.extract(properties.headers or {})
+edited_answer(
+    globals(),
+    "base_answers/16.3/1.py",
+    (
+        "from opentelemetry import propagate",
+        "from opentelemetry import context, propagate, trace",
+    ),
+    (
+        """\
+    with tracer.start_as_current_span("process pack", context=parent, kind=SpanKind.CONSUMER):
+        pack(json.loads(body)["order"])
+""",
+        """\
     span = tracer.start_span("process pack", context=parent, kind=SpanKind.CONSUMER)
     token = context.attach(trace.set_span_in_context(span))
     try:
@@ -36,3 +22,6 @@ def process(tracer, properties, body, pack):
     finally:
         context.detach(token)
         span.end()
+""",
+    ),
+)

@@ -1,36 +1,12 @@
 """The outbox record contains the order as bytes."""
 
-import json
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-from opentelemetry import propagate
-from opentelemetry.trace import SpanKind
-
-
-def outbox_record(order):
-    """Return the record to store in the outbox, in the same transaction as the order."""
-    carrier = {}
-    propagate.inject(carrier)
-    return {"order": order.encode(), "trace_context": carrier}
-
-
-def publish(tracer, channel, record):
-    """Publish one outbox record to the queue `pack`, as part of the order's trace."""
-    parent = propagate.extract(record["trace_context"])
-    with tracer.start_as_current_span("send pack", context=parent, kind=SpanKind.PRODUCER):
-        headers = {}
-        propagate.inject(headers)
-        channel.basic_publish(
-            exchange="",
-            routing_key="pack",
-            body=json.dumps({"order": record["order"]}).encode(),
-            properties=pika.BasicProperties(delivery_mode=pika.DeliveryMode.Persistent, headers=headers),
-            mandatory=True,
-        )
-
-
-def process(tracer, properties, body, pack):
-    """Pack the order in one message, as part of the order's trace."""
-    parent = propagate.extract(properties.headers or {})
-    with tracer.start_as_current_span("process pack", context=parent, kind=SpanKind.CONSUMER):
-        pack(json.loads(body)["order"])
+edited_answer(
+    globals(),
+    "production_answers/16.3/unnamed-numeric_header.py",
+    (
+        'return {"order": order, "trace_context": carrier}',
+        'return {"order": order.encode(), "trace_context": carrier}',
+    ),
+)

@@ -7,7 +7,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.1/unnamed-fractional_millis.py",
-    ("physical = ctx.now() * 1000", "physical = int(ctx.now() * 1000)"),
+    "base_answers/19.1/1.py",
     ("if physical > millis:", "if physical >= millis:"),
 )

@@ -7,7 +7,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.1/unnamed-fractional_millis.py",
+    "base_answers/19.1/1.py",
     ("MAX_OFFSET_MS = 500", "MAX_OFFSET_MS = 240"),
-    ("physical = ctx.now() * 1000", "physical = int(ctx.now() * 1000)"),
 )

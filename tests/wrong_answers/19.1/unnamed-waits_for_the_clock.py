@@ -3,39 +3,23 @@
 This answer is model-written, with knowledge of the check.
 """
 
-from labsupport import Error, Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Stamp:
-    after: list  # The new event happens after this timestamp. For a local event, it is [0, 0].
-
-
-@message
-class Stamped:
-    timestamp: list  # This is [millis, counter].
-
-
-MAX_OFFSET_MS = 500
-
-
-class HybridClock(Node):
-    """Issue timestamps that respect happens-before and stay close to physical time."""
-
-    def on_start(self, ctx):
-        self.last = ctx.load("last", [0, 0])
-
-    async def on_stamp(self, message, sender, ctx):
-        physical = int(ctx.now() * 1000)
-        if message.after[0] > physical + MAX_OFFSET_MS:
-            ctx.reply(message, Error(22, "too far in the future"))
-            return
-        millis, counter = max(self.last, message.after)
-        if physical > millis:
-            self.last = [physical, 0]
-        else:
-            self.last = [millis, counter + 1]
-        ctx.save(last=self.last)
+edited_answer(
+    globals(),
+    "base_answers/19.1/1.py",
+    (
+        "def on_stamp(self, message, sender, ctx):",
+        "async def on_stamp(self, message, sender, ctx):",
+    ),
+    (
+        """\
+        ctx.reply(message, Stamped(self.last))
+""",
+        """\
         issued = self.last
         await ctx.sleep((issued[0] - physical) / 1000)
         ctx.reply(message, Stamped(issued))
+""",
+    ),
+)

@@ -7,15 +7,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.2/delayed_scan.py",
-    ("async def on_post(self, message, sender, ctx):", "def on_post(self, message, sender, ctx):"),
+    "base_answers/19.2/1.py",
     (
-        """\
-        await ctx.sleep(0.03)
-        while ready := self.pop_ready():
-""",
-        """\
-        for ready in filter(None, (self.pop_ready() for _ in range(2))):
-""",
+        "while ready := self.pop_ready():",
+        "for ready in filter(None, (self.pop_ready() for _ in range(2))):",
     ),
 )

@@ -7,26 +7,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.2/sends_to_itself.py",
-    (
-        """\
-        self.delivered = dict.fromkeys([ctx.me, *ctx.peers], 0)
-        self.published = 0
-""",
-        """\
-        self.delivered = dict.fromkeys([ctx.me, *ctx.peers], 0)
-""",
-    ),
-    (
-        """\
-        self.published += 1
-        for peer in self.delivered:
-            ctx.send(peer, Post(ctx.me, {**self.delivered, ctx.me: self.published}, message.text))
-""",
-        """\
-        self.delivered[ctx.me] += 1
-        for peer in ctx.peers:
-            ctx.send(peer, Post(ctx.me, self.delivered, message.text))
-""",
-    ),
+    "base_answers/19.2/1.py",
+    ('        ctx.send("app", Deliver(message.text))\n', ""),
 )

@@ -7,16 +7,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.2/delayed_scan.py",
-    ("async def on_post(self, message, sender, ctx):", "def on_post(self, message, sender, ctx):"),
+    "base_answers/19.2/1.py",
     (
-        """\
-            self.queue[message.origin, number] = message
-        await ctx.sleep(0.03)
-""",
-        """\
-            self.queue[message.origin, number] = message
-""",
+        "is_next = number == self.delivered[origin] + 1",
+        "is_next = number >= self.delivered[origin] + 1",
     ),
-    ("is_next = number == self.delivered[origin] + 1", "is_next = number >= self.delivered[origin] + 1"),
 )

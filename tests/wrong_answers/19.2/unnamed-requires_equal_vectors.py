@@ -7,17 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.2/delayed_scan.py",
-    ("async def on_post(self, message, sender, ctx):", "def on_post(self, message, sender, ctx):"),
-    (
-        """\
-            self.queue[message.origin, number] = message
-        await ctx.sleep(0.03)
-""",
-        """\
-            self.queue[message.origin, number] = message
-""",
-    ),
+    "base_answers/19.2/1.py",
     (
         "if is_next and all(held.clock[node] <= self.delivered[node] for node in others):",
         "if is_next and all(held.clock[node] == self.delivered[node] for node in others):",

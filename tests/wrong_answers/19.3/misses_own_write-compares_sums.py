@@ -7,8 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.3/unnamed-acknowledges_after_timeout.py",
-    ("inserted = _", "continue"),
+    "base_answers/19.3/1.py",
     (
         "if all(fetched.version[origin] >= count for origin, count in needed.items()):",
         "if sum(fetched.version.values()) >= sum(needed.values()):",

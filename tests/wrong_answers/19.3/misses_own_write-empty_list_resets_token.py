@@ -4,14 +4,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.3/farthest_first_list_token.py",
-    ("for replica in reversed(request.replicas):", "for replica in request.replicas:"),
+    "base_answers/19.3/2.py",
     (
-        """\
-        ctx.reply(message, CommentList(fetched.comments, encode(fetched.version)))
-""",
-        """\
-        ctx.reply(message, CommentList(fetched.comments, encode(fetched.version) if fetched.comments else None))
-""",
+        "ctx.reply(message, CommentList(fetched.comments, encode(fetched.version)))",
+        "ctx.reply(message, CommentList(fetched.comments, encode(fetched.version) if fetched.comments else None))",
     ),
 )

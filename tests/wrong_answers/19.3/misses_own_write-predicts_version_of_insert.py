@@ -5,8 +5,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.3/farthest_first_list_token.py",
-    ("for replica in reversed(request.replicas):", "for replica in request.replicas:"),
+    "base_answers/19.3/2.py",
     (
         """\
                 inserted = await ctx.rpc(replica, Insert(message.topic, message.comment), timeout_s=0.1)

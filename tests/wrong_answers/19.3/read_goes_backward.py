@@ -7,10 +7,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.3/unnamed-acknowledges_after_timeout.py",
+    "base_answers/19.3/1.py",
     (
         "ctx.reply(message, CommentList(fetched.comments, fetched.version))",
         "ctx.reply(message, CommentList(fetched.comments, message.token))",
     ),
-    ("inserted = _", "continue"),
 )

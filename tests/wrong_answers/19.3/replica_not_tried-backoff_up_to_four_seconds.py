@@ -4,16 +4,14 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.3/farthest_first_list_token.py",
+    "base_answers/19.3/2.py",
     (
         """\
-        while True:
-            for replica in reversed(request.replicas):
+    async def find(self, request, ctx):
 """,
         """\
+    async def find(self, request, ctx):
         delay_s = 0.05
-        while True:
-            for replica in request.replicas:
 """,
     ),
     (

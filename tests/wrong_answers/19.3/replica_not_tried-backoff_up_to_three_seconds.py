@@ -7,7 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.3/misses_own_write-one_entry_from_insert.py",
+    "base_answers/19.3/3.py",
     (
         """\
         token = message.token or {}
@@ -25,9 +25,5 @@ edited_answer(
             await ctx.sleep(delay)
             delay = min(3, delay * 1.5)
 """,
-    ),
-    (
-        "ctx.reply(message, CommentAdded({**fetched.version, replica: inserted.version[replica]}))",
-        "ctx.reply(message, CommentAdded(inserted.version))",
     ),
 )

@@ -7,8 +7,11 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.3/misses_own_write-one_entry_from_insert.py",
-    ("from labsupport import Node, message", "from labsupport import Error, Node, message"),
+    "base_answers/19.3/3.py",
+    (
+        "from labsupport import Node, message",
+        "from labsupport import Error, Node, message",
+    ),
     (
         """\
         token = message.token or {}
@@ -22,9 +25,5 @@ edited_answer(
                 ctx.reply(message, Error(11, "no replica is recent enough"))
                 await ctx.sleep(10000)
 """,
-    ),
-    (
-        "ctx.reply(message, CommentAdded({**fetched.version, replica: inserted.version[replica]}))",
-        "ctx.reply(message, CommentAdded(inserted.version))",
     ),
 )

@@ -7,7 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.3/unnamed-acknowledges_after_timeout.py",
+    "base_answers/19.3/1.py",
     (
         """\
         while True:
@@ -18,5 +18,4 @@ edited_answer(
         for replica in [first, *message.replicas * 100]:
 """,
     ),
-    ("inserted = _", "continue"),
 )

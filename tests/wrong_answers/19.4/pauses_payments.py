@@ -7,7 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.4/single_initiator.py",
+    "base_answers/19.4/1.py",
     (
         """\
     def on_pay(self, message, sender, ctx):
@@ -16,18 +16,6 @@ edited_answer(
     async def on_pay(self, message, sender, ctx):
         while self.recording:
             await ctx.sleep(0.01)
-""",
-    ),
-    (
-        """\
-        first = min(ctx.me, *ctx.peers)
-        if ctx.me == first:
-            self.join(message.snapshot_id, ctx)
-        else:
-            ctx.send(first, message)
-""",
-        """\
-        self.join(message.snapshot_id, ctx)
 """,
     ),
 )

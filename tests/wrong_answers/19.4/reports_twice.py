@@ -7,18 +7,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.4/single_initiator.py",
-    (
-        """\
-        first = min(ctx.me, *ctx.peers)
-        if ctx.me == first:
-            self.join(message.snapshot_id, ctx)
-        else:
-            ctx.send(first, message)
-""",
-        """\
-        self.join(message.snapshot_id, ctx)
-""",
-    ),
+    "base_answers/19.4/1.py",
     ("if snapshot_id in self.joined:", "if snapshot_id in self.recording:"),
 )

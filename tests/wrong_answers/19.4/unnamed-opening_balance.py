@@ -7,19 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.4/single_initiator.py",
-    (
-        """\
-        first = min(ctx.me, *ctx.peers)
-        if ctx.me == first:
-            self.join(message.snapshot_id, ctx)
-        else:
-            ctx.send(first, message)
-""",
-        """\
-        self.join(message.snapshot_id, ctx)
-""",
-    ),
+    "base_answers/19.4/1.py",
     (
         "self.reports[snapshot_id] = Report(snapshot_id, self.balance, {peer: [] for peer in ctx.peers})",
         "self.reports[snapshot_id] = Report(snapshot_id, 1000, {peer: [] for peer in ctx.peers})",

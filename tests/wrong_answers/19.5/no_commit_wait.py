@@ -7,15 +7,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.5/polls_every_millisecond.py",
-    (
-        """\
-        timestamp = self.timestamps[message.write_id]
-        await self.wait_until_past(timestamp, ctx)
-""",
-        """\
-        timestamp = self.timestamps[message.write_id]
-""",
-    ),
-    ("await ctx.sleep(0.001)", "await ctx.sleep((timestamp - earliest + 1) / 1000)"),
+    "base_answers/19.5/1.py",
+    ("        await self.wait_until_past(timestamp, ctx)\n", ""),
 )

@@ -7,10 +7,9 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.5/polls_every_millisecond.py",
+    "base_answers/19.5/1.py",
     (
         "visible = [value for timestamp, value in versions if timestamp <= message.timestamp]",
         "visible = [value for timestamp, value in versions if timestamp < now_interval(ctx)[0]]",
     ),
-    ("await ctx.sleep(0.001)", "await ctx.sleep((timestamp - earliest + 1) / 1000)"),
 )

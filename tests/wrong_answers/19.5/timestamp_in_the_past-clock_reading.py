@@ -7,7 +7,6 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.5/polls_every_millisecond.py",
+    "base_answers/19.5/1.py",
     ("_, timestamp = now_interval(ctx)", "timestamp = sum(now_interval(ctx)) // 2"),
-    ("await ctx.sleep(0.001)", "await ctx.sleep((timestamp - earliest + 1) / 1000)"),
 )

@@ -7,7 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.5/unnamed-empty_value_reads_as_none.py",
+    "base_answers/19.5/2.py",
     (
         """\
         self.writes = ctx.load("writes", {})
@@ -29,9 +29,5 @@ edited_answer(
             self.writes[message.write_id] = [timestamp, message.key, message.value]
             used.append(timestamp)
 """,
-    ),
-    (
-        "ctx.reply(message, ValueAt((max(found)[2] or None) if found else None))",
-        "ctx.reply(message, ValueAt(max(found)[2] if found else None))",
     ),
 )

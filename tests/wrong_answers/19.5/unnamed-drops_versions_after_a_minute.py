@@ -7,7 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "wrong_answers/19.5/unnamed-empty_value_reads_as_none.py",
+    "base_answers/19.5/2.py",
     (
         """\
             self.writes[message.write_id] = [timestamp, message.key, message.value]
@@ -20,9 +20,5 @@ edited_answer(
                 if write[1] != message.key or write[0] > timestamp - 60_000
             }
 """,
-    ),
-    (
-        "ctx.reply(message, ValueAt((max(found)[2] or None) if found else None))",
-        "ctx.reply(message, ValueAt(max(found)[2] if found else None))",
     ),
 )

@@ -7,7 +7,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/19.5/polls_every_millisecond.py",
+    "base_answers/19.5/1.py",
     (
         """\
             ctx.save(versions=self.versions, timestamps=self.timestamps)
@@ -17,5 +17,4 @@ edited_answer(
             ctx.save(versions=self.versions)
 """,
     ),
-    ("await ctx.sleep(0.001)", "await ctx.sleep((timestamp - earliest + 1) / 1000)"),
 )

@@ -1,0 +1,67 @@
+"""The code that several wrong answers to 09.1 share. Each adds its own mistake with `edited_answer`."""
+
+from labsupport import Node, message
+
+
+@message
+class WhoLeads:
+    pass
+
+
+@message
+class Leads:
+    node: str | None
+
+
+@message
+class Election:
+    pass
+
+
+@message
+class Alive:
+    pass
+
+
+@message
+class Coordinator:
+    pass
+
+
+class Bully(Node):
+    def on_start(self, ctx):
+        self.elect(ctx)
+
+    def elect(self, ctx):
+        self.leader = None
+        for peer in ctx.peers:
+            if peer > ctx.me:
+                ctx.send(peer, Election())
+        ctx.set_timer("lead", 0.1)
+
+    def on_election(self, message, sender, ctx):
+        ctx.reply(message, Alive())
+
+    def on_alive(self, message, sender, ctx):
+        ctx.cancel_timer("lead")
+        ctx.set_timer("silence", 0.5)
+
+    def on_coordinator(self, message, sender, ctx):
+        if sender < ctx.me:
+            self.elect(ctx)
+        else:
+            self.leader = sender
+            ctx.cancel_timer("lead")
+            ctx.set_timer("silence", 0.5)
+
+    def on_timer(self, name, ctx):
+        if name == "silence":
+            self.elect(ctx)
+        else:
+            self.leader = ctx.me
+            for peer in ctx.peers:
+                ctx.send(peer, Coordinator())
+            ctx.set_timer("lead", 0.1)
+
+    def on_who_leads(self, message, sender, ctx):
+        ctx.reply(message, Leads(self.leader))

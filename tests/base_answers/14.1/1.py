@@ -1,0 +1,26 @@
+"""The code that several wrong answers to 14.1 share. Each adds its own mistake with `edited_answer`."""
+
+import json
+
+import pika
+
+from labsupport.lessons.l08_stores.etcd import delete, read
+from labsupport.lessons.l14_order_system.pieces import lead as lead
+from labsupport.lessons.l14_order_system.pieces import write_new
+
+
+def pay(store, broker, order):
+    write_new(store, {f"orders/{order}": "paid", f"outbox/{order}": json.dumps({"id": order, "order": order})})
+
+
+def relay(store, broker):
+    waiting, _ = read(store, "outbox/")
+    if not waiting:
+        return
+    with pika.BlockingConnection(pika.URLParameters(broker)) as connection:
+        channel = connection.channel()
+        channel.confirm_delivery()
+        lasting = pika.BasicProperties(delivery_mode=2)
+        for key, event in waiting.items():
+            channel.basic_publish("", "pack", event.encode(), lasting, mandatory=True)
+            delete(store, key)
