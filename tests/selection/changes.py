@@ -4,7 +4,7 @@
 |---|---|
 | A test, a test's helper or a stored answer | The tests and answers that import it, and itself |
 | A lesson's notebook or package | The tests of that lesson. A package also selects its answers, and its users'. |
-| Another module of the package | Its package's folder of tests, and the tests that import it |
+| Another module of the package | Its package's folder of tests, and the tests that exercise it (see usage.py) |
 | A module that checks use | Also the answers that default_answers.txt lists |
 | A page of the manual | The tests of the manual |
 | Any other file | The tests that name it, and those beside it if it is test data |
@@ -22,7 +22,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport.errors import LearnerError
-from tests.selection.sources import ROOT, code_of, files_of, imports_of
+from tests.selection.sources import ROOT, code_of, files_of
+from tests.selection.usage import exercises, resolve
 
 TESTS = ROOT / "tests"
 OF_A_LESSON = re.compile(r"(?:labsupport/lessons/l|solutions/(?:production/)?|lessons/|tests/lessons/claims/)(\d\d)")
@@ -34,10 +35,12 @@ USED_BY_CHECKS = re.compile(
 # The dependencies and the configuration of pytest can affect any test, so they select the default tier.
 USED_BY_ALL = re.compile(r"pyproject\.toml|labsupport/environment/\w+\.txt|tests/(conftest|independence)\.py")
 MANUAL_TESTS = {TESTS / "test_manual.py", TESTS / "test_tidy.py"}
-# These folders have their tests under another name than tests/PACKAGE.
+# The tests of these files lie outside tests/PACKAGE, and no import leads to them.
 TESTED_IN = {
     "labsupport/browser/": "publish/site",
     "labsupport/compat/": "releases",
+    "labsupport/environment/jupyter/": "notebook/test_error_advice.py",
+    "labsupport/notebook/stale_protobuf.py": "lessons/test_rerun_rpc.py",
     "labsupport/processes/supervisor.py": "testing",
     "labsupport/processes/tree.py": "testing",
     "labsupport/testing/": "lessons/test_examples.py",
@@ -61,7 +64,7 @@ class Changes:
     Attributes:
         files: The changed files.
         places: The test files and the folders of tests that are selected whole.
-        modules: The dotted names of the package's changed modules.
+        modules: The package's changed modules. A deleted module counts as its package.
         names: The names of the changed files that are neither code nor part of a lesson.
         lessons: The numbers of the lessons whose tests are selected.
         checks: The numbers of the lessons whose stored answers are all selected.
@@ -71,7 +74,7 @@ class Changes:
 
     files: set[Path] = dataclasses.field(default_factory=set)
     places: set[Path] = dataclasses.field(default_factory=set)
-    modules: set[str] = dataclasses.field(default_factory=set)
+    modules: set[Path] = dataclasses.field(default_factory=set)
     names: set[str] = dataclasses.field(default_factory=set)
     lessons: set[str] = dataclasses.field(default_factory=set)
     checks: set[str] = dataclasses.field(default_factory=set)
@@ -102,7 +105,7 @@ class Changes:
         self.default_tier |= bool(USED_BY_ALL.match(name))
         if path.parts[0] == "labsupport":
             self.places.add(TESTS / path.parts[1])
-            self.modules.add(".".join(path.with_suffix("").parts).removesuffix(".__init__"))
+            self.modules |= resolve(".".join(path.with_suffix("").parts))
         elif path.parts[0] != "tests":
             self.names.add(path.name)
             self.places |= MANUAL_TESTS if path.suffix == ".md" else set()
@@ -111,9 +114,9 @@ class Changes:
 
     def affect(self, file: Path, lesson: str | None) -> bool:
         """Return whether a test in `file` is selected. `lesson` is the one that its parameters name, if any."""
-        if self.files & files_of(file) or self.places & {file, *file.parents} or self.modules & imports_of(file):
+        if self.files & files_of(file) or self.places & {file, *file.parents}:
             return True
-        if any(name in code_of(file) for name in self.names):
+        if any(name in code_of(file) for name in self.names) or any(exercises(file, one) for one in self.modules):
             return True
         return lesson in self.lessons if lesson else any(_uses_lesson(file, number) for number in self.lessons)
 
@@ -124,8 +127,10 @@ class Changes:
         source = answer.read_text("utf-8")
         if any(f'/{file.parent.name}/{file.name}"' in source for file in self.files):
             return True
-        is_derived = "tests" in source
-        return is_derived and (answer.parent.name[:2] in self.lessons or bool(self.files & files_of(answer)))
+        if "tests" not in source:
+            return False
+        may_load_the_notebook = "edited_answer" not in source
+        return (may_load_the_notebook and answer.parent.name[:2] in self.lessons) or bool(self.files & files_of(answer))
 
 
 def changed_files(ref: str, root: Path = ROOT) -> list[str]:

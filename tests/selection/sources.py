@@ -32,12 +32,6 @@ def code_of(test: Path) -> str:
 
 
 @functools.cache
-def imports_of(test: Path) -> frozenset[str]:
-    """Return the dotted names that the `files_of` a test file import."""
-    return frozenset(name for path in files_of(test) for name in _imports(path))
-
-
-@functools.cache
 def libraries_of(test: Path) -> set[str]:
     """Return the top-level names of all modules that importing a test file loads through the course's own code."""
     return {name.partition(".")[0] for path in _reachable(test, ("tests", "labsupport")) for name in _imports(path)}

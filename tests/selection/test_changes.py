@@ -1,6 +1,7 @@
 """`test --changed` selects the tests and stored answers that a change can plausibly affect."""
 
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -20,6 +21,7 @@ ANSWER = "wrong_answers/07.4/merges_by_sum.py"
         ("labsupport/lessons/l03_thrift/lesson.py", False, False),
         ("labsupport/sim/world.py", True, False),
         ("labsupport/grading/term/ledger.py", False, False),
+        ("solutions/07_key_value.ipynb", False, False),
         ("notes.txt", False, False),
     ],
 )
@@ -46,10 +48,15 @@ def test_a_module_that_stored_answers_import_selects_them():
         ("labsupport/publish/release.py", "grading/test_formats.py", True),
         ("labsupport/lessons/l10_raft/lesson.py", "lessons/test_raft.py", True),
         ("labsupport/lessons/l10_raft/lesson.py", "services/test_redis.py", False),
+        ("labsupport/observe/crash_points.py", "workbench/test_crashes.py", True),
+        ("labsupport/observe/crash_points.py", "grading/test_term.py", False),
+        ("labsupport/services/gearman.py", "testing/test_no_installation.py", True),
+        ("labsupport/services/gearman.py", "lessons/test_raft.py", False),
+        ("labsupport/notebook/check_command.py", "test_projects.py", True),
         ("tests/cluster/nodes.py", "cluster/test_run.py", True),
         ("docs/contributing.md", "services/test_guide.py", True),
         ("docs/upgrading.md", "test_manual.py", True),
-        ("docs/upgrading.md", "releases/test_solved_notebooks.py", False),
+        ("docs/upgrading.md", "services/test_redis.py", False),
         ("Dockerfile", "packaging/test_container.py", True),
         ("Dockerfile", "services/test_redis.py", False),
         ("tests/view/in_jupyterlab/conftest.py", "view/in_jupyterlab/test_panel.py", True),
@@ -57,6 +64,17 @@ def test_a_module_that_stored_answers_import_selects_them():
 )
 def test_a_change_selects_the_tests_that_depend_on_it(name, test, is_affected):
     assert Changes.of([name]).affect(TESTS / test, None) == is_affected
+
+
+def test_every_module_selects_a_test_besides_the_linters():
+    tests = sorted(set(TESTS.rglob("test_*.py")) - {TESTS / "test_tidy.py", Path(__file__)})
+
+    def selects_a_test(module):
+        changes = Changes.of([module.relative_to(TESTS.parent).as_posix()])
+        nearest_first = sorted(tests, key=lambda test: test.parts[-2] not in module.parts)
+        return any(changes.affect(test, None) for test in nearest_first)
+
+    assert [module for module in TESTS.parent.glob("labsupport/**/*.py") if not selects_a_test(module)] == []
 
 
 def test_the_lesson_of_a_test_comes_from_its_parameters():
