@@ -21,7 +21,6 @@ ANSWER = "wrong_answers/07.4/merges_by_sum.py"
         ("labsupport/lessons/l03_thrift/lesson.py", False, False),
         ("labsupport/sim/world.py", True, False),
         ("labsupport/grading/term/ledger.py", False, False),
-        ("solutions/07_key_value.ipynb", False, False),
         ("notes.txt", False, False),
     ],
 )
@@ -33,6 +32,7 @@ def test_a_change_selects_the_answers_that_depend_on_it(name, if_listed, otherwi
 def test_a_stored_answer_selects_the_answers_that_edit_it():
     answer = TESTS / "wrong_answers/11.1/accepts_lower_ballots-accepts_any_ballot.py"
     assert Changes.of(["tests/right_answers/11.1/handlers_and_timer.py"]).affect_answer(answer, is_listed=False)
+    assert not Changes.of(["solutions/11_paxos_zab.ipynb"]).affect_answer(answer, is_listed=False)
 
 
 def test_a_module_that_stored_answers_import_selects_them():
@@ -66,6 +66,7 @@ def test_a_change_selects_the_tests_that_depend_on_it(name, test, is_affected):
     assert Changes.of([name]).affect(TESTS / test, None) == is_affected
 
 
+@pytest.mark.second
 def test_every_module_selects_a_test_besides_the_linters():
     tests = sorted(set(TESTS.rglob("test_*.py")) - {TESTS / "test_tidy.py", Path(__file__)})
 

@@ -1,4 +1,7 @@
-"""The code that several wrong answers to 02.3 share. Each adds its own mistake with `edited_answer`."""
+"""The code that several wrong answers to 02.3 share. Each adds its own mistake with `edited_answer`.
+
+It has one fault of its own: the teller reports a call that failed with UNKNOWN as refused.
+"""
 
 import threading
 

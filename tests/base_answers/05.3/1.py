@@ -18,12 +18,12 @@ class SendOk:
 
 @message
 class Poll:
-    offsets: dict
+    offsets: dict  # for each key from which offset on
 
 
 @message
 class PollOk:
-    msgs: dict
+    msgs: dict  # for each key a list of [offset, msg]
 
 
 @message
@@ -49,7 +49,7 @@ class ListCommittedOffsetsOk:
 @message
 class Copy:
     key: str
-    record: list
+    record: list  # [offset, msg]
 
 
 @message
@@ -59,41 +59,56 @@ class CopyOk:
 
 class Log(Node):
     def on_start(self, ctx):
-        self.logs, self.committed = ctx.load("logs", {}), ctx.load("committed", {})
+        self.logs = ctx.load("logs", {})  # for each key its records, [offset, msg]
+        self.commits = ctx.load("commits", {})
+        self.copied = ctx.load("copied", {})  # for each key up to which offset n2 has them
+        if ctx.me == "n1":
+            for key in self.logs:
+                ctx.spawn(self.copy(key, self.end(key), ctx))
 
-    async def on_send(self, message, sender, ctx):
-        record = [len(self.logs.get(message.key, [])), message.msg]
-        self.add(message.key, record, ctx)
-        await self.copied(Copy(message.key, record), ctx)
-        ctx.reply(message, SendOk(record[0]))
+    def end(self, key):
+        return self.logs[key][-1][0] + 1 if self.logs.get(key) else 0
+
+    async def ask_n2(self, request, ctx):
+        while True:
+            with suppress(TimeoutError):
+                return await ctx.rpc("n2", request)
+
+    async def copy(self, key, end, ctx):
+        while (offset := self.copied.get(key, 0)) < end:
+            await self.ask_n2(Copy(key, self.logs[key][offset]), ctx)
+            self.copied[key] = max(offset + 1, self.copied.get(key, 0))
+            ctx.save(copied=self.copied)
 
     def on_copy(self, message, sender, ctx):
-        self.add(message.key, message.record, ctx)
+        if message.record[0] >= self.end(message.key):  # else it has come before
+            self.logs.setdefault(message.key, []).append(message.record)
+            ctx.save(logs=self.logs)
         ctx.reply(message, CopyOk())
 
-    def add(self, key, record, ctx):
-        log = self.logs.setdefault(key, [])
-        if record not in log:
-            log.append(record)
-            log.sort()
-            ctx.save(logs=self.logs)
-
-    async def copied(self, message, ctx):
-        while ctx.me == "n1":
-            with suppress(TimeoutError):
-                return await ctx.rpc("n2", message, timeout_s=0.3)
+    async def on_send(self, message, sender, ctx):
+        offset = self.end(message.key)
+        self.logs.setdefault(message.key, []).append([offset, message.msg])
+        ctx.save(logs=self.logs)
+        if ctx.me == "n1":
+            await self.copy(message.key, offset + 1, ctx)
+        ctx.reply(message, SendOk(offset))
 
     def on_poll(self, message, sender, ctx):
-        logs = {key: self.logs.get(key, []) for key in message.offsets}
-        ctx.reply(message, PollOk({key: [one for one in logs[key] if one[0] >= message.offsets[key]] for key in logs}))
+        msgs = {}
+        for key, start in message.offsets.items():
+            end = self.copied.get(key, 0) if ctx.me == "n1" else self.end(key)
+            msgs[key] = [record for record in self.logs.get(key, []) if start <= record[0] < end]
+        ctx.reply(message, PollOk(msgs))
 
     async def on_commit_offsets(self, message, sender, ctx):
+        if ctx.me == "n1":
+            await self.ask_n2(CommitOffsets(message.offsets), ctx)
         for key, offset in message.offsets.items():
-            self.committed[key] = max(offset, self.committed.get(key, 0))
-        ctx.save(committed=self.committed)
-        await self.copied(message, ctx)
+            self.commits[key] = max(offset, self.commits.get(key, 0))
+        ctx.save(commits=self.commits)
         ctx.reply(message, CommitOffsetsOk())
 
     def on_list_committed_offsets(self, message, sender, ctx):
-        found = {key: self.committed[key] for key in message.keys if key in self.committed}
+        found = {key: self.commits[key] for key in message.keys if key in self.commits}
         ctx.reply(message, ListCommittedOffsetsOk(found))

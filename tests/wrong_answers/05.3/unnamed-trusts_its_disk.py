@@ -5,7 +5,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "base_answers/05.3/5.py",
+    "base_answers/05.3/1.py",
     (
         """\
         self.copied = ctx.load("copied", {})  # for each key up to which offset n2 has them
