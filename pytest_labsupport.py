@@ -6,6 +6,9 @@ pytest loads this module in every project that has the course installed. It lies
 
 from __future__ import annotations
 
+import contextlib
+import functools
+import sys
 from collections.abc import Generator, Iterator
 from typing import TYPE_CHECKING
 
@@ -15,6 +18,7 @@ if TYPE_CHECKING:
     from labsupport.testing.fault_lab import FaultLab
 
 _LAB: pytest.StashKey[FaultLab] = pytest.StashKey()
+_ERASE_TO_END = "\x1b[K"
 
 
 @pytest.fixture
@@ -32,10 +36,20 @@ def session_fault_lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.T
 def _open_lab(request: pytest.FixtureRequest, folders: pytest.TempPathFactory) -> Iterator[FaultLab]:
     from labsupport.testing.fault_lab import FaultLab
 
-    lab = FaultLab(request.config.rootpath, folders.mktemp("logs"), request.config.getini("pythonpath"))
+    config = request.config
+    show_progress = functools.partial(_show_progress, config)
+    lab = FaultLab(config.rootpath, folders.mktemp("logs"), config.getini("pythonpath"), show_progress)
     request.node.stash[_LAB] = lab
     yield lab
     lab._close()
+
+
+def _show_progress(config: pytest.Config, text: str) -> None:
+    """Replace the text after the terminal's cursor, and leave the cursor where pytest expects it."""
+    capture = config.pluginmanager.get_plugin("capturemanager")
+    with capture.global_and_fixture_disabled() if capture else contextlib.nullcontext():
+        if sys.stdout.isatty():
+            print(_ERASE_TO_END + text + "\b" * len(text), end="", flush=True)
 
 
 @pytest.hookimpl(wrapper=True)

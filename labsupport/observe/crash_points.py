@@ -67,9 +67,8 @@ class CrashRun:
     def _outcome(self) -> str:
         if self.error:
             return f"{self.result!r} (after the restart: {self.error.splitlines()[-1]})"
-        if self.waited_s:
-            seen = "not recovered" if self._may_be_waiting else "unchanged"
-            return f"{self.result!r} ({seen} after waiting {round(self.waited_s, 1):g} s)"
+        if self.waited_s and self._may_be_waiting:
+            return f"{self.result!r} (not recovered after waiting {round(self.waited_s, 1):g} s)"
         return repr(self.result)
 
 
@@ -117,7 +116,8 @@ class Crashes:
         return [run for run in self.runs if run.is_fault]
 
     def __repr__(self) -> str:
-        lines = [f"without a crash: {self.expected!r}", *map(repr, self.runs)]
+        lines = [f"without a crash: {self.expected!r}"]
+        lines += [f"{'FAULT' if run.is_fault else 'ok':5} {run!r}" for run in self.runs]
         if self.verdict == "inconclusive":
             lines.append("The sweep is inconclusive.")
         return "\n".join([*lines, *self.left_out, *self.notes, *self.limits])

@@ -51,10 +51,17 @@ class FaultLab:
     its faults in order, and the logs of its programs and servers. A fault that hits nothing causes a `RuntimeWarning`.
     """
 
-    def __init__(self, root: Path, log_folder: Path, python_path: Sequence[Path] = ()) -> None:
+    def __init__(
+        self,
+        root: Path,
+        log_folder: Path,
+        python_path: Sequence[Path] = (),
+        show_progress: Callable[[str], None] = lambda text: None,
+    ) -> None:
         self._root = root
         self._log_folder = log_folder
         self._python_path = python_path
+        self._show_progress = show_progress
         self._programs: list[Program] = []
         self._saved_sections: Sections = {}
         self._proxies: list[Proxy] = []
@@ -126,7 +133,8 @@ class FaultLab:
 
         Args:
             command, env, cwd: The program, as for `run`.
-            setup, result, done, idle_s, max_crashes, restart, recovery_s: As for the notebooks' function.
+            setup, result, done, idle_s, max_crashes, restart, recovery_s: As for
+                [the notebooks' function](workbench.md#crash_at_every_message).
         """
         arguments = _arguments(command, self._root / cwd)
         variables = {**(env or {}), **self._environment(env or {})}
@@ -139,13 +147,15 @@ class FaultLab:
         is_alone = not any(program.pids for lab in _open_labs for program in lab._programs)
         sweep = Sweep("the program", start, setup, result, done, idle_s, max_crashes, restart, recovery_s, is_alone)
         try:
-            crashes = sweep.run()
+            self._show_progress("running without a crash")
+            crashes = sweep.run(lambda number, total: self._show_progress(f"crash {number} of {total}"))
             crashes.limits = list(dict.fromkeys([*crashes.limits, LOCAL_EFFECTS]))
         except KeyboardInterrupt as interrupt:
             if sweep.crashes:  # pytest shows nothing else of an interrupted test.
                 interrupt.args = (f"\n{sweep.crashes}",)
             raise
         finally:
+            self._show_progress("")
             if sweep.crashes:
                 table = f"{sweep.crashes}\n(logs: {self._log_folder})"
                 self._saved_sections[object()] = ("Captured crash points", table)

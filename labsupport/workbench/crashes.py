@@ -55,8 +55,8 @@ def crash_at_every_message(
     >>> with Redis() as server, redis.Redis.from_url(server.url) as store:
     ...     crash_at_every_message(count_visit, server.url, setup=store.flushdb, result=lambda: store.get("visits"))
     without a crash: b'1'
-    killed before INCRBY visits 1 reaches Redis: b'1'
-    killed before the reply to INCRBY (1) reaches count_visit: b'2'
+    ok    killed before INCRBY visits 1 reaches Redis: b'1'
+    FAULT killed before the reply to INCRBY (1) reaches count_visit: b'2'
     """
     if recovery_s is None:
         recovery_s = RECOVERY_S

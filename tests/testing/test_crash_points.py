@@ -3,7 +3,9 @@
 import contextlib
 import functools
 import re
+import sys
 
+import pexpect
 import pytest
 import redis
 
@@ -88,3 +90,25 @@ def test_a_command_follows_the_address_in_its_arguments(fault_lab):
             fault_lab.crash_at_every_message(*command, **work)
     assert [(run.is_request, run.result) for run in crashes.runs] == [(True, 1), (False, 2)]
     assert any(str(crashes) in text for _, text in fault_lab._logs().values())
+    assert [line.split()[0] for line in str(crashes).splitlines()[1:3]] == ["ok", "FAULT"]
+
+
+SWEEP = """
+import redis
+from labsupport import Redis
+
+def test_sweep(fault_lab):
+    url = fault_lab.start(Redis()).url
+    store = redis.Redis.from_url(url)
+    command = ["python", "-c", "import redis, sys; redis.from_url(sys.argv[1]).set('total', 1)", url]
+    fault_lab.crash_at_every_message(command, setup=store.flushdb, result=lambda: store.get("total"))
+"""
+
+
+def test_a_terminal_shows_the_progress_although_pytest_captures_output(tmp_path):
+    (tmp_path / "test_sweep.py").write_text(SWEEP)
+    arguments = ["-m", "pytest", "-p", "pytest_labsupport", str(tmp_path)]
+    with pexpect.spawn(sys.executable, arguments, cwd=COURSE, timeout=600, encoding="utf-8") as terminal:
+        shown = terminal.read()
+    assert re.findall(r"crash \d of \d", shown) == ["crash 1 of 2", "crash 2 of 2"]
+    assert "1 passed" in shown
