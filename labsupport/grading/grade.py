@@ -218,14 +218,15 @@ def _progress_display() -> Iterator[Callable[[int, int], None]]:
     if not sys.stderr.isatty():
         counts: list[str] = []
         yield lambda done, total: counts.append(f"{done}/{total}")
-        print("grading exercises", *counts[-1:], file=sys.stderr)
+        if counts and counts[-1] != "0/0":
+            print("grading exercises", counts[-1], file=sys.stderr)
         return
     from rich.console import Console
     from rich.progress import MofNCompleteColumn, Progress
 
     with Progress(*Progress.get_default_columns(), MofNCompleteColumn(), console=Console(file=sys.stderr)) as bar:
         task = bar.add_task("grading exercises", total=None)
-        yield lambda done, total: bar.update(task, completed=done, total=total)
+        yield lambda done, total: bar.update(task, completed=done, total=total, visible=total > 0)
 
 
 def _confirm_missing_protections(allowed: bool) -> None:
@@ -273,7 +274,8 @@ def _show(found: Results, out: Path) -> None:
             print(f"! {printable(line)}")
     if known_warnings:
         print(f"Earlier warnings that still apply: {len(known_warnings)}. The class page lists them.")
-    print(f"Graded with seed {found.seed}. The results are in {out}, with an overview in index.html.")
+    if found.learners or found.needs_review:
+        print(f"Graded with seed {found.seed}. The results are in {out}, with an overview in index.html.")
     review = f"{locations.PROGRAM} review {shlex.quote(str(out))}"
     if not found.needs_review:
         print("All submissions were graded." if found.learners else f"There are no marks yet. See {out / 'term.toml'}.")

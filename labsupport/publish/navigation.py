@@ -50,11 +50,12 @@ README_ROUTE = """\
 
 {table}
 
-You check each exercise in its notebook. To see where you are, or to check a whole lesson again, run:
+You check each exercise in its notebook. In a terminal, you can see where you are, check a whole lesson again, and pack your work:
 
 ```
 python3 -m labsupport progress                # lists the exercises that you have done, and the next one
 python3 -m labsupport pytest lessons -k {first}    # checks your saved answers to lesson {first} with testbook
+python3 -m labsupport pack {first}                 # writes the zip file to submit; name each lesson of the assignment
 ```
 
 Two introductions are optional, and carry no points. [The tour](lessons/{tour}.ipynb) shows the main ideas in seven

@@ -304,7 +304,7 @@ def test_a_mark_that_moodle_skipped_is_named_last_until_it_arrives(grade):
     out = grade({lms.submit("ann"): RIGHT, lms.submit("bob"): RIGHT}, listed=lms.download()).out
     lms.edit("ann", comment="See me.")
     lms.upload(out)
-    reminder = "1 mark is not yet in Moodle, according to its worksheet: ann. Upload moodle_00.csv."
+    reminder = "1 mark is not yet in Moodle, according to its worksheet: ann. After your review, upload moodle_00.csv."
     assert grade(listed=lms.download()).printed.splitlines()[-1] == reminder
     lms.upload(out)
     assert "not yet in Moodle" not in grade(listed=lms.download()).printed

@@ -152,6 +152,7 @@ def test_all_guides_lead_through_the_assigned_exercises_in_order(built, lessons)
     in_readme = re.findall(r"\(lessons/(\d\d_[^)]+)\)", files["README.md"].decode())
     assert list(dict.fromkeys(in_readme)) == list(dict.fromkeys(entrances))
     assert re.findall(r"-k (\d+)", files["README.md"].decode()) == [order[0][:2]]
+    assert f"labsupport pack {order[0][:2]} " in files["README.md"].decode()
 
 
 def test_the_optional_tour_and_the_maps_lead_into_the_route(built, lessons):

@@ -210,7 +210,7 @@ def _reminder(lines: Sequence[_Line], table: str) -> str:
     if not names:
         return ""
     marks = "1 mark is" if len(names) == 1 else f"{len(names)} marks are"
-    return f"{marks} not yet in Moodle, according to its worksheet: {some(names)}. Upload {table}."
+    return f"{marks} not yet in Moodle, according to its worksheet: {some(names)}. After your review, upload {table}."
 
 
 def _layout(roster: Roster) -> tuple[Worksheet, list[str]]:

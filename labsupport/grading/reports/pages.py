@@ -168,6 +168,14 @@ def _points(value: float) -> str:
     return f"{round(value, 2):g}"
 
 
+def _stage_points(mark: Mark) -> str:
+    """Explain a partial mark by the points of each stage. Any other mark needs no explanation."""
+    if mark.verdict or mark.carried or not (mark.partial and mark.verdict.stages_done):
+        return ""
+    stages = (f"{stage.title} {_points(stage.share * mark.exercise.points)}" for stage in mark.verdict.stages)
+    return f"Points per stage: {' · '.join(stages)}"
+
+
 @functools.cache
 def environment() -> jinja2.Environment:
     """Return the templates with their filters."""
@@ -181,6 +189,8 @@ def environment() -> jinja2.Environment:
         keep_trailing_newline=True,
         auto_reload=False,
     )
-    templates.filters.update(card=_card_markup, points=_points, prose=_prose_markup, seed_of=seed_of)
+    templates.filters.update(
+        card=_card_markup, points=_points, prose=_prose_markup, seed_of=seed_of, stage_points=_stage_points
+    )
     templates.globals["style"] = Markup(Path(__file__).with_suffix(".css").read_text("utf-8"))
     return templates

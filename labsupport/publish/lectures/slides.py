@@ -149,9 +149,10 @@ def _parts_of(block: Block, title: str, questions: Sequence[polls.Poll], demo: S
     asked = [poll for poll in questions if poll.asked_in is block]
     for poll in asked:
         notes = [f"Key: {poll.key}"] if poll.key else []
+        paragraphs = [*heading(f"Poll: {title}"), *poll.context, poll.question, poll.options]
         if any(demonstration.SHOWN in cell.tags and cell in demo for cell in poll.experiment):
-            notes.append("After the vote, run the demonstration in the notebook. Then reveal the answer.")
-        yield Part([*heading(f"Poll: {title}"), *poll.context, poll.question, poll.options], slide_type, notes=notes)
+            paragraphs.append("*Vote, and then we run it in the notebook.*")
+        yield Part(paragraphs, slide_type, notes=notes)
         if answer := "  \n".join(filter(None, [poll.key, poll.explanation])):
             yield Part([f"Answer: {answer}"], "fragment", is_answer=True)
     if block in demo:
