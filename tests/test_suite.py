@@ -67,8 +67,8 @@ def test_a_tier_announces_its_size_once_before_it_installs_anything(installed, m
     monkeypatch.setattr(environment, "add", lambda *extras: before.append(capsys.readouterr().err))
     monkeypatch.setattr(subprocess, "call", run_pytest)
     suite.main(words)
-    assert before == [f"Preparing the tests will store about {250 if words else 200} MB.\n"]
-    assert capsys.readouterr().err == ""
+    assert before[0] == f"Preparing the tests will store about {250 if words else 200} MB.\n"
+    assert not any([*before[1:], capsys.readouterr().err])
 
 
 def test_path_arguments_are_resolved_against_the_current_directory(runs, monkeypatch):
