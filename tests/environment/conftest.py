@@ -160,7 +160,8 @@ class Course:
             source, target = ROOT / "labsupport" / part, root / "labsupport" / part
             target.parent.mkdir(parents=True, exist_ok=True)
             if source.is_dir():
-                shutil.copytree(source, target, ignore=shutil.ignore_patterns("everything.txt"))
+                # Another process may be writing bytecode, under a temporary name that vanishes during the copy.
+                shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.pyc.*", "everything.txt"))
             else:
                 shutil.copy(source, target)
         for name, text in COMMANDS.items():
