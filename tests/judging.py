@@ -153,12 +153,16 @@ class Handover:
 
     def __init__(self) -> None:
         self.running: Judge | None = None
-        self.is_needed_next = False
+        self.is_lent = False
 
-    @pytest.hookimpl(tryfirst=True)
+    @pytest.hookimpl(trylast=True)
     def pytest_runtest_teardown(self, nextitem: pytest.Function | None) -> None:
         wants_one = nextitem is not None and "judge" in nextitem.fixturenames
-        self.is_needed_next = wants_one and getattr(nextitem.module, "judge", None) is judge
+        is_needed_next = wants_one and getattr(nextitem.module, "judge", None) is judge
+        if self.running and not (self.is_lent or is_needed_next):
+            running = self.running
+            self.running = None
+            running.__exit__()
 
 
 _handover = Handover()
@@ -168,11 +172,10 @@ _handover = Handover()
 def judge(pytestconfig: pytest.Config) -> Iterator[Judge]:
     if not pytestconfig.pluginmanager.is_registered(_handover):
         pytestconfig.pluginmanager.register(_handover)
-    _handover.running = running = _handover.running or Judge().__enter__()
-    yield running
-    if not _handover.is_needed_next:
-        _handover.running = None
-        running.__exit__()
+    _handover.running = _handover.running or Judge().__enter__()
+    _handover.is_lent = True
+    yield _handover.running
+    _handover.is_lent = False
 
 
 @contextlib.contextmanager

@@ -1,14 +1,26 @@
 """The tiers and their parts select what they promise, in a real run of pytest."""
 
+import os
 import subprocess
 import sys
 
 import pytest
 
 from tests.judging import answer_files, exercises_of
+from tests.selection import first_tier
 from tests.selection.sources import ROOT
 
 STORED = "tests/checks/test_answers.py::test_a_stored_answer_gets_its_expected_verdict"
+WITH_A_STAND_IN_JUDGE = """
+from unittest import mock
+import pytest
+from tests import judging
+
+judging.Judge = mock.MagicMock()
+judge = judging.judge
+def starts_and_stops():
+    return judging.Judge.call_count, judging.Judge.return_value.__enter__.return_value.__exit__.call_count
+"""
 
 
 def collected(*options, path=STORED):
@@ -29,3 +41,26 @@ def test_the_parts_of_the_whole_suite_judge_every_stored_answer_exactly_once():
 def test_a_fixture_that_all_tests_use_does_not_put_them_on_one_worker():
     assert collected("--all", "--part", "1/2", path="tests/test_files.py")
     assert collected("--all", "--part", "2/2", path="tests/test_files.py")
+
+
+def test_every_line_of_the_first_tier_selects_a_test():
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-n", "0"]
+    printed = subprocess.check_output(command, cwd=ROOT, text=True)
+    assert [prefix for prefix in first_tier.WHOLE if f"\ntests/{prefix}" not in f"\n{printed}"] == []
+
+
+def test_a_judge_passes_from_file_to_file_and_stops_even_if_its_last_test_is_skipped(tmp_path):
+    files = [
+        "def test_a(judge): pass\ndef test_b(): pass\ndef test_c(judge): assert starts_and_stops() == (1, 0)",
+        "def test_a(judge): assert starts_and_stops() == (1, 0)",
+        "@pytest.mark.skip\ndef test_a(judge): pass",
+        "def test_a(): assert starts_and_stops() == (1, 1)",
+        "def test_a(judge): assert starts_and_stops() == (2, 1)",
+        "def test_a(): assert starts_and_stops() == (2, 2)",
+    ]
+    (tmp_path / "stand_in.py").write_text(WITH_A_STAND_IN_JUDGE)
+    for number, code in enumerate(files):
+        (tmp_path / f"test_{number}.py").write_text(f"from stand_in import *\n{code}")
+    variables = os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    done = subprocess.run([sys.executable, "-m", "pytest"], cwd=tmp_path, env=variables, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.selection import first_tier, sample
+from tests.selection import sample
 from tests.selection.sources import ROOT, reads_manual
 
 CONFTEST = """
@@ -97,8 +97,8 @@ def test_the_first_tier_does_not_list_its_costliest_tests(run):
     assert "costliest tests" in run("def test_a(): pass", "--second").stdout
 
 
-def test_every_line_of_the_first_tier_and_of_the_sample_sizes_names_existing_tests():
-    for prefix in [*first_tier.WHOLE, *sample.sizes()]:
+def test_every_line_of_the_sample_sizes_names_existing_tests():
+    for prefix in sample.sizes():
         name, _, test = prefix.partition("[")[0].partition("::")
         path = ROOT / "tests" / name
         assert f"def {test}(" in path.read_text("utf-8") if test else path.exists(), prefix
