@@ -116,7 +116,8 @@ class StatusLine:
 
     def _show(self) -> None:
         self._shown_at = now = time.monotonic()
-        text = f"{self.title}: {' '.join(filter(None, [self._phase, self._detail]))} ({now - self._started:.0f} s)"
+        activity = " ".join(filter(None, [self._phase, self._detail])).rstrip(":")
+        text = f"{self.title}: {activity} ({now - self._started:.0f} s)"
         if self._in_notebook:
             self._show_in_cell(text)
         elif self._live:
