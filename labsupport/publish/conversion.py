@@ -127,7 +127,7 @@ def learners_text(solved: str) -> str:
         raise LabBug(
             f"the notebook is not valid: {error.message:.200}", do="open it in JupyterLab, and save it"
         ) from None
-    return nbformat.writes(notebook, indent=1) + "\n"
+    return nbformat.v4.writes(notebook, indent=1) + "\n"  # `nbformat.writes` would validate it again.
 
 
 def _require_supported(cells: list[Cell]) -> None:
