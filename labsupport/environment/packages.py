@@ -415,9 +415,9 @@ def _install(title: str, *wanted: str | Path, is_last: bool = True) -> None:
         if _lacks_uv():
             line.phase("downloading the installer")
             _install_uv()
-        line.phase("installing")
+        line.phase("installing:")
         command = [*_uv(), "pip", "install", *options, *wanted]
-        _run_uv(command, on_line=lambda text: line.detail(f"– {text.strip()}"), before_retry=_undo_interrupted)
+        _run_uv(command, on_line=lambda text: line.detail(text.strip()), before_retry=_undo_interrupted)
         if is_last:
             line.say(f"{title}: installed.")
     importlib.invalidate_caches()
