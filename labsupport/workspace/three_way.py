@@ -246,5 +246,8 @@ def _merge_lines(ancestor: bytes, ours: bytes, theirs: bytes, *options: str) -> 
 
 def merge_generated_page(name: str, ancestor: bytes | None, ours: bytes, theirs: bytes) -> Result:
     """Merge one of `GENERATED_PAGES`. The incoming lines win a conflict, because ``release`` writes them again."""
-    note = f"{name}: took the incoming version of the lines that both sides changed. `release` generates its tables."
+    note = (
+        f"{name}: took the incoming version of the lines that both sides changed. `release` restores the generated "
+        "ones. If you wrote any yourself, copy them from the backup."
+    )
     return Result(_merge_lines(ancestor or b"", ours, theirs, "--theirs"), note=note)

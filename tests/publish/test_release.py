@@ -211,6 +211,11 @@ def test_the_links_and_commands_in_the_learners_readme_exist_in_the_bundle(tmp_p
     assert "\n    test " not in shown and "\n    bench " not in shown
 
 
+def test_a_passage_that_an_adapted_clone_marks_as_not_for_learners_is_left_out():
+    page = b"Welcome\n<!-- not for learners -->\nThe exam's seed is 7.\n<!-- for all -->\nBegin here\n"
+    assert edition.for_learners("README.md", page) == b"Welcome\nBegin here\n"
+
+
 def test_answers_in_the_instructors_lessons_reach_neither_the_edition_nor_the_grader(tmp_path):
     course = given.copy_course(tmp_path / "course", "tests/")
     shutil.copy(course / "solutions/00_start_here.ipynb", course / "lessons")

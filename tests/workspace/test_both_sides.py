@@ -215,20 +215,22 @@ def test_an_adapted_clone_gets_the_new_order_and_its_conflict_blocks_the_release
 
 
 @pytest.mark.parametrize("how", ["--no-rebase", "--rebase"])
-def test_an_adapted_clones_planning_page_moves_to_the_backups_when_the_course_removes_it(tmp_path, how):
+def test_an_instructors_text_moves_to_the_backups_when_the_course_removes_or_rewrites_its_page(tmp_path, how):
     course = with_solutions({LESSON: notebook(text="One")})
     origin, work = tmp_path / "origin", tmp_path / "work"
     git(tmp_path, "init", "origin")
-    commit(origin, course | {"docs/planning.md": b"3 exercises\n"})
+    commit(origin, course | {"docs/planning.md": b"3 exercises\n", "docs/teaching.md": b"Old advice\n"})
     git(tmp_path, "clone", "origin", "work")
     git(origin, "rm", "docs/planning.md")
-    commit(origin, course)
-    commit(work, course | {"docs/planning.md": b"2 exercises\n"})
+    commit(origin, course | {"docs/teaching.md": b"New advice\n"})
+    commit(work, course | {"docs/planning.md": b"2 exercises\n", "docs/teaching.md": b"My advice\n"})
     git(work, "pull", how, check=False)
     assert update(work).problems == []
     assert git(work, "ls-files", "docs/planning.md") == ""
     (kept,) = work.rglob("planning.md")
     assert kept.is_relative_to(work / "backups") and kept.read_text() == "2 exercises\n"
+    assert "My advice" in kept.with_name("teaching.md").read_text()
+    assert (work / "docs/teaching.md").read_text() == "New advice\n"
 
 
 def test_release_refuses_gits_markers_inside_a_cell(tmp_path, monkeypatch):
