@@ -226,6 +226,8 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
 
 def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     words = "build the edition to hand out, and regenerate lessons/"
+    if locations.INSTALLED:  # An edition is made from the solved notebooks, which only a clone has.
+        words = "generate the learners' notebooks of your own lessons"
     release = command("release", "labsupport.publish.release", words)
     release.description = (
         "Generate the learners' notebooks in lessons/ from the solved ones in solutions/. "
