@@ -186,3 +186,9 @@ def test_the_accessibility_scan_finds_no_serious_violation(open_page, path, opti
     violations = Axe().run(page).response["violations"]
     serious = [violation for violation in violations if violation["impact"] in ("serious", "critical")]
     assert [(violation["id"], violation["nodes"][0]["html"][:200]) for violation in serious] == []
+
+
+def test_the_page_on_teaching_leads_to_the_outlines_and_the_sidebar_shows_their_entry(open_page):
+    page = open_page("docs/teaching.html")
+    page.locator("article").get_by_role("link", name="Lesson outlines").click()
+    expect(page.locator(".sidebar-tree .current-page > a", has_text="Lesson outlines")).to_be_in_viewport()

@@ -11,7 +11,7 @@ from labsupport.publish.api_reference import pages as api_reference
 from labsupport.publish.site.book import download
 
 DOCS = locations.COURSE / "docs"
-OUTLINES = "outlines.md"
+OUTLINES = f"{planning.PAGE.stem}/outlines.md"
 # The sidebar lists the pages in this order, followed by any that a fork has added.
 ORDER = (
     "learning",
@@ -39,7 +39,9 @@ def write(folder: Path) -> list[str]:
     pages = {path.relative_to(DOCS).as_posix(): path.read_text("utf-8") for path in paths}
     pages |= api_reference.for_website()
     if planning.PAGE.name in pages:
-        pages[f"{planning.PAGE.stem}/{OUTLINES}"] = planning.outlines_page().replace("](../", "](../../")
+        pages[OUTLINES] = planning.outlines_page().replace("](../", "](../../")
+        link = f"[Lesson outlines]({OUTLINES})"
+        pages[planning.PAGE.name] = pages[planning.PAGE.name].replace("*Lesson outlines*", link)
     for name, text in pages.items():
         path = Path(name)
         if name == "install.md":

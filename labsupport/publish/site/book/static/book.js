@@ -118,3 +118,10 @@
   const scrollable = ".highlight pre, .table-wrapper, .lab-card, .lab-states, .text_html, .landing-exhibit";
   document.querySelectorAll(scrollable).forEach(element => observer.observe(element));
 })();
+
+// The sidebar is taller than the window, so the entry of a later lesson or of the manual would be out of sight.
+{
+  const sidebar = document.querySelector(".sidebar-scroll");
+  const entry = sidebar?.querySelector(".current-page > a")?.getBoundingClientRect();
+  if (entry && entry.bottom > innerHeight) sidebar.scrollBy({ top: entry.top - innerHeight / 2, behavior: "instant" });
+}
