@@ -358,7 +358,8 @@ class ProductionCard(VerdictCard):
 
     @property
     def _standing(self) -> str:
-        return {Outcome.PASS: "all met", Outcome.UNKNOWN: "could not be run"}.get(self.verdict.outcome, "not met yet")
+        standings = {Outcome.PASS: "all met", Outcome.UNKNOWN: "could not be run"}
+        return standings.get(self.verdict.outcome, "optional, and not met yet")
 
     def section(self, live: bool = True) -> str:
         """Return the folded section that this result takes in the card of the pass."""

@@ -110,10 +110,11 @@ class NextStep(Card):
                 if exercise["id"] != standing["continue_at"]:
                     continue
                 is_here = lesson["lesson"] == current
-                name = f"{exercise['id']} · {exercise['title']}" if is_here else f"lesson {_name(lesson)}"
-                self._text = f"{count} Next: {name}"
+                name = f"{exercise['id']} · {exercise['title']}" if is_here else _name(lesson)
+                lead = f"{count} {'Next' if is_here else 'Next lesson'}:"
+                self._text = f"{lead} {name}"
                 # Within a lesson, a link would skip the text that prepares the next exercise.
-                self._html = f"{count} Next: {course._link(name, lesson, url=entrance) if entrance else escape(name)}"
+                self._html = f"{lead} {course._link(name, lesson, url=entrance) if entrance else escape(name)}"
 
     def html(self) -> str:
         return f'<p class="lab-line"><b>progress:</b> <span>{self._html}</span></p>'

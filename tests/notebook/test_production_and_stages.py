@@ -51,7 +51,7 @@ def own_exercise(monkeypatch, tmp_path):
 def test_an_answer_that_fails_a_production_case_has_passed():
     card = cells.check("99.1", lambda number: 1)
     assert card and not card.production
-    assert f"{PRODUCTION}: not met yet" in card.text() and "returned 1" in card.page()
+    assert f"{PRODUCTION}: optional, and not met yet" in card.text() and "returned 1" in card.page()
     assert HEADLINE.findall(card.text()) == [("PASS", "99.1")]
     assert [entry["outcome"] for entry in record.entries("check")] == ["pass"]
 

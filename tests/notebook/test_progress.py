@@ -149,7 +149,7 @@ def test_every_exercise_on_the_map_links_to_its_heading(written, monkeypatch):
 def test_a_pass_names_the_next_exercise_or_the_next_lesson(written):
     assert re.match(r"1 of \d+ exercises done. Next: 00.2 · Retries", progress.after_pass("00.1").text())
     record.add("check", exercise="00.2", outcome="pass")
-    assert re.match(r"2 of \d+ exercises done. Next: lesson 01 · ", progress.after_pass("00.2").text())
+    assert re.match(r"2 of \d+ exercises done. Next lesson: 01 · ", progress.after_pass("00.2").text())
     assert progress.after_pass("P.1") is None
 
 
