@@ -17,6 +17,7 @@ from __future__ import annotations
 import argparse
 import importlib.util
 import json
+import os
 import platform
 import signal
 import sys
@@ -36,6 +37,9 @@ def main(arguments: argparse.Namespace) -> int:
     """Run the ``bench`` command, and return its exit status."""
     # Convert SIGTERM to SystemExit, so that a terminated benchmark still removes its temporary files.
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
+    # A forked worker must not inherit that handler. If the signal arrives just before the worker blocks on a lock,
+    # Python never calls the handler, and `Pool.terminate` waits forever.
+    os.register_at_fork(after_in_child=lambda: signal.signal(signal.SIGTERM, signal.SIG_DFL))
     return run(arguments.names, as_json=arguments.json, quick=arguments.quick, picture=arguments.picture)
 
 

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import json
+import signal
+import subprocess
+import sys
 
 import pytest
 
+from labsupport.environment import ROOT
 from labsupport.errors import LabBug, LearnerError
 from tests.bench import run as bench
 
@@ -25,6 +29,24 @@ def rows(quick=False, part=""):
 
 def picture(rows, path):
     path.write_text("".join(row["case"] for row in rows))
+"""
+
+TERMINATED = """
+import argparse, multiprocessing, signal
+from tests.bench import run as bench
+
+def benchmark(*names, **options):
+    worker = multiprocessing.get_context("fork").Process(target=signal.raise_signal, args=[signal.SIGTERM])
+    worker.start()
+    worker.join()
+    print(worker.exitcode)
+    try:
+        signal.raise_signal(signal.SIGTERM)
+    finally:
+        print("cleaned up")
+
+bench.run = benchmark
+bench.main(argparse.Namespace(names=[], json=False, quick=True, picture=None))
 """
 
 
@@ -70,6 +92,12 @@ def test_a_row_with_unknown_keys_raises_lab_bug(folder):
     (folder / "bench_good.py").write_text("def rows(quick=False):\n    return [{'case': 'x', 'time': 1}]\n")
     with pytest.raises(LabBug):
         bench.run(["good"], as_json=True, folder=folder)
+
+
+def test_sigterm_kills_a_forked_worker_outright_but_lets_the_benchmark_clean_up():
+    done = subprocess.run([sys.executable, "-c", TERMINATED], cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.stdout.splitlines() == [str(-signal.SIGTERM), "cleaned up"], done.stderr
+    assert done.returncode == 128 + signal.SIGTERM
 
 
 def test_the_machine_description_omits_the_host_name():
