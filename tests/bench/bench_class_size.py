@@ -3,7 +3,7 @@
 The processor time of a killed sandbox process is not reported to its ancestors, so processor time is measured for the
 benchmark's whole cgroup, or without one for the whole machine. Nothing else should run there. Memory is the peak of the
 summed proportional set sizes of the grader's processes. ``bench class_size/zip`` and ``class_size/gztar`` submit the
-class as one archive instead of a folder.
+class as one archive instead of a folder. ``class_size/release`` compares the large class's cost with release 1.4.0's.
 """
 
 from __future__ import annotations
@@ -23,6 +23,8 @@ import psutil
 from labsupport.environment import ROOT
 from labsupport.errors import LabBug
 from labsupport.processes.owned import OwnedProcess
+from tests.bench.bench_startup import GRADE
+from tests.bench.copies import against_release, released_copy
 
 SIZES = (100, 1_000)
 QUICK_SIZES = (10, 100)
@@ -38,6 +40,8 @@ class Cost(NamedTuple):
 def rows(quick: bool = False, part: str = "") -> list[dict]:
     """Return the processor time and the peak memory of the large class, each with the small class as its baseline."""
     small_size, large_size = QUICK_SIZES if quick else SIZES
+    if part == "release":
+        return release_rows(large_size)
     small, large = cost(small_size, part), cost(large_size, part)
     measures = [
         ("processor time", "s", large.processor_s, small.processor_s, 12),
@@ -57,9 +61,21 @@ def rows(quick: bool = False, part: str = "") -> list[dict]:
     ]
 
 
-def cost(size: int, archive_format: str = "") -> Cost:
-    """Grade a class of this size with the real command, and verify that every learner gets full marks."""
-    solved = json.loads((ROOT / "solutions" / "00_start_here.ipynb").read_text("utf-8"))
+def release_rows(size: int) -> list[dict]:
+    """Return the same two measures, each with the release as its baseline."""
+    with released_copy() as release:
+        current = cost(size)
+        released = cost(size, root=release)
+    measures = [("processor time", "s"), ("peak memory", "MB")]
+    return [
+        {"case": f"{name}, {size:,} learners", "value": value, "unit": unit} | against_release(value, baseline)
+        for (name, unit), value, baseline in zip(measures, current, released, strict=True)
+    ]
+
+
+def cost(size: int, archive_format: str = "", root: pathlib.Path = ROOT) -> Cost:
+    """Grade a class of this size with the command in `root`, and verify that every learner gets full marks."""
+    solved = json.loads((root / "solutions" / "00_start_here.ipynb").read_text("utf-8"))
     with tempfile.TemporaryDirectory() as name:
         submissions, results = pathlib.Path(name, "submissions"), pathlib.Path(name, "results")
         submissions.mkdir()
@@ -68,9 +84,10 @@ def cost(size: int, archive_format: str = "") -> Cost:
             (submissions / f"learner{number:04}_00_start_here.ipynb").write_text(json.dumps(solved), "utf-8")
         if archive_format:
             submissions = pathlib.Path(shutil.make_archive(str(submissions), archive_format, submissions))
-        command = [sys.executable, "-m", "labsupport", "grade", submissions, "--out", results, "--jobs", "2"]
+        # With "-m labsupport", the release would first install its own packages.
+        command = [sys.executable, "-c", GRADE, submissions, "--out", results, "--jobs", "2"]
         start_s, peak_mb = busy_s(), 0.0
-        grader = OwnedProcess([*command, "--allow-unsandboxed"], cwd=ROOT, stdout=subprocess.DEVNULL)
+        grader = OwnedProcess(command, cwd=root, stdout=subprocess.DEVNULL)
         try:
             while grader.poll() is None:
                 peak_mb = max(peak_mb, memory_mb(grader.pid))

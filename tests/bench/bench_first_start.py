@@ -27,9 +27,8 @@ from jupyter_client.session import Session
 
 from labsupport.errors import LabBug
 from labsupport.lessons import catalogue
-from tests.bench.copies import export
+from tests.bench.copies import RELEASE, export
 
-RELEASE = "26eb0237"
 RELEASE_NOTEBOOK = "00_start_here.ipynb"
 RELEASE_CELL = "from labsupport import Etcd; Etcd(nodes=3, partitions=True).start(external=False)"
 GOAL = 1.05  # The start must be no slower. The margin is for the difference between two starts of the same commit.

@@ -19,6 +19,7 @@ grades the same class with release 1.4.0 too.
 
 from __future__ import annotations
 
+import contextlib
 import csv
 import json
 import os
@@ -43,7 +44,7 @@ from labsupport.lessons import catalogue
 from labsupport.processes import capacity
 from labsupport.services.commands import prefetch
 from tests import given
-from tests.bench.copies import export
+from tests.bench.copies import MAX_COST_RATIO, RELEASE, released_copy
 from tests.lessons.edited_solution import full_source
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -62,7 +63,6 @@ BROKER_LEARNERS, QUICK_BROKER_LEARNERS = 40, 8
 LESSON_LEARNERS, QUICK_LESSON_LEARNERS = 20, 4
 BROKER_LESSONS = ("02", "04", "12")
 NAME = "small"
-RELEASE = "26eb0237"
 
 WRONG = {
     "99.1": RIGHT["99.1"].replace("max(self.time, time)", "self.time"),
@@ -119,22 +119,20 @@ for key in [f"key{n}" for n in range(300, 420, 4)]:
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     """Yield labsupport's grading rate beside each other grader's, and its rates for lessons that need servers."""
-    # A release below the temporary directory would be slower, because the sandbox cannot preload its checks there.
-    parent = user_cache_path(ensure_exists=True) if "release" in part.split(",") else None
-    with tempfile.TemporaryDirectory(prefix="bench-grading-", dir=parent) as name:
+    with tempfile.TemporaryDirectory(prefix="bench-grading-") as name, contextlib.ExitStack() as stack:
         if part in ("", "peers", "nbgrader"):
             yield from _peer_rows(Path(name), quick, with_otter=part != "nbgrader")
             if part:
                 return
         size = QUICK_BROKER_LEARNERS if quick else BROKER_LEARNERS
         numbers = [word for word in part.split(",") if word not in ("", "release")]
-        release = _compiled_release(Path(name, "release")) if "release" in part.split(",") else None
+        release = stack.enter_context(released_copy()) if "release" in part.split(",") else None
         for number in numbers or BROKER_LESSONS:
             rate = _lesson_rate(Path(name, number), number, size, answers_from=release or ROOT)
             case = f"{size} notebooks of lesson {number}, real servers, right and wrong answers"
-            row = {"case": case, "value": rate, "unit": "/min", "goal": "at least 20 on 2 cores", "holds": rate >= 20}
+            row = {"case": case, "value": rate, "unit": "/min"}
             if release:
-                row |= {"baseline": RELEASE, "baseline_value": _released_rate(release, number, size)}
+                row = _row(case, rate, RELEASE, _released_rate(release, number, size), round(1 / MAX_COST_RATIO, 2))
             yield row
 
 
@@ -158,7 +156,7 @@ def _peer_rows(folder: Path, quick: bool, with_otter: bool) -> Iterator[dict]:
     yield _real_lesson_row(folder, peers, QUICK_LESSON_LEARNERS if quick else LESSON_LEARNERS)
 
 
-def _row(case: str, value: float, peer: str, rate: float, times: int) -> dict[str, Any]:
+def _row(case: str, value: float, peer: str, rate: float, times: float) -> dict[str, Any]:
     goal = {"goal": f"at least {times} times the baseline", "holds": value >= times * rate}
     return {"case": case, "value": value, "unit": "/min", "baseline": peer, "baseline_value": rate, **goal}
 
@@ -268,16 +266,9 @@ def _lesson_rate(folder: Path, number: str, size: int, answers_from: Path) -> fl
     return 60 * size / elapsed_s
 
 
-def _compiled_release(folder: Path) -> Path:
-    folder.mkdir()
-    export(RELEASE, folder)
-    subprocess.run([sys.executable, "-m", "compileall", "-q", "labsupport"], cwd=folder, check=True)
-    return folder
-
-
 def _released_rate(folder: Path, number: str, size: int) -> float:
     """Return the result of the `_lesson_rate` of the release in `folder`."""
-    call = f"_lesson_rate(Path('class-{number}').absolute(), {number!r}, {size})"
+    call = f"_lesson_rate(Path('class-{number}').absolute(), {number!r}, {size}, Path.cwd())"
     program = f"from tests.bench.bench_grading import Path, _lesson_rate; print({call})"
     done = subprocess.run([sys.executable, "-c", program], cwd=folder, check=True, stdout=subprocess.PIPE, text=True)
     return float(done.stdout.splitlines()[-1])

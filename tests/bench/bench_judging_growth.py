@@ -12,16 +12,13 @@ import os
 import shutil
 import subprocess
 import sys
-import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from labsupport.environment import ROOT
-from tests.bench.copies import export
+from tests.bench.copies import RELEASE, against_release, released_copy
 
-RELEASE = "26eb0237"
-GOAL = 1.1
 PROGRAM = """
 import json, sys
 from tests.bench import bench_judging
@@ -33,12 +30,8 @@ print(json.dumps({row["case"]: row["value"] for row in bench_judging.rows(part=s
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     """Yield the processor time of each exercise in both versions, and then the totals."""
     current_s = released_s = 0.0
-    with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(2) as pool:
-        release = Path(folder)
-        export(RELEASE, release)
+    with released_copy() as release, ThreadPoolExecutor(2) as pool:
         shutil.copy(ROOT / "tests" / "bench" / "bench_judging.py", release / "tests" / "bench")
-        for root in (release, ROOT):
-            subprocess.run([sys.executable, "-m", "compileall", "-q", "labsupport"], cwd=root, check=True)
         released_lessons = sorted(path.name[:2] for path in release.glob("solutions/[0-9]*.ipynb"))
         for lesson in part.split(",") if part else released_lessons[: 1 if quick else None]:
             current, released = pool.map(functools.partial(costs_s, lesson), (ROOT, release))
@@ -46,7 +39,7 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
                 current_s += current[exercise]
                 released_s += released[exercise]
                 yield row(exercise, current[exercise], released[exercise])
-    yield row("total", current_s, released_s) | {"goal": f"ratio ≤ {GOAL}", "holds": current_s <= GOAL * released_s}
+    yield row("total", current_s, released_s) | against_release(current_s, released_s)
 
 
 def costs_s(lesson: str, root: Path) -> dict[str, float]:

@@ -1,4 +1,4 @@
-"""Compare the processor time of small grading runs with release 090d672: one notebook, and one late file in a term.
+"""Compare the processor time of small grading runs with release 1.4.0: one notebook, and one late file in a term.
 
 Each run is the real command with all its processes, on Linux. Both versions use the same compiled libraries, and each
 fills its own term as ``bench term`` does. ``bench startup/notebook`` leaves the term out.
@@ -17,10 +17,9 @@ from pathlib import Path
 from labsupport.environment import ROOT
 from labsupport.errors import LabBug
 from tests.bench import bench_term
-from tests.bench.copies import export
+from tests.bench.copies import against_release, released_copy
 from tests.grading.downloads import FIRST
 
-RELEASE = "090d672"
 GRADE = """
 import sys
 from labsupport import cli
@@ -42,18 +41,17 @@ print(os.times().children_user + os.times().children_system)
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     """Yield the median of both versions, which take turns."""
     rounds, learners = (1, 10) if quick else (3, 300)
-    with tempfile.TemporaryDirectory() as name:
-        export(RELEASE, name)
-        folders = {root: Path(tempfile.mkdtemp(dir=name)) for root in (ROOT, Path(name))}
+    with tempfile.TemporaryDirectory() as name, released_copy() as release:
+        folders = {root: Path(tempfile.mkdtemp(dir=name)) for root in (ROOT, release)}
         costs = [[cost_s(*pair, turn, f"one{turn}") for pair in folders.items()] for turn in range(rounds + 1)]
-        yield row("one notebook of lesson 00", costs[1:], 1 / 3)  # The first round compiles the modules.
+        yield row("one notebook of lesson 00", costs[1:])  # The first round fills the caches.
         if part == "notebook":
             return
         for root, folder in folders.items():
             sizes = [str(learners), str(bench_term.ASSIGNMENTS)]
             subprocess.run([sys.executable, "-c", bench_term.FILL, folder, *sizes], cwd=root, check=True)
         costs = [[cost_s(*pair, turn, "out") for pair in folders.items()] for turn in range(rounds)]
-        yield row(f"one late file among {learners} learners", costs, 1 / 2)
+        yield row(f"one late file among {learners} learners", costs)
 
 
 def cost_s(root: Path, folder: Path, learner: int, out: str) -> float:
@@ -73,7 +71,6 @@ def grading_s(root: Path, file: Path, out: Path) -> float:
     return float(done.stdout.split()[-1])
 
 
-def row(case: str, costs: list[list[float]], goal: float) -> dict:
+def row(case: str, costs: list[list[float]]) -> dict:
     current, released = map(statistics.median, zip(*costs, strict=True))
-    result = {"case": case, "value": current, "unit": "s", "baseline": RELEASE, "baseline_value": released}
-    return result | {"goal": f"ratio at most {goal:.2f}", "holds": current <= goal * released}
+    return {"case": case, "value": current, "unit": "s"} | against_release(current, released)

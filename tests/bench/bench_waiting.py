@@ -13,12 +13,15 @@ Each row also gives the processor time of the whole machine, the time in which a
 which no process was ready to run. These overlap, so they do not add up to the elapsed time.
 
 ``bench waiting/08`` takes one lesson, ``bench waiting/05.2,07`` several exercises or lessons, and ``waiting/servers``
-all exercises on real servers. Run it on an idle Linux machine. ``bench waiting/release,08`` also measures 1.3.0:
-its graded test for the solution, and its shorter default check for the wrong answers.
+all exercises on real servers. Run it on an idle Linux machine.
+
+``bench waiting/release`` or ``waiting/release,08`` compares with 1.4.0. Both versions check each exercise at the same
+time, so that the machine's load affects both, and each is slower than it would be alone.
 """
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import pathlib
@@ -29,6 +32,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 import psutil
@@ -37,22 +41,18 @@ from labsupport.checks.exercise import Exercise
 from labsupport.environment import ROOT
 from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
-from tests.bench.copies import export
+from tests.bench.copies import RELEASE, against_release, compile_package, released_copy
 from tests.judging import default_answers
 from tests.lessons.edited_solution import full_source
 
-RELEASE = "57ba8c3f"
 CALLS = ("first", "repeated", "failing")
 WRONG_ANSWERS = 2
-# All checks together should take at most these multiples of the release's time.
-GOALS = {"first": 0.6, "repeated": 0.6, "failing": 1.25}
 SAMPLE_INTERVAL_S = 0.02
 # This program runs in both releases. The names that it needs later begin with an underscore, because the solution's
 # cells run in the same namespace.
 PROGRAM = """
 import json as _json, linecache, pathlib, sys, time
 from labsupport import check, check_file as _check_file
-from labsupport.formats import VERSION
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.notebooks import read
 from labsupport.lessons import catalogue
@@ -63,12 +63,10 @@ lesson = catalogue.lesson(exercise.id[:2])
 sys.path += lesson.modules()
 cells, _ = read(pathlib.Path("solutions", f"{lesson.notebook}.ipynb").read_bytes())
 [answer] = Pristine.of(lesson).only([exercise.id]).assemble(cells)
-_call = compile(f"{exercise.call[:-1]}, full=True)", "check", "eval")
+_call = compile(exercise.call, "check", "eval")
 _clock = time.monotonic
 _calls = []
 _starts = []
-# In 1.3.0, a learner's check ran a shorter test than the grader, which some wrong answers pass.
-_outcomes = ("fail", "pass") if VERSION == "1.3.0" else ("fail",)
 _id, *_wrong = sys.argv[1:]
 _start_server = Service.start
 
@@ -95,7 +93,7 @@ for _path in _wrong:
     _card = _check_file(_id, _path)
     _card._repr_mimebundle_()
     _calls.append([_start, _clock()])
-    assert _card.verdict.outcome.value in _outcomes, _card.text()
+    assert _card.verdict.outcome.value == "fail", _card.text()
 print(_json.dumps([_calls, _starts]))
 """
 
@@ -119,7 +117,7 @@ class Sample(NamedTuple):
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     """Yield the times of each check, then the total, median and slowest. By default, a quick run takes lesson 00."""
-    words = tuple((part or ("00" if quick else "")).split(","))
+    words = tuple(word for word in part.split(",") if word not in ("", "release")) or ("00" if quick else "",)
     exercises = [
         one
         for lesson in catalogue.lessons()
@@ -129,17 +127,16 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     if not exercises:
         raise LearnerError(f"No exercise matches {part!r}.", do="name lessons or exercises, as in waiting/05.2,07")
     costs: dict[str, list[dict[str, Cost]]] = {}
-    with tempfile.TemporaryDirectory() as folder:
+    compile_package(ROOT)
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         roots = [ROOT]
-        if "release" in words:
-            export(RELEASE, folder)
-            roots.append(pathlib.Path(folder))
-        # Each copy gets compiled modules, as it has after a learner's first start.
-        for root in roots:
-            subprocess.run([sys.executable, "-m", "compileall", "-q", "labsupport"], cwd=root, check=True)
+        if "release" in part.split(","):
+            roots.append(stack.enter_context(released_copy()))
         for exercise in exercises:
             wrong = wrong_answers(exercise.id, roots, 1 if quick else WRONG_ANSWERS)
-            costs[exercise.id] = [measure(exercise.id, wrong, root, folder) for root in roots]
+            with ThreadPoolExecutor() as pool:
+                runs = [pool.submit(measure, exercise.id, wrong, root, folder) for root in roots]
+            costs[exercise.id] = [run.result() for run in runs]
             for call in CALLS:
                 yield row(f"{exercise.id}, {call}", [version[call] for version in costs[exercise.id]])
     for name, needs_servers in (("real servers", True), ("no servers", False)):
@@ -155,8 +152,7 @@ def summary(name: str, exercises: Sequence[Exercise], costs: dict[str, list[dict
         ]
         total = row(f"{name}, total, {call}", [Cost(*map(sum, zip(*version, strict=True))) for version in versions])
         if "baseline" in total and name == "all":
-            goal = GOALS[call]
-            total |= {"goal": f"ratio <= {goal}", "holds": total["value"] <= goal * total["baseline_value"]}
+            total |= against_release(total["value"], total["baseline_value"])
         yield total
         yield row(f"{name}, median, {call}", [statistics.median_high(version) for version in versions])
         yield row(f"{name}, slowest, {call}", [max(version) for version in versions])
@@ -171,7 +167,7 @@ def wrong_answers(exercise: str, roots: Sequence[pathlib.Path], count: int) -> l
 
 def measure(exercise: str, wrong: Sequence[pathlib.Path], root: pathlib.Path, scratch: str) -> dict[str, Cost]:
     """Return the cost of each of the `CALLS` with the package in `root`."""
-    environment = {**os.environ, "PYTHONPATH": str(root), "LAB_PROGRESS_FILE": f"{scratch}/progress.jsonl"}
+    environment = {**os.environ, "PYTHONPATH": str(root), "LAB_PROGRESS_FILE": f"{scratch}/{root.name}.jsonl"}
     copies = [pathlib.Path(tempfile.mkdtemp(dir=scratch), path.name) for path in wrong]
     for path, copy in zip(wrong, copies, strict=True):
         copy.write_text(full_source(path), "utf-8")
