@@ -50,7 +50,8 @@ README_ROUTE = """\
 
 {table}
 
-You check each exercise in its notebook. In a terminal, you can see where you are, check a whole lesson again, and pack your work:
+You check each exercise in its notebook. In a terminal, you can see where you are, check a whole lesson again,
+and pack your work:
 
 ```
 python3 -m labsupport progress                # lists the exercises that you have done, and the next one

@@ -39,7 +39,7 @@ def test_the_stages_earn_points_only_with_partial_and_the_feedback_shows_them(gr
     assert done.points == {"ann": 4}
     assert any("✗ 3. Harden" in path.read_text("utf-8") for path in done.out.rglob("*.html"))
     [feedback] = (done.out / "learners").glob("*.html")
-    assert "Points per stage: Work 0.6 · Survive 1.8 · Harden 0.6" in feedback.read_text("utf-8")
+    assert "Points available per stage: Work 0.6 · Survive 1.8 · Harden 0.6" in feedback.read_text("utf-8")
 
 
 def test_a_verdict_without_stages_keeps_its_credit_until_a_regrade_is_accepted(grade, judged_as, monkeypatch):

@@ -70,7 +70,7 @@ def test_a_lecture_is_complete_and_has_no_solution(number):
     assert [line for line in secret if any(line in one.source for one in lecture.cells)] == []
     assert "**The question:**" in texts(lecture)[0]
     assert set(cell(lesson, "summary").source.split()) - set(shown.split()) <= set(re.findall(r"\S*[\[\]]\S*", source))
-    assert "".join(projected(lecture)).count("Vote, and then we run it") == 1
+    assert "".join(projected(lecture)).count("Then we run the experiment") == 1
     assert lecture.cells[-1].source.endswith("clean_up()")
 
 

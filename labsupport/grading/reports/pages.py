@@ -173,7 +173,7 @@ def _stage_points(mark: Mark) -> str:
     if mark.verdict or mark.carried or not (mark.partial and mark.verdict.stages_done):
         return ""
     stages = (f"{stage.title} {_points(stage.share * mark.exercise.points)}" for stage in mark.verdict.stages)
-    return f"Points per stage: {' · '.join(stages)}"
+    return f"Points available per stage: {' · '.join(stages)}"
 
 
 @functools.cache
