@@ -151,7 +151,7 @@ def _parts_of(block: Block, title: str, questions: Sequence[polls.Poll], demo: S
         notes = [f"Key: {poll.key}"] if poll.key else []
         paragraphs = [*heading(f"Poll: {title}"), *poll.context, poll.question, poll.options]
         if any(demonstration.SHOWN in cell.tags and cell in demo for cell in poll.experiment):
-            paragraphs.append("*Vote first. Then we run the experiment in the notebook.*")
+            paragraphs.append('<p class="cue">Vote first. Then we run the experiment in the notebook.</p>')
         yield Part(paragraphs, slide_type, notes=notes)
         if answer := "  \n".join(filter(None, [poll.key, poll.explanation])):
             yield Part([f"Answer: {answer}"], "fragment", is_answer=True)
