@@ -156,7 +156,7 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     check.add_argument("file", nargs="?", type=Path, metavar="FILE", help="the answer (default: the project's file)")
     words = "the seed of the test cases (default: 1, and a new one for each search)"
     check.add_argument("--seed", type=int, metavar="N", help=words)
-    check.add_argument("--full", action="store_true", help=argparse.SUPPRESS)  # It has no effect, but scripts pass it.
+    check.add_argument("--full", action="store_true", help="run the graded test (the default)")
     scope = check.add_mutually_exclusive_group()
     scope.add_argument("--stage", type=int, metavar="N", help="check only the exercise's first N stages")
     scope.add_argument("--case", metavar="TITLE", help="run only this test case; add --seed to repeat a failing run")
