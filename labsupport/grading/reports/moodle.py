@@ -35,7 +35,8 @@ ENGLISH = Worksheet(
 )
 PASS_WORKSHEET = "Download the assignment's grading worksheet and pass it with --class."
 OUTDATED = (
-    "If you have uploaded marks for {name} since you last passed a fresh worksheet, Moodle will skip the changed rows "
+    "The file for {name} is ready for a first upload. "
+    "If you have already uploaded marks since you last passed a fresh worksheet, Moodle will skip the changed rows "
     "as out of date: {learners}. In that case, download the assignment's grading worksheet and pass it with --class."
 )
 NEVER = "-"  # With this time of the last change, Moodle imports a row only if the learner has not been graded yet.
