@@ -42,6 +42,14 @@ def test_the_stages_earn_points_only_with_partial_and_the_feedback_shows_them(gr
     assert "Points available per stage: Work 0.6 · Survive 1.8 · Harden 0.6" in feedback.read_text("utf-8")
 
 
+def test_the_points_of_the_stages_add_up_to_the_mark_despite_rounding(grade, judged_as):
+    stages = tuple(StageResult(title, title != "C", 1 / 3) for title in "ABC")
+    judged_as(lambda exercise: Judgment(dataclasses.replace(failure(exercise, 2), stages=stages)))
+    [feedback] = (grade({ANN: RIGHT}, "--partial").out / "learners").glob("*.html")
+    page = feedback.read_text("utf-8")
+    assert "1.33 of 2 points" in page and "A 0.67 · B 0.66 · C 0.67" in page
+
+
 def test_a_verdict_without_stages_keeps_its_credit_until_a_regrade_is_accepted(grade, judged_as, monkeypatch):
     judged_as(lambda exercise: Judgment(dataclasses.replace(failure(exercise, 1), stages=())))
     journal = grade({ANN: RIGHT}, "--partial").out / "journal.jsonl"

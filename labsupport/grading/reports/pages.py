@@ -12,6 +12,7 @@ import base64
 import contextlib
 import functools
 import hashlib
+import itertools
 import os
 import urllib.parse
 from collections.abc import Iterable, Sequence
@@ -172,7 +173,13 @@ def _stage_points(mark: Mark) -> str:
     """Explain a partial mark by the points of each stage. Any other mark needs no explanation."""
     if mark.verdict or mark.carried or not (mark.partial and mark.verdict.stages_done):
         return ""
-    stages = (f"{stage.title} {_points(stage.share * mark.exercise.points)}" for stage in mark.verdict.stages)
+    # Rounding the running totals makes the stages add up to the mark.
+    shares = itertools.accumulate((stage.share for stage in mark.verdict.stages), initial=0.0)
+    totals = [round(share * mark.exercise.points, 2) for share in shares]
+    stages = (
+        f"{stage.title} {_points(after - before)}"
+        for stage, (before, after) in zip(mark.verdict.stages, itertools.pairwise(totals), strict=True)
+    )
     return f"Points available per stage: {' · '.join(stages)}"
 
 
