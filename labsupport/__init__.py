@@ -60,6 +60,7 @@ _HOME_OF = {
     "Latencies": "view.charts.latencies",
     "Proxy": "services",
     "RedisCluster": "services",
+    "free_port": "services.network.ports",
     "start_all": "services",
     "running_services": "services",
     "server_url": "services.commands.tool",
@@ -147,7 +148,8 @@ def _extend_kernel() -> None:
     if hasattr(shell, "_has_labsupport"):
         return
     shell._has_labsupport = True  # Reloading this module must not add the hooks again.
-    for module in ("processes.stop_button", "notebook.error_advice", "notebook.stale_protobuf"):
+    hooks = ("processes.stop_button", "processes.widget_callbacks", "notebook.error_advice", "notebook.stale_protobuf")
+    for module in hooks:
         importlib.import_module(f"labsupport.{module}").install(shell)
     if importlib.import_module("labsupport.locations").enclosing_course():  # Another project keeps its own `psql`.
         importlib.import_module("labsupport.processes.tool_launchers").add_to_path()

@@ -53,6 +53,7 @@ from labsupport.services.kafka import Kafka as Kafka
 from labsupport.services.lifecycle.base import running_services as running_services
 from labsupport.services.lifecycle.base import start_all as start_all
 from labsupport.services.nats import Nats as Nats
+from labsupport.services.network.ports import free_port as free_port
 from labsupport.services.network.proxy import Proxy as Proxy
 from labsupport.services.postgres import PostgreSQL as PostgreSQL
 from labsupport.services.rabbitmq import RabbitMQ as RabbitMQ

@@ -101,6 +101,13 @@ class Card:
         attributes = f'class="lab-card {NO_MATH}" style="--lab-accent:{self.accent}" role="status"'
         return f"{CSS}<section {attributes}>{self.html()}</section>"
 
+    @property
+    def widget(self) -> Any:
+        """The view as a widget, which can sit in a layout of ipywidgets such as `VBox`."""
+        from ipywidgets import Output
+
+        return Output(outputs=[{"output_type": "display_data", "data": self._repr_mimebundle_(), "metadata": {}}])
+
     def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
         return {"text/html": self.page(), "text/plain": self.text()}
 

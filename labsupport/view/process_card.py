@@ -11,6 +11,11 @@ from labsupport.view.looks import ORANGE
 
 MAX_LINES = 20
 MAX_LINE_LENGTH = 300
+# An output cannot be removed, so this takes the place of a card that is no longer wanted.
+HIDDEN = {
+    "text/html": '<style>.jp-OutputArea-child:has(i.lab-gone){display:none}</style><i class="lab-gone"></i>',
+    "text/plain": "",
+}
 
 
 @dataclasses.dataclass(repr=False)
@@ -38,3 +43,18 @@ class ProcessCard(Card):
         notice = ["[Earlier lines are in the process's attribute output.]"] if len(lines) > MAX_LINES else []
         latest = [cut(masked(line[: 2 * MAX_LINE_LENGTH]), MAX_LINE_LENGTH) for line in lines[-MAX_LINES:]]
         return [*notice, *latest, *self.error.splitlines()]
+
+
+class CardInWidget:
+    """A card that a widget's callback displays. An ordinary output cannot be updated after its callback has ended."""
+
+    def __init__(self, card: Card) -> None:
+        from IPython.display import display
+        from ipywidgets import HTML
+
+        self._widget = HTML(card.page())
+        self.display_id = True  # A cell that displays the process later needs a new ID.
+        display(self._widget)
+
+    def update(self, card: Card) -> None:
+        self._widget.value = card.page()

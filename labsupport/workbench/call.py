@@ -26,6 +26,7 @@ from labsupport.services.lifecycle.node import ServiceNode
 from labsupport.services.network.proxy import Proxy
 from labsupport.services.thrift import generated_files
 from labsupport.workbench import driver
+from labsupport.workbench.knobs import Knob, knob_for
 from labsupport.workbench.launching import launch_script
 
 ADDRESS_ATTRIBUTES = (
@@ -77,7 +78,7 @@ class Call:
         space = getattr(driver.innermost(function), "__globals__", {})
         if space.get("__name__") != "__main__":
             space = vars(sys.modules["__main__"])
-        copy = MainCopy.of(self.name, (function, arguments, options), space, do=advice, substitute=_addresses)
+        copy = MainCopy.of(self.name, (function, arguments, options), space, do=advice, substitute=_stand_in)
         files = {**generated_files, f"{driver.MAIN_NAME}.py": driver.MAIN_SOURCE}
         self.answer = Answer([], "pickle", pickle.dumps(copy), self.name, files=files, launch=launch_script)
         self.answer.detail = Detail.LINES
@@ -145,7 +146,7 @@ def lacks(function: Callable[..., Any], arguments: Sequence[Any], parameter: str
     return bound.arguments.get(parameter) == "" and parameter not in getattr(function, "keywords", ())
 
 
-def _addresses(value: object) -> driver.ServerAddresses | None:
+def _stand_in(value: object) -> driver.ServerAddresses | Knob | None:
     if not isinstance(value, Service | ServiceNode | Proxy):
-        return None
+        return knob_for(value)
     return driver.ServerAddresses(**{name: getattr(value, name) for name in ADDRESS_ATTRIBUTES if hasattr(value, name)})

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from labsupport.observe.kernel_tap import close_kernel_tap
 from labsupport.services.lifecycle.base import stop_services
 from labsupport.services.rpc_servers import stop_rpc_servers
+from labsupport.view import open_views
 from labsupport.workbench.crashes import fork_server
-from labsupport.workbench.kernel_tap import close_kernel_tap
 from labsupport.workbench.process import stop_processes
 
 
@@ -18,6 +19,7 @@ def clean_up() -> None:
     >>> running_services()
     []
     """
+    open_views.close_all()
     stop_processes()
     fork_server.clear()
     stop_rpc_servers()

@@ -5,18 +5,10 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Sequence
 
+from labsupport.observe.traffic import HOUSEKEEPING
 from labsupport.observe.wiretap import Caption, WireEvent
 
 CLOSINGS = ("channel.close", "connection.close")
-REQUESTS = (
-    "basic.cancel",
-    "basic.consume",
-    "basic.qos",
-    "confirm.select",
-    "exchange.declare",
-    "queue.declare",
-    *CLOSINGS,
-)
 
 
 def without_housekeeping(messages: Sequence[WireEvent]) -> list[WireEvent]:
@@ -28,7 +20,7 @@ def without_housekeeping(messages: Sequence[WireEvent]) -> list[WireEvent]:
             continue
         if message.sent:
             latest[message.origin[:2]] = index
-            if message.label in REQUESTS and not message.passage.is_lost:
+            if message.label in HOUSEKEEPING and not message.passage.is_lost:
                 folded.add(index)
         elif message.label in CLOSINGS:  # This is how RabbitMQ rejects a request.
             folded.discard(latest.get(message.origin[:2], -1))

@@ -8,19 +8,21 @@ import re
 import signal
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
 from labsupport.errors import LearnerError
 from labsupport.node.text import masked
 from labsupport.observe.child import Child
 from labsupport.observe.idleness import POLL_INTERVAL_S, IdleTimer
+from labsupport.observe.kernel_tap import kernel_tap
 from labsupport.observe.wiretap.lenient import running_servers
+from labsupport.processes import widget_callbacks
 from labsupport.processes.notebook_kernel import ipython_shell
-from labsupport.view.process_card import ProcessCard
+from labsupport.view.panels import system_target
+from labsupport.view.process_card import HIDDEN, CardInWidget, ProcessCard
 from labsupport.workbench import driver
 from labsupport.workbench.call import Call
-from labsupport.workbench.kernel_tap import kernel_tap
 
 Value = TypeVar("Value")
 TIMEOUT_S = 60.0
@@ -29,6 +31,9 @@ REFRESH_INTERVAL_S = 0.25
 SETTLED_S = 0.1
 MAX_HEAD_START_S = 0.5
 LINE_TIMEOUT_S = 3.0  # After a match, `expect` waits this long for the rest of its line.
+# A process in a panel may run for hours, so it keeps little of its past.
+PANEL_TAPE_BYTES = 50_000
+PANEL_GRPC_STEPS = 50
 
 _processes: dict[str, Process] = {}
 start_observers: list[Callable[[Process], None]] = []
@@ -40,7 +45,7 @@ def spawn(function: Callable[..., Any], /, *arguments: Any, name: str = "", **op
     The process gets a copy of the function, its arguments and the global variables that it uses, so it must open its
     own connections. It ends as a script does, once the function and its threads have finished, or with the kernel.
     It has its own hash seed, and the notebook's classes, functions and `logging` settings, so `pickle` and
-    `multiprocessing` work as usual.
+    `multiprocessing` work as usual. A widget is not copied: its `value` follows the knob in the notebook.
 
     It reaches the servers through a proxy in the kernel, so do not measure latency in it. Its connection to a stopped
     server is accepted and then reset, instead of being refused.
@@ -74,9 +79,7 @@ def stop_processes() -> None:
     """Kill all processes, and remove their files."""
     while _processes:
         _, process = _processes.popitem()
-        if process.running:
-            process._ending = "stopped"  # Its card must not look like that of an experiment's crash.
-        process._life.child.close()
+        process._discard()
         process._refresh()
 
 
@@ -97,6 +100,7 @@ class Process:
         self._display: Any = None
         self._shown: ProcessCard | None = None
         self._shown_in: int | None = None  # This is the execution count of the cell that last displayed the card.
+        self._is_in_panel = False  # Whether a box has replaced the card.
         self._start()
 
     @property
@@ -108,6 +112,13 @@ class Process:
     def running(self) -> bool:
         """Whether the process has not exited."""
         return self._life.child.running
+
+    @property
+    def state(self) -> str:
+        """The process's state: "running", "paused" or "stopped"."""
+        if not self.running:
+            return "stopped"
+        return "paused" if self._is_paused else "running"
 
     @property
     def output(self) -> str:
@@ -183,7 +194,9 @@ class Process:
         from IPython.display import display
 
         shell = ipython_shell()
-        if self._shown_in != shell.execution_count:  # A cell that ends with `spawn` shows the card only once.
+        if widget_callbacks.is_running():
+            self._display = CardInWidget(self._card())
+        elif self._shown_in != shell.execution_count:  # A cell that ends with `spawn` shows the card only once.
             self._shown_in = shell.execution_count
             self._display = display(self._card(), display_id=self._display.display_id if self._display else True)
 
@@ -199,8 +212,10 @@ class Process:
         for observer in start_observers:
             observer(self)
         child = self._life.child
+        if not self._display and system_target.offer(self):
+            self._is_in_panel = True
         if hasattr(ipython_shell(), "kernel"):
-            if not self._display:
+            if not (self._display or self._is_in_panel):
                 self._ipython_display_()
             # With the cell's context, the updates belong to this cell, whichever one is running by then.
             threading.Thread(target=contextvars.copy_context().run, args=(self._follow, child), daemon=True).start()
@@ -216,6 +231,12 @@ class Process:
         if self.running:
             self._ending = ending
         self._life.stop()
+
+    def _discard(self) -> None:
+        """Kill the process, and remove its files."""
+        if self.running:
+            self._ending = "stopped"  # Its card must not look like that of an experiment's crash.
+        self._life.child.close()
 
     def _until(self, find: Callable[[], Value | None], action: str, timeout_s: float) -> Value:
         deadline = time.monotonic() + timeout_s
@@ -245,6 +266,45 @@ class Process:
             if self._display and ((card := self._card()) != self._shown or not only_if_changed):
                 self._shown = card
                 self._display.update(card)
+
+    # A panel uses the next four methods for the process's box.
+
+    def _hide_card(self) -> None:
+        """Remove the card, if the running cell has displayed it."""
+        with self._lock:
+            if self._display and self._shown_in == ipython_shell().execution_count:
+                self._display.update(HIDDEN, raw=True)
+                self._display = None
+                self._is_in_panel = True
+
+    def _glance(self, count: int) -> tuple[str, list[str], Sequence[str]]:
+        """Return a word for how the process has ended, its last `count` lines since it started, and its traceback."""
+        child = self._life.child
+        failure = None if self._life.is_stopped else child.failure
+        exited = f"exit {child.exit_status}" if child.exit_status else "finished"
+        lines = child.printed.rstrip().rsplit("\n", count)[-count:]
+        ending = self._ending or ("killed" if child._killed else exited)
+        return ending, list(filter(None, lines)), list(map(masked, failure.lines)) if failure else ()
+
+    def _grpc_steps(self) -> list[Any]:
+        """Return the observations of gRPC that the process has reported."""
+        if not (reports := self._life.child.heard(driver.GRPC_STEP)):
+            return []
+        from labsupport.observe.rpc.observations import Observation  # This imports protobuf, which is slow.
+
+        return [Observation(*report["fields"]) for report in reports]
+
+    def _forget_past(self) -> None:
+        """Drop the older part of what the process has recorded, except for the ports on which it listens."""
+        if start_observers:  # A cell is being watched, and its diagram needs the whole record.
+            return
+        child = self._life.child
+        if child.tape:
+            child.tape.kept_bytes = PANEL_TAPE_BYTES
+        with child._updated:
+            for report in child.heard(driver.GRPC_STEP)[:-PANEL_GRPC_STEPS]:
+                if "listen" not in report["fields"]:
+                    child.told.remove(report)
 
     def _card(self) -> ProcessCard:
         child = self._life.child

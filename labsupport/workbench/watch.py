@@ -14,10 +14,12 @@ from types import FrameType
 
 from labsupport.observe.child import Child
 from labsupport.observe.idleness import IdleTimer, is_work
+from labsupport.observe.kernel_tap import kernel_tap
 from labsupport.observe.record.experiment import record_of
 from labsupport.observe.rerouting import NATIVE_CLIENTS, rerouting
 from labsupport.observe.wiretap import DECODERS, WireEvent
 from labsupport.observe.wiretap.lenient import MAX_MESSAGES, Messages, running_servers
+from labsupport.processes import widget_callbacks
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.services.lifecycle.base import running_services
 from labsupport.services.network.proxy import CLIENT
@@ -28,7 +30,6 @@ from labsupport.workbench.bypasses import OlderConnections, bypasses
 from labsupport.workbench.client_names import variables
 from labsupport.workbench.grpc_watch import GrpcWatch
 from labsupport.workbench.housekeeping import without_housekeeping
-from labsupport.workbench.kernel_tap import kernel_tap
 from labsupport.workbench.process import Process, spawned, start_observers
 
 # After the cell, watching continues until nothing new has happened for this long, so that the replies are drawn too.
@@ -105,6 +106,7 @@ class Watch:
             start_observers.append(self._started.append)
             hooks.callback(start_observers.remove, self._started.append)
             self._hooks = hooks.pop_all()
+        self._is_in_callback = widget_callbacks.is_running()
         _active.append(self)
         if shell := ipython_shell():
             shell.events.register("post_run_cell", _end_active)
@@ -226,3 +228,11 @@ def _carried_bytes(link: TcpLink) -> int:
 def _end_active(cell_result: object = None) -> None:
     for watch in list(_active):
         watch._end()
+
+
+def _end_after_callback() -> None:
+    if any(watch._is_in_callback for watch in _active):  # A click must not end the watch of a running cell.
+        _end_active()
+
+
+widget_callbacks.end_observers.append(_end_after_callback)

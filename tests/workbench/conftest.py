@@ -3,9 +3,9 @@
 import pytest
 
 from labsupport import Nats, Redis
+from labsupport.observe.kernel_tap import close_kernel_tap
 from labsupport.services.lifecycle import base
 from labsupport.workbench.crashes import fork_server
-from labsupport.workbench.kernel_tap import close_kernel_tap
 from labsupport.workbench.process import stop_processes
 
 

@@ -38,6 +38,7 @@ class Tape:
     def __init__(self) -> None:
         self.actions: list[Action] = []
         self.output: collections.deque[tuple[float, bytes]] = collections.deque(maxlen=KEPT_LINES)
+        self.kept_bytes = KEPT_BYTES
         self._data = bytearray()
 
     def add_action(self, kind: EventKind, remark: str = "") -> None:
@@ -55,8 +56,9 @@ class Tape:
     def add_entries(self, data: bytes) -> None:
         """Store bytes from the pipe of entries."""
         self._data += data
-        if len(self._data) > 3 * KEPT_BYTES:
-            self._data[KEPT_BYTES:-KEPT_BYTES] = b"\n" + entries.encode(entries.Gap(time.monotonic(), Lost.MIDDLE))
+        kept = self.kept_bytes
+        if len(self._data) > 3 * kept:
+            self._data[kept:-kept] = b"\n" + entries.encode(entries.Gap(time.monotonic(), Lost.MIDDLE))
 
     def has_ended_before(self, at: float) -> bool:
         """Return whether the process had exited or been killed by this time."""

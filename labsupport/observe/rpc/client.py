@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import functools
 import re
 import secrets
 import time
@@ -23,17 +22,27 @@ STREAM_METHODS = (grpc.UnaryStreamMultiCallable, grpc.StreamStreamMultiCallable)
 METHODS = (grpc.UnaryUnaryMultiCallable, grpc.StreamUnaryMultiCallable, *STREAM_METHODS)
 METADATA_POSITION = 2  # The request and the timeout come first.
 
+# Overlapping blocks share one set of hooks, because a call can carry only one ID.
+_reports: list[Report] = []
+_hooks = contextlib.ExitStack()
+
 
 @contextlib.contextmanager
 def reporting_clients(report: Report) -> Iterator[None]:
     """Report the calls that begin during the block, also on older channels. `report` may be called in any thread."""
     classes = [each for each in vars(_channel).values() if isinstance(each, type) and issubclass(each, METHODS)]
-    with contextlib.ExitStack() as hooks:
-        for each in classes:
-            for name in vars(each).keys() & {"__call__", "with_call", "future"}:
-                hooks.enter_context(wrapping(each, name, functools.partial(_invoke, report)))
-        hooks.enter_context(wrapping(_channel, "_handle_event", _handle_event))
+    _reports.append(report)
+    try:
+        if len(_reports) == 1:
+            for each in classes:
+                for name in vars(each).keys() & {"__call__", "with_call", "future"}:
+                    _hooks.enter_context(wrapping(each, name, _invoke))
+            _hooks.enter_context(wrapping(_channel, "_handle_event", _handle_event))
         yield
+    finally:
+        _reports.remove(report)
+        if not _reports:
+            _hooks.close()
 
 
 class _Call(CallEnd):
@@ -82,8 +91,9 @@ class _Call(CallEnd):
             return False
 
 
-def _invoke(report: Report, original: Callable[..., Any], method: Any, *arguments: Any, **options: Any) -> Any:
-    call = _Call(report, method)
+def _invoke(original: Callable[..., Any], method: Any, *arguments: Any, **options: Any) -> Any:
+    reports = _reports.copy()
+    call = _Call(lambda step: [report(step) for report in reports], method)
     observed = copy.copy(method)  # Concurrent calls share the method, and each needs its own serializers.
     observed._request_serializer = call.serialize
     observed._response_deserializer = call.deserialize

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from labsupport.observe.wiretap.events import Caption, WireEvent
 from labsupport.observe.wiretap.kafka import KafkaDecoder
 from labsupport.observe.wiretap.narrators.narrator import UNDECODED, Transcript
-from labsupport.observe.wiretap.tap import DECODERS, MAX_RECEIVED_BYTES, Wiretap, _TappedStream
+from labsupport.observe.wiretap.tap import DECODERS, MAX_RECEIVED_BYTES, Stop, Wiretap, _TappedStream
 from labsupport.services.lifecycle.base import running_services
 from labsupport.services.network.discovery.systems import canonical
 from labsupport.services.network.proxy import Proxy, proxied_ports
@@ -128,6 +128,10 @@ class _LenientStream(_TappedStream):
             self._collected.append(self._for_display(WireEvent(self.decoder.who, "other", self.sent, ""), caption))
 
 
+def _server_port(stream: _TappedStream) -> int:
+    return int(stream.decoder.server.rpartition(":")[2])
+
+
 class _EagerTranscript(Transcript):
     """Computes each caption at once, and keeps none."""
 
@@ -146,6 +150,7 @@ class LenientTap(Wiretap):
         shown: Replace this with new `Messages` to store what follows.
         undecoded: For each connection that is no longer decoded, the start of a sentence that says why.
         proxies: The proxies that lead to this tap.
+        observers: Functions that get each message and its server's port, in the tap's thread.
     """
 
     is_full = False
@@ -157,6 +162,7 @@ class LenientTap(Wiretap):
         self.shown = Messages(0)
         self.undecoded: dict[TcpLink, str] = {}
         self.proxies: set[Proxy] = set()
+        self.observers: list[Callable[[WireEvent, int], None]] = []
         self.is_routine = lambda event, request: False if event.name in ("Basic.Get", "Basic.GetEmpty") else None
         self._stream_class = _LenientStream
         self._transcript = _EagerTranscript()
@@ -193,6 +199,17 @@ class LenientTap(Wiretap):
     def server_ports(self) -> dict[int, int]:
         """Return the server's port for each port of the tap."""
         return {port: server.port for (_, server), port in self._ports.copy().items()}
+
+    def connections(self) -> list[tuple[str, int]]:
+        """Return the client's name and the server's port for each open connection."""
+        streams = [link.there for link in list(self.links)]
+        return [(each.decoder.who, _server_port(each)) for each in streams if isinstance(each, _TappedStream)]
+
+    def _record(self, event: WireEvent, stream: _TappedStream | None) -> list[Stop]:
+        if stream:
+            for observe in self.observers.copy():
+                observe(event, _server_port(stream))
+        return super()._record(event, stream)
 
     def broker_addresses(self, who: str) -> dict[str, str]:
         """Return the address at which `who` should reach each of Kafka's brokers."""

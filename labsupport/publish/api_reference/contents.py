@@ -18,7 +18,7 @@ TOPICS = {
         "RedisCluster Spark ZooKeeper start_all running_services server_url Proxy load_thrift find_thrift_compiler "
         "serve_in_background"
     ),
-    "Workbench": "spawn watch_messages crash_at_every_message clean_up",
+    "Workbench": "spawn free_port watch_messages crash_at_every_message clean_up",
     "Views": "SpaceTime drawn Logs Sliders Panel HistoryPicture HashRing Latencies LiveChart Assignment Table",
     "Errors": "LabError LearnerError SetupError ServiceError LabBug",
 }

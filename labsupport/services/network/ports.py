@@ -65,6 +65,16 @@ def draw(count: int) -> list[int]:
     return found
 
 
+def free_port() -> int:
+    """Reserve a port for a server of your own, so that its clients find it again after a restart.
+
+    >>> import socket
+    >>> from labsupport import free_port
+    >>> socket.create_server(("127.0.0.1", free_port())).close()
+    """
+    return draw(1)[0]
+
+
 def give_back(ports: list[int]) -> None:
     for port in ports:
         os.close(_claims.pop(port))

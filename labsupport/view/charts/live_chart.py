@@ -1,13 +1,18 @@
-"""Draw a live line chart of a broker's backlog, such as queue depth or consumer lag."""
+"""Draw a live line chart of a broker's backlog, or of the results of a notebook's functions."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from html import escape
 from typing import Any
 
 from labsupport.compat.old_names import old_name
+from labsupport.errors import LearnerError
+from labsupport.view import open_views
+from labsupport.view.charts import strips
 from labsupport.view.charts.live_picture import WIDTH, LivePicture
+from labsupport.view.charts.readings import Readings
 from labsupport.view.looks import BLUE, GREEN, GREY, ORANGE, PURPLE, text
 
 TALL = 148  # This is the height of the plot in pixels.
@@ -16,13 +21,14 @@ STYLES = ((BLUE, ""), (ORANGE, "7 4"), (GREEN, "2 3"), (PURPLE, "10 3 2 3"), (GR
 
 
 class LiveChart(LivePicture):
-    """A live chart of a broker's backlog, such as a queue's length. The chart takes ten samples per second until you
-    close it or the broker stops.
+    """A live chart of a broker's backlog, or of your own readings. The chart takes several samples per second until
+    you close it or the broker stops.
 
     Display it in a `with` block, which closes it at the end.
 
     Args:
-        broker: A running `RabbitMQ`, `Nats` or `Kafka` service.
+        broker: A running `RabbitMQ`, `Nats` or `Kafka` service. Or a *reading*, or a list of them: a function that
+            returns a number or a dict of named numbers. While it raises an exception or hangs, its line has a gap.
         what: The name of the queue, stream or topic.
         group: For Kafka, the consumer group whose lag is shown.
 
@@ -38,14 +44,39 @@ class LiveChart(LivePicture):
 
     left, right = 44, 150
 
-    def __init__(self, broker: Any, what: str, group: str = "") -> None:
-        names = [what, group] if group else [what]
-        super().__init__(broker, " · ".join([broker.title, *names]), broker.gauge(*names))
+    def __init__(self, broker: Any, what: str = "", group: str = "") -> None:
+        self._readings = None if hasattr(broker, "gauge") else Readings(broker)
+        if self._readings:
+            super().__init__(None, what or "Readings", self._readings.numbers)
+            open_views.add(self)
+        elif what:
+            names = [what, group] if group else [what]
+            super().__init__(broker, " · ".join([broker.title, *names]), broker.gauge(*names))
+        else:
+            raise LearnerError("The chart has nothing to measure.", do='name a queue, as in LiveChart(broker, "jobs")')
+
+    def close(self) -> None:
+        """Stop taking samples. The chart keeps what it has recorded."""
+        super().close()
+        if self._readings:
+            self._readings.close()
+            open_views.discard(self)
+
+    @property
+    def columns(self) -> list[str]:
+        """The names of the chart's lines."""
+        return self._readings.names if self._readings else super().columns
 
     def said(self) -> str:
         """Describe the latest value and the peak of each line."""
+        if self._readings:
+            latest = self.changes[-1][1] if self.changes else {}
+            return ", ".join(f"{name} {strips.number(latest.get(name))}" for name in self.columns)
         lines = self._lines().items()
         return ", ".join(f"{values[-1]:,} {name} (peak {max(values):,})" for name, values in lines)
+
+    def _strips(self) -> str:
+        return strips.drawing(self.columns, self.changes, self.marks, self.after_s, self.summary)
 
     def _lines(self) -> dict[str, list[int]]:
         """Return the sampled values of each line, keyed by the line's name."""
@@ -53,6 +84,8 @@ class LiveChart(LivePicture):
 
     def still(self) -> str:
         """Return the chart as SVG."""
+        if self._readings:
+            return self._strips() + "".join(f"<p>{escape(error)}</p>" for error in self._readings.errors)
         lines, low, end = self._lines(), self._top + TALL, WIDTH - self.right
         most = max([1, *(value for values in lines.values() for value in values)])
         parts = [

@@ -40,6 +40,7 @@ class LivePicture(Card):
         self.changes: list[tuple[float, Any]] = []
         self.marks: list[tuple[float, str]] = []
         self._began, self._shown = time.monotonic(), None
+        self._widget: Any = None
         self._ended = threading.Event()
         self._thread = threading.Thread(target=self._watch, args=(broker, look), daemon=True)
         self._thread.start()
@@ -49,6 +50,7 @@ class LivePicture(Card):
     def mark(self, what: str) -> None:
         """Add a vertical line with the label `what` at the current time."""
         self.marks.append((time.monotonic() - self._began, what))
+        del self.marks[:-MOST_CHANGES]
 
     def __enter__(self) -> Any:
         return self
@@ -75,6 +77,8 @@ class LivePicture(Card):
                 self._keep(seen)
             if self._shown is not None:
                 self._shown.update(self._bundle(ended), raw=True)
+            if self._widget is not None:
+                self._widget.value = self.still()
 
     def _keep(self, seen: Any) -> None:
         """Store a sample if it differs from the previous one."""
@@ -156,6 +160,15 @@ class LivePicture(Card):
         # Add the collapsible table only after polling has ended, because each redraw would collapse it again.
         return {"text/html": self.page() if ended else self.still(), "text/plain": self.text()}
 
+    @property
+    def widget(self) -> Any:
+        """The chart as a widget, which can sit in a layout of ipywidgets such as `VBox`."""
+        from ipywidgets import HTML
+
+        if self._widget is None:
+            self._widget = HTML(self.still())
+        return self._widget
+
     def _ipython_display_(self) -> None:
         from IPython.display import display
 
@@ -164,6 +177,6 @@ class LivePicture(Card):
 
 def _is_gone(broker: Any) -> bool:
     try:
-        return not broker.nodes
+        return broker is not None and not broker.nodes
     except LabError:
         return True

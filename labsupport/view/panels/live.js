@@ -246,16 +246,21 @@ function keepStaleWidgetsOnSave(manager) {
   };
 }
 
-// Return the models that have no kernel but that a cell's output still displays, including their layout models.
+// Return the models that have no kernel but that a cell's output still displays, including the models inside them.
 function findStaleModels(manager) {
   try {
     const cellsJson = JSON.stringify(manager.context.model.toJSON().cells);
     const displayed = [...manager._modelsSync.values()].filter(model => cellsJson.includes(model.model_id));
-    return displayed.flatMap(model => [model, model.get("layout")]).filter(model => model && !model.comm_live);
+    return displayed.flatMap(withInnerModels).filter(model => !model.comm_live);
   } catch {
     // This front end's manager is built differently, so let it save in its usual way.
     return [];
   }
+}
+
+function withInnerModels(model) {
+  const inner = [model.get("layout"), model.get("style"), model.get("children")].flat().filter(each => each?.model_id);
+  return [model, ...inner.flatMap(withInnerModels)];
 }
 
 export default { initialize, render };

@@ -58,13 +58,18 @@ class Live(Card):
         else:
             self.show()
 
-    def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
-        """Return the widget, with static HTML and text for front ends that do not support widgets."""
+    @property
+    def widget(self) -> Any:
+        """The view as a widget, which can sit in a layout of ipywidgets such as `VBox`."""
         if self._widget is None:
             self._widget = _kind()()
             self._widget.on_msg(lambda _, told, __: self._clicked(told["do"], told.get("value")))
         self.show()
-        return self._widget._repr_mimebundle_()[0] | super()._repr_mimebundle_()
+        return self._widget
+
+    def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
+        """Return the widget, with static HTML and text for front ends that do not support widgets."""
+        return self.widget._repr_mimebundle_()[0] | super()._repr_mimebundle_()
 
 
 class Choices(Live):

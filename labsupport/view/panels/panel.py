@@ -1,4 +1,4 @@
-"""Show a cluster as a map with each node's role and state. Clicking a node or a link injects a fault.
+"""Show a cluster, or any processes and servers, as a live map on which a click injects a fault.
 
 A click only queues a command. The panel's own thread executes it and polls the nodes several times a second, so clicks
 work while a cell awaits, and their effects appear even while a cell blocks. A simulated world is not thread-safe, so
@@ -8,38 +8,45 @@ its commands are executed immediately instead.
 from __future__ import annotations
 
 import contextlib
+import functools
 import queue
 import threading
 from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
 from html import escape
 from typing import Any
 
 from labsupport.compat.old_names import old_keywords
 from labsupport.errors import LabError, LearnerError
 from labsupport.sim.core import Violated
+from labsupport.view import open_views
 from labsupport.view.cards import Table
+from labsupport.view.charts.readings import is_number, name_of
+from labsupport.view.panels import panel_page
 from labsupport.view.panels.cluster_map import BETWEEN, LINK, Row, drawing
+from labsupport.view.panels.experiment import Challenge, Experiment, Performance
 from labsupport.view.panels.live import Live, button
-from labsupport.view.panels.panel_targets import Direction, ServiceTarget, target_for
+from labsupport.view.panels.panel_targets import HEARTBEAT_BYTES, Direction, ServiceTarget, target_for
 
 POLL_INTERVAL_S = 0.25
 SIGNS = {"running": "● running", "paused": "‖ paused", "stopped": "✗ stopped", "starting": "○ starting"}
 COLUMNS = ("node", "state", "role", "details")
 NODE_ACTIONS = ("kill", "pause", "resume", "restart")
 NOTES = 3  # The panel lists this many of the latest commands, with their results.
-# A link is shown as idle if it has carried fewer bytes than this since the last poll. Such a small amount consists only
-# of the heartbeats that keep a connection open.
-HEARTBEAT_BYTES = 60
 
 
 class Panel(Live):
-    """An interactive map of the nodes of a real service (such as `Etcd`), a `Cluster` or a `World`. Clicking a node or
-    a link injects a fault.
+    """A live map of a running system, on which a click kills, pauses or restarts a part, or cuts a link.
 
-    To display it, make it the last expression of a notebook cell.
+    To display it, make it the last expression of a notebook cell, or call `play`.
 
     Args:
-        service: The running system to show.
+        service: A real service (such as `Etcd`), a `Cluster` or a `World`. Or a list of parts, which become boxes from
+            left to right, with the observed messages between them; an inner list is a column. A part is a server, a
+            spawned process, a `Proxy`, or a function that plays a client (see `repeat`). A process that a widget's
+            callback spawns gets a box too.
+        readings: Functions that each return a value, or a dict of named values. Numbers are plotted as in `LiveChart`,
+            with your actions marked. A string that has the name of a box is shown in that box.
 
     Raises:
         LearnerError: The argument is none of these.
@@ -54,8 +61,21 @@ class Panel(Live):
     """
 
     @old_keywords(cluster="service")
-    def __init__(self, service: Any) -> None:
-        self._target = target_for(service)
+    def __init__(self, service: Any, readings: Sequence[Callable[[], Any]] = ()) -> None:
+        self._system: Any = None
+        if isinstance(service, list | tuple) or hasattr(type(service), "_glance"):
+            # This imports the wiretap, which a simulation in the browser cannot load.
+            from labsupport.view.panels.system_target import SystemTarget
+
+            self._system = SystemTarget(service if isinstance(service, list | tuple) else [service])
+        self._target = self._system or target_for(service)
+        if readings and not self._target.is_threadsafe:
+            raise LearnerError("A World has no readings, because its time is simulated.", do="leave out readings=")
+        self._experiment = Experiment(readings)
+        self._performance: Performance | None = None
+        self._failure = ""  # This is the error of the latest command.
+        self._last_views: tuple[str, str] | None = None  # These are the HTML and the text of a closed experiment.
+        self._lock = threading.RLock()
         self.service = service
         self.has_links = self._target.has_links
         self.notes: list[str] = []
@@ -66,6 +86,9 @@ class Panel(Live):
         self._active_links: frozenset[Direction] = frozenset()
         self._commands: queue.Queue[tuple[str, str]] = queue.Queue()
         self._closed = False
+        self._target.start()
+        if self._system or readings:
+            open_views.add(self)
         if self._target.is_threadsafe:
             threading.Thread(target=self._watch, name="panel", daemon=True).start()
 
@@ -90,16 +113,29 @@ class Panel(Live):
     @property
     def cuts(self) -> frozenset[Direction]:
         """The (sender, receiver) pairs whose messages the current partition drops."""
-        return self.service.cuts if self.has_links else frozenset()
+        return self._target.network.cuts if self.has_links else frozenset()
+
+    @property
+    def readings(self) -> dict[str, Any]:
+        """The current value of each reading that can be taken, by name."""
+        return self._experiment.latest()
 
     def _watch(self) -> None:
         """Execute queued commands and redraw the panel, until the panel is closed or the system that it shows stops."""
         while self._target.is_running and not self._closed:
             with contextlib.suppress(queue.Empty, LabError):
-                self._execute(*self._commands.get(timeout=POLL_INTERVAL_S))
+                action, name = self._commands.get(timeout=POLL_INTERVAL_S)
+                work = functools.partial(self._execute, action, name)
+                if action == panel_page.RESTART_EVERYTHING:
+                    threading.Thread(target=work, name="panel-restart", daemon=True).start()
+                else:
+                    self._target.dispatch(name, work)
             with contextlib.suppress(LabError):  # The system may be stopped while it is being polled.
                 if self.has_links:
                     self._measure_traffic()
+                if not self._experiment.is_resting:
+                    self._target.poll()
+                self._experiment.poll()
                 self.show()
         self.show()
 
@@ -109,6 +145,51 @@ class Panel(Live):
         growth = self._traffic - previous
         self._active_links = frozenset(link for link, size in growth.items() if size >= HEARTBEAT_BYTES)
 
+    # Experiments
+
+    def repeat(self, client: Callable[[], Any], per_second: Any = 1) -> None:
+        """Keep calling one of the panel's functions in the background, one call at a time.
+
+        Its box shows what it returns or raises. It may be `async`, and must open its own connection for its messages
+        to be drawn. After three minutes without a click, the calls pause.
+
+        Args:
+            client: The function, which takes no arguments.
+            per_second: A number, or a widget such as a slider.
+        """
+        if not is_number(getattr(per_second, "value", per_second)):
+            raise LearnerError(f"{per_second!r} is not a rate.", do="pass a number or a slider as per_second")
+        experiment = self._experiment
+        self._client(client).rate = lambda: 0 if experiment.is_resting else getattr(per_second, "value", per_second)
+
+    def call(self, client: Callable[[], Any]) -> None:
+        """Call one of the panel's functions once, as `repeat` does. A button's callback then never has to wait."""
+        part = self._client(client)
+        self._experiment.attend()
+        part.submit(part.call)
+
+    def _client(self, function: Callable[[], Any]) -> Any:
+        if self._system and (part := self._system.client(function)):
+            return part
+        raise LearnerError(
+            f"The function {name_of(function)} has no box in this panel.",
+            do="add it to the list of parts, as in Panel([customers, server])",
+        )
+
+    def challenge(self, text: str, test: Callable[[Mapping[str, Any]], object]) -> None:
+        """Show a goal above the map, and tick it once ``test(readings)`` is true. The test must not block."""
+        self._experiment.challenges.append(Challenge(text, test))
+
+    def play(self, *knobs: Any) -> None:
+        """Display the panel below a row of ipywidgets, as an experiment that lasts until you run another cell.
+
+        The panel then stops its processes and proxies, repairs its servers, and leaves its last picture.
+        """
+        if self._closed or self._performance:
+            raise LearnerError("This experiment has already been played.", do="run the cell that makes its panel again")
+        open_views.add(self)
+        self._performance = Performance(self, self._experiment, knobs)
+
     # Commands
 
     def order(self, deed: str, name: str = "") -> None:
@@ -117,49 +198,75 @@ class Panel(Live):
 
         Args:
             deed: "kill", "pause", "resume", "restart" or "cut off" for a node; "link" to cut or heal a link; "heal";
-                or, for a world, a time step such as "run 1 s".
+                "restart everything" for a list of parts; or, for a world, a time step such as "run 1 s".
             name: The node, or the link in the form "n1 – n2".
         """
         if self._closed:
             return
         if deed == "cut or mend":  # This is the old name of the command.
             deed = "link"
+        self._failure = ""
+        verb = deed
+        if deed == LINK:
+            verb = "heal" if tuple(name.split(BETWEEN)) in self.cuts else "cut"
+        self._experiment.attend(f"{verb} {name}".strip())
         if self._target.is_threadsafe:
             self._commands.put((deed, name))
         else:
             self._execute(deed, name)
+            self._experiment.poll()
             self.show()
 
     def close(self) -> None:
-        """Stop updating the panel and remove its buttons. The service or cluster that it shows keeps running."""
-        self._closed = True
+        """Stop updating the panel and remove its buttons. Unless you have called `play`, the system stays as it is."""
+        with self._lock:
+            if self._closed:
+                return
+            if self._system or self._performance:
+                self._last_views = (self._snapshot(panel_page.ENDED), self.text())
+            self._closed = True
+        open_views.discard(self)
         self.show()
+        with contextlib.ExitStack() as steps:  # These run from the last to the first, even after an interrupt.
+            if self._performance:
+                steps.callback(self._target.reset)
+                steps.callback(self._performance.end)
+            steps.callback(self._experiment.close)
+            steps.callback(self._target.close)
 
     def act(self, what: str, value: Any) -> None:
         action, _, name = what.partition("|")
         if action == "choose":
             self.chosen = "" if name == self.chosen else name
+        elif action == panel_page.CONTINUE:
+            self._experiment.attend()
         else:
             self.order(action, name)
 
     def _execute(self, action: str, name: str) -> None:
         """Execute a command such as "kill", and add the result to `self.notes`, which the panel displays."""
         command = f"{action} {name}".strip()
-        self.notes = [*self.notes[1 - NOTES :], f"{command} ..."]
+        pending = f"{command} ..."
+        with self._lock:
+            self.notes = [*self.notes[1 - NOTES :], pending]
         self.show()
         try:
             result = self._apply(action, name)
         # Show the error in the panel. An exception in a background thread or a click handler would be invisible.
         except (Exception, Violated) as error:
-            result = str(error)
-        self.notes[-1] = f"{command}: {result}"
+            result = self._failure = str(error)
+        with self._lock:
+            self.notes = [*(note for note in self.notes if note is not pending), f"{command}: {result}"][-NOTES:]
+        self.show()
 
     def _apply(self, action: str, name: str) -> str:
         """Apply a command to the system, and return a description of the result."""
         if action == LINK:
             return self._toggle(*name.split(BETWEEN))
         if action == "heal":
-            self.service.heal()
+            self._target.network.heal()
+        elif action == panel_page.RESTART_EVERYTHING and self._system:
+            self._system.restart_everything(self._execute)
         elif action == "cut off":
             self._target.isolate(name)
         elif action in NODE_ACTIONS:
@@ -200,12 +307,36 @@ class Panel(Live):
         )
 
     def html(self) -> str:
-        return self.table().page()
+        if self._last_views:
+            return self._last_views[0]
+        return self._snapshot() if self._system else self.table().page()
+
+    def text(self) -> str:
+        return self._last_views[1] if self._last_views else "\n".join([super().text(), *self._experiment.lines()])
+
+    def show(self) -> None:
+        with self._lock:  # Otherwise a thread could replace a newer picture with its older one.
+            super().show()
+
+    def _snapshot(self, notice: str = "") -> str:
+        if self._system:
+            return panel_page.of_system(self._system, self._experiment, notice=notice)
+        return panel_page.framed(self.still(self.rows()), self._experiment, notice=notice)
 
     def controls(self) -> str:
         """Return the panel as HTML: the cluster map, the buttons for the selected node, and the results of recent
         commands.
         """
+        if self._last_views:
+            return self._last_views[0]
+        if self._system:
+            return panel_page.of_system(self._system, self._experiment, is_live=True, failure=self._failure)
+        if self._experiment.chart or self._experiment.challenges:
+            errors = self._experiment.errors
+            return panel_page.framed(self._cluster_controls(), self._experiment, is_live=True, errors=errors)
+        return self._cluster_controls()
+
+    def _cluster_controls(self) -> str:
         notes = f'<div role="status">{"<br>".join(map(escape, self.notes))}</div>'
         if self._closed:
             return f"<p>This panel is closed.</p>{self._last_table}{notes}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import time
 from collections import Counter
+from collections.abc import Callable
 from typing import Any
 
 from labsupport.errors import LabError, LearnerError
@@ -16,6 +17,9 @@ Direction = tuple[str, str]  # The names of a sender and a receiver.
 # This is the interval at which a panel refreshes each service node's role, log length and memory use. It is long,
 # because each refresh sends requests and starts processes.
 VITALS_INTERVAL_S = 2.0
+# A link is shown as idle if it has carried fewer bytes than this since the last poll. Such a small amount consists only
+# of the heartbeats that keep a connection open.
+HEARTBEAT_BYTES = 60
 ROLE_ATTRIBUTES = ("role", "state")
 TERM_ATTRIBUTES = ("term", "current_term", "epoch", "view")
 
@@ -52,6 +56,27 @@ class Target:
         """The number of bytes sent so far for each (sender, receiver) pair. It is empty if traffic is not measured."""
         return Counter()
 
+    @property
+    def network(self) -> Any:
+        """The object that has `cuts`, `partition` and `heal`."""
+        return self.system
+
+    def start(self) -> None:
+        """Begin to observe the system."""
+
+    def poll(self) -> None:
+        """Collect what has happened since the previous picture."""
+
+    def close(self) -> None:
+        """Stop observing the system."""
+
+    def reset(self) -> None:
+        """Undo what an experiment has done to the system."""
+
+    def dispatch(self, name: str, work: Callable[[], None]) -> None:
+        """Run a command that concerns the node `name`."""
+        work()
+
     def rows(self) -> list[Row]:
         """Return the current state of each node, or an empty list if the system has been stopped."""
         raise NotImplementedError
@@ -62,11 +87,11 @@ class Target:
 
     def isolate(self, name: str) -> None:
         """Partition one node from all the others."""
-        self.system.partition([[name]])
+        self.network.partition([[name]])
 
     def cut(self, directions: frozenset[Direction]) -> None:
         """Replace the current network partition with one that drops the messages of these (sender, receiver) pairs."""
-        self.system.partition(directions)
+        self.network.partition(directions)
 
 
 class ServiceTarget(Target):
@@ -109,6 +134,10 @@ class ServiceTarget(Target):
     def apply(self, action: str, name: str) -> None:
         getattr(self.nodes[name], action)()
         self._refresh_at = 0.0
+
+    def reset(self) -> None:
+        if self.is_running:
+            self.system.recover()
 
     def _refresh_details(self, nodes: dict[str, Any]) -> None:
         all_vitals: dict[str, Any] = {}
@@ -215,7 +244,7 @@ def target_for(system: Any) -> Target:
             return target(system)
     raise LearnerError(
         f"A panel cannot show {type(system).__name__} {system!r}.",
-        do="pass a service object, such as a started Etcd, or a World or a started Cluster",
+        do="pass a service such as a started Etcd, a World, a started Cluster, or a list of servers and processes",
     )
 
 

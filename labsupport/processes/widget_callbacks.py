@@ -1,0 +1,83 @@
+"""Show what a widget's callback prints, displays or raises below the cell that made the widget.
+
+JupyterLab would put it into its log console, which a beginner never opens. So a cell that makes input widgets gets an
+empty `Output` widget, which captures the kernel's replies to each of their messages.
+"""
+
+from __future__ import annotations
+
+import sys
+import threading
+import weakref
+from collections.abc import Callable
+from typing import Any
+
+from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
+
+WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
+MAX_KEPT = 3
+
+# These functions are called after each callback, while its output is still being captured.
+end_observers: list[Callable[[], None]] = []
+
+
+def is_running() -> bool:
+    """Return whether the caller runs on behalf of a widget's callback, instead of a cell."""
+    return _request().get("header", {}).get("msg_type") == "comm_msg"
+
+
+def install(shell: Any) -> None:
+    """Capture the callbacks' output in an IPython kernel."""
+    capture = _Capture()
+    shell.events.register("post_run_cell", capture.add_output)
+    shell.events.register("pre_execute", capture.begin)  # Every message from a widget triggers these two events.
+    shell.events.register("post_execute", capture.end)
+
+
+def _request() -> dict[str, Any]:
+    kernel: Any = getattr(ipython_shell(), "kernel", None)
+    return (kernel.get_parent() or {}) if hasattr(kernel, "get_parent") else {}
+
+
+def _widgets() -> dict[str, Any]:
+    return getattr(sys.modules.get("ipywidgets.widgets.widget"), "_instances", {})
+
+
+def _is_widget(output: dict[str, Any]) -> bool:
+    return WIDGET_MIME in output.get("data", {})
+
+
+class _Capture:
+    def __init__(self) -> None:
+        self._outputs: weakref.WeakKeyDictionary[Any, Any] = weakref.WeakKeyDictionary()
+        self._current = threading.local()
+
+    def add_output(self, cell_result: object = None) -> None:
+        inputs = [each for each in _widgets().copy().values() if each.has_trait("disabled")]
+        new = [each for each in inputs if each not in self._outputs]
+        if new and running_cell_id():
+            from IPython.display import display
+            from ipywidgets import Output
+
+            output = Output()
+            self._outputs.update(dict.fromkeys(new, output))
+            display({WIDGET_MIME: output.get_view_spec()}, raw=True)
+
+    def begin(self) -> None:
+        content = _request()["content"] if is_running() else {}
+        widget = _widgets().get(content.get("comm_id", ""))
+        output = self._current.output = None if widget is None else self._outputs.get(widget)
+        if output is not None:
+            # A click starts afresh. A turn keeps the cards of processes, which may be reading the knob.
+            is_click = content["data"].get("method") == "custom"
+            output.outputs = () if is_click else tuple(each for each in output.outputs if _is_widget(each))[-MAX_KEPT:]
+            output.msg_id = _request()["header"]["msg_id"]
+
+    def end(self) -> None:
+        if is_running():
+            for observe in end_observers:
+                observe()
+        if (output := vars(self._current).pop("output", None)) is not None:
+            sys.stdout.flush()
+            sys.stderr.flush()
+            output.msg_id = ""

@@ -1,0 +1,30 @@
+"""Track the views that keep calling a notebook's functions, so that none of them outlives its cell's output."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
+
+_open: dict[Any, tuple[str, int]] = {}  # This holds the ID and the execution count of each view's cell.
+
+
+def add(view: Any) -> None:
+    """Track a view, and close those that an earlier run of the same cell has left."""
+    cell = running_cell_id()
+    run = ipython_shell().execution_count if cell else 0
+    for other, (its_cell, its_run) in _open.copy().items():
+        if cell == its_cell and run > its_run:
+            other.close()
+    _open[view] = (cell, run)
+
+
+def discard(view: Any) -> None:
+    _open.pop(view, None)
+
+
+def close_all() -> None:
+    """Close the views, the newest first."""
+    while _open:
+        view, _ = _open.popitem()
+        view.close()

@@ -1,0 +1,137 @@
+"""Draw the parts of a system as boxes on a grid, with their connections and the messages that travel along them."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Mapping, Sequence
+from html import escape
+from typing import NamedTuple
+
+from labsupport.node.text import cut, masked
+from labsupport.view.panels.cluster_map import BETWEEN, LINK
+
+BOX_HEIGHT = 80  # Heights are in pixels, and widths in percent, so that the map fills any window.
+ROW_HEIGHT = 102
+MAX_LABELED_COLUMNS = 3  # With more columns, the gaps are too narrow for the messages' text.
+MAX_LINE_LENGTH = 200
+MIN_COLUMN_PIXELS = 140
+
+Direction = tuple[str, str]
+Point = tuple[float, float]
+
+
+@dataclasses.dataclass
+class Box:
+    """What a panel shows of one part. `ending` says how a stopped part has ended, and `error` is its traceback."""
+
+    name: str
+    state: str
+    kind: str
+    actions: Sequence[str]
+    lines: Sequence[str]
+    ending: str = ""
+    role: str = ""
+    error: str = ""
+
+    @property
+    def status(self) -> str:
+        signs = {"stopped": f"✗ {self.ending}", "paused": "‖ paused", "starting": "starting…"}
+        return signs.get(self.state, self.role)
+
+
+class Wire(NamedTuple):
+    """A connection, with the text of a recent message. `is_cut` is None if the connection cannot be cut."""
+
+    ends: Direction
+    label: str
+    is_cut: bool | None
+
+
+class Dot(NamedTuple):
+    """A message on its way. A new `key` makes the browser start the motion."""
+
+    key: str
+    ends: Direction
+    is_reply: bool
+
+
+class SystemMap:
+    """A drawing of boxes at `places`, which holds the column and the row of each."""
+
+    def __init__(self, places: Mapping[str, tuple[int, float]], clickable: bool) -> None:
+        self._places = places
+        self._clickable = clickable
+        self._columns = 1 + max(column for column, _ in places.values())
+        self._width = 22.0 if self._columns <= MAX_LABELED_COLUMNS else 82 / self._columns
+        self._step = (100 - self._width) / max(1, self._columns - 1)
+
+    def html(self, boxes: Sequence[Box], wires: Sequence[Wire], dots: Sequence[Dot | None]) -> str:
+        """Return the drawing. Each layer has its own element, so that an update moves no button in the DOM."""
+        height = BOX_HEIGHT + ROW_HEIGHT * max(row for _, row in self._places.values())
+        down = {box.name for box in boxes if box.state == "stopped"}
+        lines = "".join(self._line(wire, is_broken=not down.isdisjoint(wire.ends)) for wire in wires)
+        return (
+            '<div class="lab-system-frame">'
+            f'<div class="lab-system" style="height:{height:g}px;min-width:{self._columns * MIN_COLUMN_PIXELS}px">'
+            f'<svg aria-hidden="true">{lines}</svg><div>{"".join(map(self._dot, dots))}</div>'
+            f"<div>{''.join(map(self._box, boxes))}</div><div>{''.join(map(self._label, wires))}</div></div></div>"
+        )
+
+    def _corner(self, name: str) -> Point:
+        column, row = self._places[name]
+        return column * self._step, row * ROW_HEIGHT
+
+    def _ends(self, one: str, other: str) -> tuple[Point, Point]:
+        """Return the middles of the sides with which two boxes face each other."""
+
+        def side(name: str, toward: str) -> Point:
+            x, y = self._corner(name)
+            far_x, far_y = self._corner(toward)
+            if x == far_x:
+                return x + self._width / 2, y + BOX_HEIGHT * (far_y > y)
+            return x + self._width * (far_x > x), y + BOX_HEIGHT / 2
+
+        return side(one, other), side(other, one)
+
+    def _line(self, wire: Wire, is_broken: bool) -> str:
+        (x1, y1), (x2, y2) = self._ends(*wire.ends)
+        look = "lab-cut" if wire.is_cut else "lab-broken" if is_broken else ""
+        return f'<line class="{look}" x1="{x1:.1f}%" y1="{y1:g}" x2="{x2:.1f}%" y2="{y2:g}"/>'
+
+    def _dot(self, dot: Dot | None) -> str:
+        if dot is None:
+            return "<i></i>"
+        (x1, y1), (x2, y2) = self._ends(*dot.ends)
+        style = f"--x1:{x1:.1f}%;--y1:{y1:g}px;--x2:{x2:.1f}%;--y2:{y2:g}px"
+        return f'<i id="{dot.key}" class="lab-dot{" lab-reply" * dot.is_reply}" style="{style}"></i>'
+
+    def _label(self, wire: Wire) -> str:
+        (x1, y1), (x2, y2) = self._ends(*wire.ends)
+        style = f"left:{(x1 + x2) / 2:.1f}%;top:{(y1 + y2) / 2:g}px"
+        if wire.is_cut is not None and self._clickable:
+            control = _button("Heal" if wire.is_cut else "Cut", LINK, BETWEEN.join(wire.ends))
+            return f'<span class="lab-switch" style="{style}">{control}</span>'
+        label = escape(wire.label) if self._columns <= MAX_LABELED_COLUMNS and x1 != x2 else ""
+        return f'<span class="lab-message" style="{style};max-width:{abs(x2 - x1):.1f}%" title="{label}">{label}</span>'
+
+    def _box(self, box: Box) -> str:
+        x, y = self._corner(box.name)
+        name = escape(box.name)
+        lines = [escape(cut(masked(line[: 2 * MAX_LINE_LENGTH]), MAX_LINE_LENGTH)) for line in box.lines]
+        output = "".join(f'<div title="{line}">{line}</div>' for line in lines)
+        buttons = ""
+        if box.actions and self._clickable:
+            first = "restart" if box.state == "stopped" else "kill"
+            second = "resume" if box.state == "paused" else "pause"
+            shown = [first] if box.state == "stopped" else [first, second]
+            buttons = "".join(_button(action.capitalize(), action, box.name) for action in shown)
+        return (
+            f'<div class="lab-box lab-box-{box.kind}" role="group" aria-label="{name}" data-state="{box.state}" '
+            f'style="left:{x:.1f}%;top:{y:g}px;width:{self._width:.1f}%;height:{BOX_HEIGHT}px">'
+            f'<div class="lab-box-title"><b title="{name}">{name}</b> <span>{escape(box.status)}</span></div>'
+            f'<div class="lab-box-output">{output}</div><div class="lab-box-buttons">{buttons}</div></div>'
+        )
+
+
+def _button(words: str, action: str, name: str) -> str:
+    return f'<button data-do="{action}|{escape(name)}" aria-label="{words} {escape(name)}">{words}</button>'

@@ -1,0 +1,83 @@
+"""Open a live experiment of the tour in JupyterLab, and operate it as a reader does."""
+
+import ast
+
+import nbformat
+from playwright.sync_api import expect
+
+from labsupport.lessons import catalogue
+
+# The cells that each notebook's live cell builds on.
+NEEDS = {
+    1: "setup worker",
+    2: "setup protoc program",
+    3: "setup subscribers fan-out",
+    4: "setup api",
+    5: "setup candidates",
+    6: "setup producer",
+    7: "setup protoc api worker reporter open audit",
+}
+LAPTOP = {"width": 1366, "height": 768}
+# A silent request is not a cell, so it does not end the experiment.
+EVALUATE = """async expression => {
+    const kernel = window.jupyterapp.shell.currentWidget.sessionContext.session.kernel;
+    const reply = await kernel.requestExecute({code: "", silent: true, user_expressions: {expression}}).done;
+    return reply.content.user_expressions.expression;
+}"""
+
+
+def cells_of(number):
+    """Return the sources of a solved notebook's cells by ID."""
+    return {cell.id: cell.source for cell in nbformat.read(catalogue.solved_notebook(catalogue.TOUR[number - 1]), 4).cells}
+
+
+class Player:
+    def __init__(self, open_notebook, number, *later):
+        cells = cells_of(number)
+        self.ids = [*NEEDS[number].split(), "live", *later]
+        self.notebook = open_notebook(*(cells[name] for name in self.ids), has_tabs=True)
+        self.page = self.notebook.page
+        self.page.set_viewport_size(LAPTOP)
+        self.page.emulate_media(reduced_motion="reduce")  # Without a GPU, motion takes a whole core.
+        self.view = self.page.locator(".widget-vbox:has(.lab-live .lab-panel)")
+        self.run(*NEEDS[number].split(), "live")
+        self.center()
+
+    def run(self, *names):
+        for name in names:
+            script = """index => {
+                window.jupyterapp.shell.currentWidget.content.activeCellIndex = index;
+                return window.jupyterapp.commands.execute("notebook:run-cell");
+            }"""
+            assert self.page.evaluate(script, self.ids.index(name)), self.notebook.outputs()[self.ids.index(name)]
+
+    def center(self):
+        self.view.evaluate("view => view.scrollIntoView({block: 'center'})")
+
+    def real(self, expression):
+        """Return the value of an expression in the kernel."""
+        result = self.page.evaluate(EVALUATE, expression)
+        assert result["status"] == "ok", result
+        return ast.literal_eval(result["data"]["text/plain"])
+
+    def box(self, name):
+        return self.view.get_by_role("group", name=name, exact=True)
+
+    def button(self, name):
+        return self.view.get_by_role("button", name=name, exact=True)
+
+    def do(self, action, name):
+        self.button(f"{action} {name}").click()
+        state = {"Kill": "stopped", "Pause": "paused"}.get(action, "running")
+        expect(self.box(name)).to_have_attribute("data-state", state)
+
+    def turn(self, knob, value):
+        self.view.locator(".widget-slider", has_text=knob).locator(".widget-readout").click()
+        self.page.keyboard.press("ControlOrMeta+a")
+        self.page.keyboard.type(f"{value}\n")
+
+    def reading(self, name):
+        return self.view.locator(f'svg text:text-is("{name}") + text')
+
+    def expect_met(self, count):
+        expect(self.view.locator(".lab-met")).to_have_count(count)
