@@ -11,11 +11,12 @@ from labsupport.grading import grade
 from labsupport.grading.results import Mark
 from tests.lessons.kernel import ROOT, opened
 from tests.lessons.shown import complaints
+from tests.releases.stored import label_of
 
 
 def each_notebook(paths: list[pathlib.Path], by_default: tuple[str, ...]) -> pytest.MarkDecorator:
     """Parametrize a test by `path`. It is long unless "RELEASE/NOTEBOOK" starts with one of `by_default`."""
-    names = {path: f"{path.parent.name}/{path.stem}" for path in paths}
+    names = {path: label_of(path) for path in paths}
     cases = [
         pytest.param(path, id=name, marks=() if name.startswith(by_default) else pytest.mark.long)
         for path, name in names.items()

@@ -3,14 +3,14 @@
 This folder holds each release's files under its commit, so the tests need no Git history. Never edit these copies.
 To add a release:
 
-1. Create COMMIT/files.tar.xz. It holds the release's solutions/*.ipynb at its top, and idl/ if that has changed. If the
-   format of a working folder has changed, add working_folder/, with answers but without its images and wheel.
+1. Create COMMIT/files.tar.xz. It holds the release's solutions/*.ipynb at its top, tour/, and idl/ if that has changed.
+   If the format of a working folder has changed, add working_folder/, with answers but without its images and wheel.
 2. Beside it, add points.json (the points of each exercise), misconceptions.json (their IDs) and case_titles.json (the
    titles that `replay` accepts). Leave out whatever an earlier release already stores, except for the points.
 3. Add interface.json, with the names and commands that are new or have new members, parameters or flags.
    test_interface.py describes the format and finds the file by itself. Add new keys of --json to json_keys.json.
-4. Add the release to `TOTAL_POINTS` and `ONE_OF_EACH_RELEASE` in test_solved_notebooks.py, and to answers.py and
-   test_updated_answers.py.
+4. Add the release to the lists in test_solved_notebooks.py, answers.py, test_updated_answers.py and
+   test_updated_lessons.py.
 5. Run ``python -m tests.releases.fingerprints``, so that the similarity search ignores the code that the release gave
    out. Run ``python -m labsupport.publish.versions PATH`` with the path of the release's copy, so that `update` and the
    grader recognize its lessons.
@@ -52,7 +52,32 @@ def notebook_of(release: str, lesson: str) -> bytes:
         return archive.extractfile(next(member for member in archive if member.name.startswith(f"{lesson}_"))).read()
 
 
+def tour_of(release: str) -> list[pathlib.Path]:
+    """Return the solved notebooks of a release's tour. The releases before 1.5.0 have none."""
+    return sorted(files_of(release).glob("tour/*.ipynb"))
+
+
+def solved_notebooks(release: str) -> list[pathlib.Path]:
+    """Return a release's solved lessons, primer and tour."""
+    return [*sorted(files_of(release).glob("*.ipynb")), *tour_of(release)]
+
+
+def name_of(notebook: pathlib.Path) -> str:
+    """Return an unpacked notebook's path within solutions/ or lessons/, such as "tour/7_one_system.ipynb"."""
+    return f"tour/{notebook.name}" if notebook.parent.name == "tour" else notebook.name
+
+
+def release_of(notebook: pathlib.Path) -> str:
+    """Return the release that an unpacked notebook belongs to."""
+    return notebook.parents[name_of(notebook).count("/")].name
+
+
+def label_of(notebook: pathlib.Path) -> str:
+    """Return the ID of an unpacked notebook's tests, such as "6d70f25b/tour/7_one_system"."""
+    return f"{release_of(notebook)}/{name_of(notebook).removesuffix('.ipynb')}"
+
+
 def all_notebooks() -> list[pathlib.Path]:
     """Return the solved notebooks of all releases."""
     releases = sorted(path.parent.name for path in FOLDER.glob("*/points.json"))
-    return [path for release in releases for path in sorted(files_of(release).glob("*.ipynb"))]
+    return [path for release in releases for path in solved_notebooks(release)]

@@ -7,6 +7,7 @@ A folder omits what an earlier one holds: unchanged files, case titles and misco
 from __future__ import annotations
 
 import json
+import shutil
 
 import nbformat
 import pytest
@@ -16,19 +17,29 @@ from labsupport.grading.assembly import similarity
 from labsupport.lessons import catalogue
 from labsupport.publish import versions
 from labsupport.workspace import merge
-from tests.lessons.kernel import scratch  # noqa: F401
+from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
+from tests.lessons.shown import complaints, verdicts
 from tests.releases.fingerprints import released_runs
 from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
-from tests.releases.stored import FOLDER, files_of
+from tests.releases.stored import FOLDER, files_of, label_of, name_of, release_of, tour_of
 
-TOTAL_POINTS = {"998f4f2": 173, "aa70063": 264, "090d672": 306, "308d9e2d": 306, "57ba8c3f": 306, "26eb0237": 306}
+TOTAL_POINTS = {
+    "998f4f2": 173,
+    "aa70063": 264,
+    "090d672": 306,
+    "308d9e2d": 306,
+    "57ba8c3f": 306,
+    "26eb0237": 306,
+    "6d70f25b": 306,
+}
 NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
-PRIMERS = [files_of(release) / "primer.ipynb" for release in ("090d672", "308d9e2d", "57ba8c3f", "26eb0237")]
+PRIMERS = [
+    files_of(release) / "primer.ipynb" for release in ("090d672", "308d9e2d", "57ba8c3f", "26eb0237", "6d70f25b")
+]
+TOURS = [path for release in TOTAL_POINTS for path in tour_of(release)]
 
 every_release = pytest.mark.parametrize("release", TOTAL_POINTS)
-every_notebook = pytest.mark.parametrize(
-    "path", [*NOTEBOOKS, *PRIMERS], ids=lambda path: f"{path.parent.name}/{path.stem}"
-)
+every_notebook = pytest.mark.parametrize("path", [*NOTEBOOKS, *PRIMERS, *TOURS], ids=label_of)
 
 
 def recorded(release, name):
@@ -50,7 +61,7 @@ def test_every_exercise_of_the_release_is_worth_the_same_points(release):
     assert {exercise[:2] for exercise in points} == {path.name[:2] for path in files_of(release).glob("[0-9]*.ipynb")}
 
 
-@pytest.mark.parametrize("release", ["aa70063", "090d672", "57ba8c3f", "26eb0237"])
+@pytest.mark.parametrize("release", ["aa70063", "090d672", "57ba8c3f", "26eb0237", "6d70f25b"])
 def test_every_released_misconception_id_still_exists(release):
     for exercise, names in recorded(release, "misconceptions").items():
         assert set(names) <= set(catalogue.find(exercise).misconceptions), exercise
@@ -58,7 +69,7 @@ def test_every_released_misconception_id_still_exists(release):
 
 @every_notebook
 def test_a_released_cell_keeps_its_id_unless_its_passage_was_cut(path):
-    current = {cell.id for cell in nbformat.read(catalogue.SOLUTIONS / path.name, 4).cells}
+    current = {cell.id for cell in nbformat.read(catalogue.SOLUTIONS / name_of(path), 4).cells}
     gone = [cell for cell in nbformat.read(path, 4).cells if cell.id not in current]
     cut = set(json.loads((FOLDER / "cut_cells.json").read_text("utf-8")).get(path.stem, "").split())
     assert {cell.id for cell in gone} <= cut
@@ -70,12 +81,12 @@ def test_a_released_cell_keeps_its_id_unless_its_passage_was_cut(path):
 
 @pytest.mark.parametrize(
     "path",
-    [path for path in NOTEBOOKS if path.parent.name in ("57ba8c3f", "26eb0237")],
-    ids=lambda path: f"{path.parent.name}/{path.stem}",
+    [path for path in (*NOTEBOOKS, *TOURS) if release_of(path) in ("57ba8c3f", "26eb0237", "6d70f25b")],
+    ids=label_of,
 )
 def test_an_update_keeps_what_a_learner_typed_into_a_cut_cell(path):
     old = json.loads(path.read_bytes())
-    new = json.loads((catalogue.SOLUTIONS / path.name).read_bytes())
+    new = json.loads((catalogue.SOLUTIONS / name_of(path)).read_bytes())
     base = {cell["id"]: versions.cell_digest(cell) for cell in old["cells"]}
     cut = [cell for cell in old["cells"] if cell["id"] not in {each["id"] for each in new["cells"]}]
     for cell in cut:
@@ -100,9 +111,29 @@ def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []
 
 
+@each_notebook(TOURS, by_default=("6d70f25b/tour/3",))
+@pytest.mark.usefixtures("scratch")
+def test_a_released_notebook_of_the_tour_runs_and_passes_its_check(path, tmp_path):
+    shutil.copytree(ROOT / "lessons" / "idl", tmp_path / "lessons" / "idl")
+    (tmp_path / "lessons" / "tour").mkdir()
+    with opened(path, tmp_path / "lessons" / "tour") as book:
+        book.execute()
+    cells = [cell for cell in book.nb.cells if cell.cell_type == "code"]
+    assert complaints(cells) == []
+    assert list(verdicts(cells).values()) == ["pass"]
+
+
 # In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones. So the
 # grader gets only one notebook of each release, and each lesson's oldest notebook, which differs most from today's.
-ONE_OF_EACH_RELEASE = ("26eb0237/00", "57ba8c3f/00", "308d9e2d/00", "090d672/04", "aa70063/00", "998f4f2/00")
+ONE_OF_EACH_RELEASE = (
+    "6d70f25b/00",
+    "26eb0237/00",
+    "57ba8c3f/00",
+    "308d9e2d/00",
+    "090d672/04",
+    "aa70063/00",
+    "998f4f2/00",
+)
 OLDEST = {path.name: path for path in reversed(NOTEBOOKS)}.values()
 GRADED = [path for path in NOTEBOOKS if path in OLDEST or f"{path.parent.name}/{path.name[:2]}" in ONE_OF_EACH_RELEASE]
 

@@ -15,15 +15,25 @@ from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.rerun import opened_lesson
 from tests.lessons.shown import complaints, verdicts
-from tests.releases.stored import files_of
+from tests.releases.stored import files_of, label_of, name_of, release_of, solved_notebooks, tour_of
 
-RELEASES = ("090d672", "308d9e2d", "57ba8c3f", "26eb0237")
-SOLVED = [path for release in RELEASES for path in sorted(files_of(release).glob("*.ipynb"))]
-every_notebook = pytest.mark.parametrize("solved", SOLVED, ids=lambda path: f"{path.parent.name}/{path.stem}")
+RELEASES = ("090d672", "308d9e2d", "57ba8c3f", "26eb0237", "6d70f25b")
+SOLVED = [path for release in RELEASES for path in solved_notebooks(release)]
+every_notebook = pytest.mark.parametrize("solved", SOLVED, ids=label_of)
 
 
 def tagged(cells, tag):
     return {cell.id: cell.source for cell in cells if tag in cell.metadata.get("tags", [])}
+
+
+def answered(solved):
+    """Return the release's learners' notebook, with the release's answers in it."""
+    answers = tagged(nbformat.read(solved, 4).cells, "exercise")
+    lesson = nbformat.reads(release.learners_text(solved.read_text("utf-8")), 4)
+    lesson.metadata.labsupport.version = release_of(solved)  # Today's conversion has stamped it with today's release.
+    for cell in lesson.cells:
+        cell.source = answers.get(cell.id, cell.source)
+    return lesson
 
 
 def update(solved, work, added=None):
@@ -31,13 +41,10 @@ def update(solved, work, added=None):
 
     `added` maps a cell's ID to code that the learner has added after that cell.
     """
-    name = f"lessons/{solved.name}"
+    name = f"lessons/{name_of(solved)}"
     answers = tagged(nbformat.read(solved, 4).cells, "exercise")
     received = release.learners_text(solved.read_text("utf-8"))
-    lesson = nbformat.reads(received, 4)
-    lesson.metadata.labsupport.version = solved.parent.name  # Today's conversion has stamped it with today's release.
-    for cell in lesson.cells:
-        cell.source = answers.get(cell.id, cell.source)
+    lesson = answered(solved)
     for cell_id, source in (added or {}).items():
         index = [cell.id for cell in lesson.cells].index(cell_id)
         lesson.cells.insert(index + 1, nbformat.v4.new_code_cell(source, id=f"after-{cell_id}"))
@@ -83,12 +90,28 @@ def test_an_updated_answer_finds_every_name_that_it_uses(solved, tmp_path):
     assert undefined_names(nbformat.read(update(solved, tmp_path), 4).cells) == set()
 
 
-@pytest.mark.parametrize("version", RELEASES)
+@pytest.mark.parametrize("version", RELEASES[:4])  # Release 1.5.0 renamed the server.
 def test_an_added_cell_gets_a_renamed_server_and_not_a_second_one(version, tmp_path):
     added = {"tell": "etcd.url", "night-run": "etcd.leader()"}
     cells = nbformat.read(update(files_of(version) / "14_order_system.ipynb", tmp_path, added), 4).cells
     restored = [cell.source for cell in cells if cell.source.startswith(merge.RESTORED_COMMENT)]
     assert [text for text in restored if "etcd = " in text] == [f"{merge.RESTORED_COMMENT}\netcd = etcd_cluster"]
+
+
+@pytest.mark.parametrize("solved", tour_of("6d70f25b"), ids=label_of)
+def test_the_tour_is_recognized_without_a_record_and_gets_the_new_cells_around_its_answer(solved, tmp_path):
+    name = f"lessons/{name_of(solved)}"
+    answers = tagged(nbformat.read(solved, 4).cells, "exercise")
+    (tmp_path / name).parent.mkdir(parents=True)
+    nbformat.write(answered(solved), tmp_path / name)
+    new = nbformat.read(given.path(name), 4)
+    new.cells[0].source += " This sentence is new."
+    with folder.opened(tmp_path) as opened_folder:
+        opened_folder.update({name: nbformat.writes(new).encode()})
+    assert opened_folder.problems == []
+    notes = (merge.RESTORED_COMMENT, corrections.HEADING)
+    updated = [cell.source for cell in nbformat.read(tmp_path / name, 4).cells if not cell.source.startswith(notes)]
+    assert updated == [answers.get(cell.id, cell.source) for cell in new.cells]
 
 
 def test_the_reworded_starters_since_1_4_0_get_no_note(tmp_path):

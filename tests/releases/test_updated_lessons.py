@@ -10,12 +10,12 @@ import pytest
 from labsupport import statements
 from labsupport.lessons import catalogue
 from labsupport.notebook import predictions, record
-from tests.releases.stored import files_of
+from tests.releases.stored import label_of, name_of, solved_notebooks
 
 
 def notebooks_of(*releases):
-    paths = [path for release in releases for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
-    return pytest.mark.parametrize("path", paths, ids=lambda path: f"{path.parent.name}/{path.stem}")
+    paths = [path for release in releases for path in solved_notebooks(release) if path.stem != "primer"]
+    return pytest.mark.parametrize("path", paths, ids=label_of)
 
 
 def statements_of(path):
@@ -36,12 +36,12 @@ def questions(path):
     }
 
 
-@notebooks_of("57ba8c3f", "26eb0237")
+@notebooks_of("57ba8c3f", "26eb0237", "6d70f25b")
 def test_a_stored_prediction_is_selected_in_its_own_notebook_and_in_the_updated_one(path, monkeypatch):
     monkeypatch.setattr(predictions, "_seen", {})
     monkeypatch.setattr(predictions, "_reworded", {})
     released = questions(path)
-    current = questions(catalogue.SOLUTIONS / path.name)
+    current = questions(catalogue.SOLUTIONS / name_of(path))
     assert released.keys() & current.keys()
     for name in released.keys() & current.keys():
         options, formerly = released[name]
@@ -64,9 +64,9 @@ def helpers(path):
     return found
 
 
-@notebooks_of("26eb0237")
+@notebooks_of("26eb0237", "6d70f25b")
 def test_a_helper_that_keeps_its_name_accepts_the_same_arguments(path):
-    current = helpers(catalogue.SOLUTIONS / path.name)
+    current = helpers(catalogue.SOLUTIONS / name_of(path))
     changed = [
         name
         for name, definitions in helpers(path).items()
