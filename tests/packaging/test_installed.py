@@ -203,8 +203,8 @@ def test_a_working_folder_has_the_tour_which_shares_the_lessons_files_and_progre
 
 
 def test_a_working_folder_has_the_example_programs(work, repository):
-    shipped = {path.name for path in (work / "lessons" / "examples").iterdir()}
-    assert shipped == {path.name for path in (repository / "lessons" / "examples").iterdir()}
+    shipped = {path.relative_to(work) for path in work.glob("lessons/examples/**/*")}
+    assert shipped == {path.relative_to(repository) for path in repository.glob("lessons/examples/**/*")}
 
 
 def test_the_wheel_registers_the_plugin_once_even_if_a_conftest_names_it(from_wheel, tmp_path):
