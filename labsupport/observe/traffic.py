@@ -7,7 +7,6 @@ client, and by its port if it is a server.
 from __future__ import annotations
 
 import contextlib
-import contextvars
 import socket
 import sys
 import threading
@@ -55,7 +54,8 @@ class Traffic(Router):
     def __init__(self) -> None:
         self.servers: dict[int, str] = {}
         self.latest: dict[Direction, Sighting | None] = {}
-        self._client = contextvars.ContextVar("client", default="")
+        # A context variable would pass into the tap's tasks, and reroute the tap's own connections.
+        self._thread = threading.local()
         self._calls: dict[str, Direction] = {}
         self._lock = threading.Lock()
         self._tap = kernel_tap()
@@ -71,7 +71,7 @@ class Traffic(Router):
         if "grpc" in sys.modules:
             from labsupport.observe.rpc.client import reporting_clients
 
-            self._hooks.enter_context(reporting_clients(lambda step: self.see_call(self._client.get(), step)))
+            self._hooks.enter_context(reporting_clients(lambda step: self.see_call(self._client, step)))
 
     def close(self) -> None:
         self._hooks.close()
@@ -79,14 +79,18 @@ class Traffic(Router):
     @contextlib.contextmanager
     def acting_as(self, name: str) -> Iterator[None]:
         """Attribute this thread's new connections and its gRPC calls to the part `name`."""
-        token = self._client.set(name)
+        self._thread.client = name
         try:
             yield
         finally:
-            self._client.reset(token)
+            del self._thread.client
+
+    @property
+    def _client(self) -> str:
+        return getattr(self._thread, "client", "")
 
     def port_for(self, connection: socket.socket, port: int) -> int:
-        name = self._client.get()
+        name = self._client
         if not name or self._tap.closed:
             return port
         _, server_port = proxied_ports().get(port, (None, port))

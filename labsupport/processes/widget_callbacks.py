@@ -19,11 +19,12 @@ MAX_KEPT = 3
 
 # These functions are called after each callback, while its output is still being captured.
 end_observers: list[Callable[[], None]] = []
+_current = threading.local()  # During a callback, its attribute `output` is the capturing widget, or None.
 
 
 def is_running() -> bool:
     """Return whether the caller runs on behalf of a widget's callback, instead of a cell."""
-    return _request().get("header", {}).get("msg_type") == "comm_msg"
+    return hasattr(_current, "output")
 
 
 def install(shell: Any) -> None:
@@ -50,7 +51,6 @@ def _is_widget(output: dict[str, Any]) -> bool:
 class _Capture:
     def __init__(self) -> None:
         self._outputs: weakref.WeakKeyDictionary[Any, Any] = weakref.WeakKeyDictionary()
-        self._current = threading.local()
 
     def add_output(self, cell_result: object = None) -> None:
         inputs = [each for each in _widgets().copy().values() if each.has_trait("disabled")]
@@ -64,9 +64,12 @@ class _Capture:
             display({WIDGET_MIME: output.get_view_spec()}, raw=True)
 
     def begin(self) -> None:
-        content = _request()["content"] if is_running() else {}
-        widget = _widgets().get(content.get("comm_id", ""))
-        output = self._current.output = None if widget is None else self._outputs.get(widget)
+        vars(_current).clear()  # A callback that was interrupted has not reached `end`.
+        if _request().get("header", {}).get("msg_type") != "comm_msg":
+            return
+        content = _request()["content"]
+        widget = _widgets().get(content["comm_id"])
+        output = _current.output = None if widget is None else self._outputs.get(widget)
         if output is not None:
             # A click starts afresh. A turn keeps the cards of processes, which may be reading the knob.
             is_click = content["data"].get("method") == "custom"
@@ -77,7 +80,7 @@ class _Capture:
         if is_running():
             for observe in end_observers:
                 observe()
-        if (output := vars(self._current).pop("output", None)) is not None:
+        if (output := vars(_current).pop("output", None)) is not None:
             sys.stdout.flush()
             sys.stderr.flush()
             output.msg_id = ""

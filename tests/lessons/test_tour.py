@@ -16,51 +16,54 @@ CLAIMS = {
     "T.1": {
         "setup": "Hello from another process",
         "first-order": r"Redis -> ann: .*Ada.*Redis -> shop: .*Hello, Ada",
-        "three-workers": r"ann:[^:]*printed.*bob:[^:]*printed.*cy:[^:]*printed",
+        "live": "customers.*Redis.*worker-1.*○ Empty the list",
+        "failure": "bob's silence.*kill bob, pause cy.*resume cy",
         "saw": "  no  ",
     },
     "T.2": {
         "protoc": re.escape(r"b'\n\x03Ada'"),
-        "program": r"\d\s+greeting Ada\s+greeting Ken\s+greeting Leslie\s+greeting Leslie",
+        "program": r"\d\s+greeting Ada\s+greeting Ken",
         "lost-request": "The client sees DEADLINE_EXCEEDED",
         "saw": "  the same error  ",
-        "retry": "^Hello, Leslie",
+        "live": "client.*network.*server.*○ Greet",
     },
     "T.3": {
         "program": "SUB greetings.*PUB greetings.*MSG greetings",
         "fan-out": "PUB.*Ada.*MSG.*Ada.*MSG.*Ada",
         "saw": "  Ken  ",
-        "wildcards": r"ordered Barbara\s+cards.lima.printed Barbara.*auditor.*Edsger",
+        "late": "-> shipping: MSG.*Grace.*-> billing: MSG.*Ken",
+        "live": "publisher.*NATS.*manager.*○ Reach",
     },
     "T.4": {
         "program": "node 1: bar\nnode 2: None",
         "partitions": "server 0.*server 1.*server 2",
         "lost-partition": "Hello, Ken\nAda's card is unavailable\nHello, Leslie",
         "replication": "replica: Hello, Ada",
-        "stale": "primary: Happy birthday, Ada\nreplica: Hello, Ada\n.*healed: Happy birthday, Ada",
+        "live": "writer.*redis-0.*reader.*○ Read",
+        "stale": "SET.*GET.*primary: Happy birthday, Ada\nreplica: Hello, Ada\n.*healed: Happy birthday, Ada",
     },
     "T.5": {
         "program": r"\[4\]",
         "split": r"\[2, 4\]",
         "lease": "ann: True\nbob: None\n.*later: True",
-        "kill": r"We killed (\w+)\n.*report from (?!\1)",
+        "pause": r"True\s+True.*We paused (\w+)\n.*report from (?!\1)",
+        "live": "ann.*Redis.*bob.*○ Have two leaders",
         "saw": "  it sends a report  ",
     },
     "T.6": {
         "first-job": r"4 \+ 6 = 10.*basic.publish.*basic.deliver.*basic.ack",
         "saw": "  the same job  ",
+        "live": "producer.*RabbitMQ.*printer.*Redis.*○ Lose",
         "sweep": r"the result is \['Hello, Ada'\].*RPUSH[^\n]*\[\]",
     },
     "T.7": {
         "journey": "OrderCard.*basic.deliver.*RPUSH.*LLEN.*-> dashboard",
-        "kill-worker": "accepted\n.*down: 0\n.*counts 2",
-        "kill-leader": "We killed ann.*bob counts 3",
-        "kill-api": "UNAVAILABLE.*accepted.*counts 4",
-        "kill-everything": "counts 5",
+        "repeat": "RPUSH.*Edsger.*RPUSH.*Edsger",
+        "live": "customers.*api.*RabbitMQ.*worker.*Redis.*ann.*bob.*NATS.*dashboard.*○ Get a card",
         "saw": "  2  ",
     },
 }
-WITH_THE_ANSWER = {"T.6": "['Hello, Ada', 'Hello, Ada']", "T.7": "cards in the store: 1"}
+WITH_THE_ANSWER = {"T.6": "['Hello, Ada', 'Hello, Ada']", "T.7": "with no duplicate"}
 # The ideas and systems that each section of the source document names.
 SUBJECTS = {
     "T.1": "distributed system, node, concurrency, scalability, fault tolerance, transparency, network communication, "
@@ -129,7 +132,7 @@ def test_a_notebook_begins_with_code_hides_none_and_does_not_need_its_answer(sto
     for cell in cells:
         tags = conversion.tags_of(cell)
         assert "folded" not in tags
-        if cell.cell_type == "code" and not tags & {"exercise", "check"}:
+        if cell.cell_type == "code" and not tags & {"exercise", "check"} and not cell.source.startswith("if has_passed("):
             names = {node.id for node in ast.walk(ast.parse(cell.source)) if isinstance(node, ast.Name)}
             assert names.isdisjoint(task.takes), cell.id
 

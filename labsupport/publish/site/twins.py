@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import itertools
 import json
 import re
 import time
@@ -23,6 +24,7 @@ from labsupport.view.cards import VerdictCard
 from labsupport.view.panels import by_hand, network_picture, node_states
 from labsupport.view.panels.by_hand import HandView, Sliders
 from labsupport.view.panels.cluster_map import LEADS, Row
+from labsupport.view.panels.experiment import Performance
 from labsupport.view.panels.live import Choices
 from labsupport.view.panels.panel import Panel
 from labsupport.view.player import CONTROLS, sources
@@ -35,6 +37,7 @@ MIN_STEPS = 4  # A shorter simulation by hand is continued, so that its recordin
 MAX_FRAMES = 16  # Each frame has a whole picture, so more frames would make the page slow to load.
 SCENE_TIMEOUT_S = 120
 POLL_INTERVAL_S = 0.25
+ACT_S = 6.0  # A live experiment runs for this long before each of its frames.
 
 Bundle = dict[str, Any]
 
@@ -54,6 +57,7 @@ def install(lesson_number: str) -> None:
     formatter = shell.display_formatter.mimebundle_formatter
     formatter.for_type(Choices, question_twin)
     formatter.for_type(Panel, functools.partial(panel_twin, scene=SCENES.get(lesson_number, _current_state)))
+    formatter.for_type(Performance, performance_twin)
     formatter.for_type(ByHand, by_hand_twin)
     formatter.for_type(Sliders, sliders_twin)
     formatter.for_type(VerdictCard, verdict_twin)
@@ -122,6 +126,35 @@ def panel_twin(panel: Panel, scene: Callable[[Panel], list[Frame]]) -> Bundle:
         return _recording("panel", scene(panel), text)
     finally:
         panel.close()
+
+
+def performance_twin(performance: Performance) -> Bundle:
+    """Return the frames of a live experiment in which one part is killed and restarted.
+
+    The victim is the first process to the right of a server, because it works for that server, or else the last part.
+    """
+    panel = performance.panel
+    boxes = [box for box in panel._system.boxes({}) if box.actions] if panel._system else []
+    from_server = itertools.dropwhile(lambda box: box.kind != "server", boxes)
+    victim = next((box for box in from_server if box.kind == "process"), (boxes or panel.rows())[-1]).name
+    acts = {
+        "": "This is a recording. In the notebook, you turn the knobs and choose what to kill.",
+        "kill": f"We kill {victim}.",
+        "restart": f"We restart {victim}.",
+    }
+    frames = []
+    for action, caption in acts.items():
+        if action:
+            panel.order(action, victim)
+            state = "stopped" if action == "kill" else "running"
+            _wait_for(panel, functools.partial(_has_state, victim, state), f"{action} {victim}")
+        time.sleep(ACT_S)
+        frames.append(Frame(caption, panel._snapshot()))
+    return _recording("panel", frames, panel.text())
+
+
+def _has_state(name: str, state: str, rows: list[Row]) -> bool:
+    return any((row.name, row.state) == (name, state) for row in rows)
 
 
 def _current_state(panel: Panel) -> list[Frame]:

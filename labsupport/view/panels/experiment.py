@@ -115,7 +115,7 @@ class Performance:
         import ipywidgets
         from IPython.display import display
 
-        self._panel = panel
+        self.panel = panel
         self._undo = contextlib.ExitStack()
         for knob in knobs:
             if not isinstance(knob, ipywidgets.Widget):
@@ -155,7 +155,7 @@ class Performance:
             self._follow(child, experiment)
 
     def _still(self) -> dict[str, str]:
-        return {"text/html": self._panel.page(), "text/plain": self._panel.text()}
+        return {"text/html": self.panel.page(), "text/plain": self.panel.text()}
 
     def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
         return self._column._repr_mimebundle_() | self._still()

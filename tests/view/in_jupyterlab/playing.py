@@ -35,9 +35,10 @@ class Player:
     def __init__(self, open_notebook, number, *later):
         cells = cells_of(number)
         self.ids = [*NEEDS[number].split(), "live", *later]
-        self.notebook = open_notebook(*(cells[name] for name in self.ids), has_tabs=True)
+        self.notebook = open_notebook(*(cells[name] for name in self.ids))
         self.page = self.notebook.page
         self.page.set_viewport_size(LAPTOP)
+        self.page.evaluate("() => window.jupyterapp.shell.activateById('filebrowser')")  # It narrows the notebook.
         self.page.emulate_media(reduced_motion="reduce")  # Without a GPU, motion takes a whole core.
         self.view = self.page.locator(".widget-vbox:has(.lab-live .lab-panel)")
         self.run(*NEEDS[number].split(), "live")
