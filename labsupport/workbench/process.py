@@ -125,6 +125,11 @@ class Process:
         """What the process has printed, also before its restarts. The middle of a very long output is left out."""
         return self._earlier_output + self._life.child.printed
 
+    @property
+    def last_line(self) -> str:
+        """The latest line that the process has printed since it last started, or ""."""
+        return self._life.child.printed.rstrip().rpartition("\n")[2]
+
     def expect(self, pattern: str | re.Pattern[str], timeout_s: float = TIMEOUT_S) -> re.Match[str]:
         """Wait for output that matches a regular expression, after the previous match and the last restart."""
 

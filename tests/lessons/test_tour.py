@@ -132,7 +132,11 @@ def test_a_notebook_begins_with_code_hides_none_and_does_not_need_its_answer(sto
     for cell in cells:
         tags = conversion.tags_of(cell)
         assert "folded" not in tags
-        if cell.cell_type == "code" and not tags & {"exercise", "check"} and not cell.source.startswith("if has_passed("):
+        if (
+            cell.cell_type == "code"
+            and not tags & {"exercise", "check"}
+            and not cell.source.startswith("if has_passed(")
+        ):
             names = {node.id for node in ast.walk(ast.parse(cell.source)) if isinstance(node, ast.Name)}
             assert names.isdisjoint(task.takes), cell.id
 

@@ -54,6 +54,8 @@ def number(value: float | None) -> str:
     """Format a reading, or a question mark for a gap."""
     if value is None:
         return "?"
+    if isinstance(value, bool):
+        return "yes" if value else "no"
     return f"{float(value):,.0f}" if abs(value) >= 100 else f"{float(value):.3g}"
 
 
@@ -79,7 +81,8 @@ def _strip(name: str, stretches: Sequence[Stretch], color: str, low: int, height
     yield text(LEFT - 52, middle, cut(name, 20), 'text-anchor="end" font-size="13"')
     current = number(stretches[-1][2] if stretches else None)
     yield text(LEFT - 8, middle, current, 'text-anchor="end" font-size="15" font-weight="700"')
-    yield text(RIGHT + 5, middle, f"peak {number(max(values))}" if any(values) else "")
+    peak = max(values, default=0)
+    yield text(RIGHT + 5, middle, f"peak {number(peak)}" if peak and peak is not True else "")
 
 
 def _marks(marks: Sequence[tuple[float, str]], x_of: Callable[[float], float], low: int) -> Iterator[str]:

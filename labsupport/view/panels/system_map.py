@@ -62,7 +62,7 @@ class SystemMap:
         self._places = places
         self._clickable = clickable
         self._columns = 1 + max(column for column, _ in places.values())
-        self._width = 22.0 if self._columns <= MAX_LABELED_COLUMNS else 82 / self._columns
+        self._width = 22.0 if self._columns <= MAX_LABELED_COLUMNS else min(17.0, 82 / self._columns)
         self._step = (100 - self._width) / max(1, self._columns - 1)
 
     def html(self, boxes: Sequence[Box], wires: Sequence[Wire], dots: Sequence[Dot | None]) -> str:

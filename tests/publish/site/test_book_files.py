@@ -34,7 +34,7 @@ def files(site):
     return {
         name: path.read_text("utf-8")
         for name, path in paths.items()
-        if not name.startswith("lab/") and path.suffix not in (".png", ".zip")
+        if not name.startswith("lab/") and path.suffix not in (".gif", ".png", ".zip")
     }
 
 

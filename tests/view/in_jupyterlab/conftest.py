@@ -137,6 +137,12 @@ class NotebookPage:
         self.page.evaluate("() => window.jupyterapp.shell.currentWidget.sessionContext.shutdown()")
 
 
+def write_notebook(file: pathlib.Path, cells) -> None:
+    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
+    metadata = nbformat.from_dict({"kernelspec": kernel})
+    nbformat.write(new_notebook(cells=[new_code_cell(cell) for cell in cells], metadata=metadata), file)
+
+
 names = (f"a_notebook_{number}" for number in itertools.count())
 
 
@@ -161,9 +167,7 @@ def open_notebook(lab, new_context):
     def open_one(*cells: str, name: str = "", has_tabs: bool = False) -> NotebookPage:
         file = lab["course"] / "lessons" / f"{name or next(names)}.ipynb"
         if cells:
-            kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
-            metadata = nbformat.from_dict({"kernelspec": kernel})
-            nbformat.write(new_notebook(cells=[new_code_cell(cell) for cell in cells], metadata=metadata), file)
+            write_notebook(file, cells)
         page = context.new_page()
         page.on("pageerror", lambda error: errors.append(f"{error}\n{error.stack}"))
         page.on("console", heard)

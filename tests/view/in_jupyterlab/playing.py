@@ -1,11 +1,17 @@
 """Open a live experiment of the tour in JupyterLab, and operate it as a reader does."""
 
 import ast
+import contextlib
+import pathlib
+import tempfile
 
 import nbformat
-from playwright.sync_api import expect
+from playwright.sync_api import expect, sync_playwright
 
 from labsupport.lessons import catalogue
+from tests.machine import chromium_program
+from tests.view.in_jupyterlab.computer import Computer, address_of
+from tests.view.in_jupyterlab.conftest import CHROMIUM_OPTIONS, LAB_SETTINGS, WAIT_MS, NotebookPage, write_notebook
 
 # The cells that each notebook's live cell builds on.
 NEEDS = {
@@ -28,7 +34,9 @@ EVALUATE = """async expression => {
 
 def cells_of(number):
     """Return the sources of a solved notebook's cells by ID."""
-    return {cell.id: cell.source for cell in nbformat.read(catalogue.solved_notebook(catalogue.TOUR[number - 1]), 4).cells}
+    return {
+        cell.id: cell.source for cell in nbformat.read(catalogue.solved_notebook(catalogue.TOUR[number - 1]), 4).cells
+    }
 
 
 class Player:
@@ -82,3 +90,23 @@ class Player:
 
     def expect_met(self, count):
         expect(self.view.locator(".lab-met")).to_have_count(count)
+
+
+@contextlib.contextmanager
+def open_shop():
+    """Yield a `Player` of the shop in a JupyterLab of its own, for scripts that have no fixtures."""
+    with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
+        computer = Computer(pathlib.Path(folder), LAB_SETTINGS)
+        file = computer.course / "lessons" / "shop.ipynb"
+        browser = playwright.chromium.launch(executable_path=chromium_program(), args=CHROMIUM_OPTIONS)
+        expect.set_options(timeout=WAIT_MS)
+        with computer.serve("labsupport", "lab") as address:
+
+            def open_notebook(*cells):
+                write_notebook(file, cells)
+                notebook = NotebookPage(browser.new_page(), file)
+                notebook.page.goto(address_of(file.name, address))
+                notebook.ready()
+                return notebook
+
+            yield Player(open_notebook, 7)

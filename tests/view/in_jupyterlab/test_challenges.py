@@ -85,13 +85,13 @@ def test_a_slow_network_makes_the_server_greet_a_customer_twice(play):
 
 def test_a_killed_subscriber_skips_a_card_and_a_paused_one_does_not(play):
     player = play(3)
-    auditor = "auditor (cards.>)"
+    auditor = "auditor"
 
     def publish(number):
         player.button("Publish").click()
-        expect(player.box("manager (cards.lima.*)")).to_contain_text(f"#{number}")
+        expect(player.box("manager")).to_contain_text(f"{number}]")
 
-    expect(player.box(auditor)).to_contain_text("#1")
+    expect(player.box(auditor)).to_contain_text("got [1]")
     player.view.get_by_label("Subject").fill("cards.lima.ordered")
     player.do("Pause", auditor)
     publish(2)
@@ -100,10 +100,11 @@ def test_a_killed_subscriber_skips_a_card_and_a_paused_one_does_not(play):
     player.do("Kill", auditor)
     publish(3)
     player.do("Restart", auditor)
-    expect(player.box(auditor)).to_contain_text("subscribed")
+    until(lambda: player.real("staff[2].last_line").startswith("subscribed"), "the subscription")
     publish(4)
     player.expect_met(2)
     assert player.real("cards_of(staff[2])") == {1, 2, 4}
+    expect(player.box(auditor)).to_contain_text("got [1, 2, 4]")
 
 
 def test_a_reader_that_switches_to_an_isolated_replica_goes_back_in_time(play):
@@ -127,6 +128,8 @@ def test_a_lease_that_is_shorter_than_a_report_gives_two_leaders(play):
     expect(player.box("Redis")).to_contain_text(f"{other} has the lease")
     assert player.real("store.get('leader')") == other
     player.do("Restart", leader)
+    expect(player.box(leader)).to_contain_text("waiting")
+    player.expect_met(0)
     player.turn("Lease", 0.5)
     player.expect_met(1)
     until(lambda: "lost the lease" in player.real(f"reporters['{other}'].output"), "the leader to notice")
@@ -138,16 +141,16 @@ def test_the_moment_of_the_acknowledgement_decides_between_a_loss_and_a_duplicat
 
     def crash_at(step, harm):
         """Return whether the crash has done the harm. On a busy machine, a click can miss its moment."""
-        expect(latest_line).to_contain_text(step)
+        until(lambda: step in latest_line.inner_text(), f"the step {step}")
         player.do("Kill", "printer")
-        if harm == "lost" and step in latest_line.inner_text():
-            player.view.locator(".widget-toggle-button", has_text="last").click()
         player.do("Restart", "printer")
         expect(latest_line).to_contain_text("stored")
         return player.real(f"outcome()['{harm}']")
 
     until(lambda: crash_at("printing", "lost"), "a loss")
     player.expect_met(1)
+    player.view.locator(".widget-toggle-button", has_text="last").click()
+    expect(latest_line).to_contain_text("printing")
     until(lambda: crash_at("stored", "duplicates"), "a duplicate")
     player.expect_met(2)
     cards = player.real("[int(card) for card in store.lrange('printed', 0, -1)]")
