@@ -14,7 +14,7 @@ MAX_BYTES = 2_000_000
 FRAME_S = 0.1
 MARGIN = 6
 # Each button is clicked, and then the shop runs for this many seconds.
-SCRIPT = [("Kill worker", 4), ("Restart worker", 2), ("Add a worker", 3), ("Kill ann", 8)]
+SCRIPT = [("Kill worker", 4), ("Restart worker", 2), ("Add a worker", 3), ("Kill ann", 10)]
 
 
 def main():

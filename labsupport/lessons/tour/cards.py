@@ -19,7 +19,7 @@ def cards_per_customer(url: str) -> Counter[int]:
     cards: Counter[int] = Counter()
     store: Any
     with redis.Redis.from_url(url) as store:
-        for key in store.keys():
+        for key in store.keys("*"):
             found = (set(CARD.findall(repr((key, item)))) for item in items_of(store, key))
             for number, copies in Counter(int(number) for numbers in found for number in numbers).items():
                 cards[number] = max(cards[number], copies)

@@ -36,7 +36,7 @@ def drawing(
 
     height = max(STRIP, MIN_PLOT // max(1, len(names)))
     low = MARK_ROWS * MARK_ROW
-    parts = []
+    parts: list[str] = []
     for name, (color, _) in zip(names, itertools.cycle(LOOKS), strict=False):
         low += height
         steps = [next(same) for _, same in itertools.groupby(((at, seen.get(name)) for at, seen in changes), _value)]
