@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 
 _open: dict[Any, tuple[str, int]] = {}  # This holds the ID and the execution count of each view's cell.
+_if_cell_fails: list[Callable[[], None]] = []
 
 
-def add(view: Any) -> None:
+def add(view: Any, if_cell_fails: Callable[[], None] | None = None) -> None:
     """Track a view, and close those that an earlier run of the same cell has left."""
     cell = running_cell_id()
     run = ipython_shell().execution_count if cell else 0
@@ -17,6 +19,16 @@ def add(view: Any) -> None:
         if cell == its_cell and run > its_run:
             other.close()
     _open[view] = (cell, run)
+    if cell and if_cell_fails:
+        _if_cell_fails.append(if_cell_fails)
+        ipython_shell().events.register("post_run_cell", _after_cell)  # IPython registers a function only once.
+
+
+def _after_cell(result: Any) -> None:
+    while _if_cell_fails:
+        abandon = _if_cell_fails.pop()
+        if not getattr(result, "success", False):
+            abandon()
 
 
 def discard(view: Any) -> None:

@@ -101,7 +101,7 @@ def assert_as_described(code, stop, outcome):
 def test_a_solved_notebook_shows_what_its_text_says_and_passes(stop):
     path = catalogue.solved_notebook(stop)
     with opened(path, path.parent) as book:
-        tries = [cell for cell in book.nb.cells if cell.id == "try"]
+        tries = [cell for cell in book.nb.cells if cell.id in ("try", "finale")]
         for cell in tries:
             cell.source = cell.source.removeprefix("# ")
         run_all(book, stop, "pass")

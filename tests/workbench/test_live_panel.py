@@ -18,6 +18,7 @@ from labsupport.observe.patching import wrapping
 from labsupport.view import open_views
 from labsupport.view.charts import readings, strips
 from labsupport.view.panels import experiment
+from tests.kernels import lab_variables, started_kernel
 from tests.waiting import until
 
 
@@ -116,11 +117,11 @@ def test_a_reading_that_fails_or_hangs_is_a_gap_and_delays_no_other(monkeypatch)
     healthy.set()
     functions = [lambda: {"a": 1 / healthy.is_set()}, lambda: {"b": healthy.wait()}, lambda: {"c": 3}]
     with LiveChart(functions) as chart:
-        until(lambda: chart.said() == "a 1, b 1, c 3")
+        until(lambda: chart.said() == "a 1, b yes, c 3")
         healthy.clear()
         until(lambda: chart.said() == "a ?, b ?, c 3" and "ZeroDivisionError" in chart.still())
         healthy.set()
-        until(lambda: chart.said() == "a 1, b 1, c 3")
+        until(lambda: chart.said() == "a 1, b yes, c 3")
 
 
 def test_a_gap_interrupts_the_line():
@@ -133,6 +134,24 @@ def test_a_mistake_in_a_reading_or_a_challenge_is_shown(server):
     panel = Panel([server], readings=[lambda: {"a": 1}, lambda: 1 / 0])
     panel.challenge("Goal", lambda seen: seen["a"].size)
     until(lambda: "ZeroDivisionError" in panel.controls() and "AttributeError" in panel.controls())
+    other = Panel([server], readings=[lambda: {"a": 1}])
+    other.challenge("Goal", lambda seen: seen["typo"])
+    until(lambda: "There is no reading" in other.controls())
+
+
+def test_a_rest_is_a_gap(monkeypatch):
+    monkeypatch.setattr(readings, "MAX_AGE_S", 0.7)
+    with LiveChart(lambda: {"a": 1}) as chart:
+        until(lambda: chart.said() == "a 1")
+        chart._readings.is_resting = True
+        until(lambda: chart.said() == "a ?")
+
+
+def test_a_cell_that_fails_leaves_no_invisible_experiment(tmp_path):
+    with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
+        kernel.run("import time; from labsupport import Panel, spawn; old = spawn(time.sleep, 600, name='old')", "a")
+        assert kernel.run("new = spawn(time.sleep, 600); Panel([old, new]).play(typo)", "b").error == "NameError"
+        assert kernel.run("print(old.state, new.state)", "c").stdout == "running stopped\n"
 
 
 def test_bad_arguments_are_explained(server):

@@ -8,19 +8,33 @@ from typing import Any
 
 import redis
 
-CARD = re.compile(r"Hello, customer (\d+)")
+CARD = re.compile(r"customer (\d+)", re.IGNORECASE)
 
 
 def cards_per_customer(url: str) -> Counter[int]:
-    """Return how many cards the Redis server at `url` holds for each customer's number.
+    """Return how many cards Redis holds for each customer's number.
 
     A design may keep a card under several keys, so the key with the most copies decides.
+
+    Args:
+        url: The address of the Redis server.
+
+    >>> import redis
+    >>> from labsupport import Redis
+    >>> from labsupport.lessons.tour.cards import cards_per_customer
+    >>> with Redis() as server:
+    ...     length = redis.Redis.from_url(server.url).rpush("cards", "Hello, customer 7", "Hello, customer 7")
+    ...     cards_per_customer(server.url)
+    Counter({7: 2})
     """
     cards: Counter[int] = Counter()
     store: Any
     with redis.Redis.from_url(url) as store:
-        for key in store.keys("*"):
-            found = (set(CARD.findall(repr((key, item)))) for item in items_of(store, key))
+        keys = store.keys()
+        # A design may have a key for each order, so all strings are fetched with one command.
+        for key, string in zip(keys, store.mget(keys) if keys else (), strict=True):
+            items = items_of(store, key) if string is None else [string]
+            found = (set(CARD.findall(repr((key, item)))) for item in items)
             for number, copies in Counter(int(number) for numbers in found for number in numbers).items():
                 cards[number] = max(cards[number], copies)
     return cards

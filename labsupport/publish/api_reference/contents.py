@@ -47,6 +47,7 @@ PYTEST_PLUGIN = {"labsupport.testing.fault_lab": "FaultLab", "labsupport.testing
 
 # These are the modules that notebooks import from, each with the names that a notebook may import.
 LESSON_LIBRARIES = {
+    "labsupport.lessons.tour.cards": "cards_per_customer",
     "labsupport.lessons.l06_rabbitmq.comparison": "compare_brokers",
     "labsupport.services.etcd_client": (
         "put get delete read changes compact Compacted write_new grant keep_alive revoke create put_if_leader"
@@ -91,7 +92,7 @@ LESSON_LIBRARIES = {
 }
 
 # The libraries that are not in a lesson's folder are documented with the lesson that introduces them.
-INTRODUCED_IN = {"labsupport.services.etcd_client": "08"}
+INTRODUCED_IN = {"labsupport.services.etcd_client": "08", "labsupport.lessons.tour.cards": "tour"}
 
 # The interface for authors of checks, by module. The members of a class are read from its source.
 FOR_AUTHORS = authoring.NAMES_BY_MODULE

@@ -49,13 +49,13 @@ def render() -> dict[str, str]:
 
 def for_website() -> dict[str, str]:
     """Return the pages of the lessons' libraries, which only the website has, and an index that also lists them."""
-    pages: dict[str, Iterable[str]] = {}
-    links = []
     modules = _modules_by_lesson()
+    pages: dict[str, Iterable[str]] = {f"{FOLDER}/tour.md": _lesson_page("the tour", modules["tour"])}
+    links = [f"- [The tour]({FOLDER}/tour.md)"]
     for lesson in catalogue.lessons():
         if lesson.number in modules:
             path = f"{FOLDER}/lesson-{lesson.number}.md"
-            pages[path] = _lesson_page(lesson.number, modules[lesson.number])
+            pages[path] = _lesson_page(f"lesson {lesson.number}", modules[lesson.number])
             links.append(f"- [{lesson.number} {lesson.title}]({path})")
     pages[INDEX] = [*_index(), "\n".join(links)]
     return _joined(pages)
@@ -148,8 +148,8 @@ def _authors_page() -> Iterator[str]:
             yield from _entry_blocks(describe(module, name), member_level=4)
 
 
-def _lesson_page(number: str, modules: list[str]) -> Iterator[str]:
-    yield f"# The library of lesson {number}"
+def _lesson_page(owner: str, modules: list[str]) -> Iterator[str]:
+    yield f"# The library of {owner}"
     yield f"This page is part of the [API reference](../{INDEX}). Import each name from the module in its heading."
     for module in modules:
         summary, _, _ = inspect.cleandoc(importlib.import_module(module).__doc__ or "").partition("\n\n")

@@ -70,7 +70,10 @@ def free_port() -> int:
 
     >>> import socket
     >>> from labsupport import free_port
-    >>> socket.create_server(("127.0.0.1", free_port())).close()
+    >>> port = free_port()
+    >>> with socket.create_server(("127.0.0.1", port)) as server:
+    ...     server.getsockname()[1] == port
+    True
     """
     return draw(1)[0]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import math
 from collections.abc import Sequence
 from html import escape
@@ -47,13 +48,18 @@ class LiveChart(LivePicture):
     def __init__(self, broker: Any, what: str = "", group: str = "") -> None:
         self._readings = None if hasattr(broker, "gauge") else Readings(broker)
         if self._readings:
-            super().__init__(None, what or "Readings", self._readings.numbers)
+            super().__init__(None, what or "Readings", functools.partial(self._sample, self._readings))
             open_views.add(self)
         elif what:
             names = [what, group] if group else [what]
             super().__init__(broker, " · ".join([broker.title, *names]), broker.gauge(*names))
         else:
             raise LearnerError("The chart has nothing to measure.", do='name a queue, as in LiveChart(broker, "jobs")')
+
+    def _sample(self, readings: Readings) -> dict[str, Any]:
+        if readings.is_resting and self.changes and not self.changes[-1][1]:
+            raise TimeoutError  # The gap has begun, and skipping the samples keeps the earlier ones in view.
+        return readings.numbers()
 
     def close(self) -> None:
         """Stop taking samples. The chart keeps what it has recorded."""

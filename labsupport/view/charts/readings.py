@@ -69,12 +69,15 @@ class Readings:
 
     def latest(self) -> dict[str, Any]:
         """Return the current values by name, without those that cannot be read now."""
-        return {name: value for result in self._results if result.is_valid for name, value in result.values.items()}
+        current = [result.values for result in self._results if result.is_valid]
+        return {name: value for values in current for name, value in values.items() if value is not None}
+
+    def lacks(self, name: str) -> bool:
+        """Return whether all functions work, and none of them returns this name."""
+        return name not in self.names and all(each.is_valid and name not in each.values for each in self._results)
 
     def numbers(self) -> dict[str, Any]:
-        """Return the current values that can be plotted. While resting, raise, so that a chart stands still."""
-        if self.is_resting:
-            raise TimeoutError
+        """Return the current values that can be plotted."""
         return {name: value for name, value in self.latest().items() if is_number(value)}
 
     def _poll(self, index: int, function: Reading) -> None:
@@ -93,7 +96,7 @@ def _read(function: Reading) -> _Result:
     try:
         value = function()
         named = value if isinstance(value, Mapping) else {name_of(function): value}
-        return _Result(time.monotonic(), {str(name): each for name, each in named.items() if each is not None})
+        return _Result(time.monotonic(), {str(name): each for name, each in named.items()})
     except Exception as error:
         return _Result(error=f"The reading “{name_of(function)}” raised {described(error)}")
 

@@ -29,6 +29,14 @@ class Challenge:
     test: Callable[[Mapping[str, Any]], object]
     is_met: bool = False
     error: str = ""
+    was_true: bool = False
+
+    def observe(self, seen: Mapping[str, Any]) -> None:
+        """Run the test. It must hold twice in a row, because the readings are not taken at the same moment."""
+        if not self.is_met:
+            is_true = bool(self.test(seen))
+            self.is_met = is_true and self.was_true
+            self.was_true = is_true
 
     def __str__(self) -> str:
         return f"{'✓' if self.is_met else '○'} {self.text}"
@@ -77,9 +85,11 @@ class Experiment:
         seen = _Seen(self.latest())
         for challenge in self.challenges:
             try:
-                with contextlib.suppress(_Unreadable):
-                    challenge.is_met = challenge.is_met or bool(challenge.test(seen))
+                challenge.observe(seen)
                 challenge.error = ""
+            except _Unreadable as error:
+                is_unknown = not self._readings or self._readings.lacks(*error.args)
+                challenge.error = f"There is no reading {error}. The readings are {list(seen)}." if is_unknown else ""
             except Exception as error:
                 challenge.error = f"The challenge's test raised {described(error)}"
 

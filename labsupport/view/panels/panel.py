@@ -88,7 +88,7 @@ class Panel(Live):
         self._closed = False
         self._target.start()
         if self._system or readings:
-            open_views.add(self)
+            open_views.add(self, if_cell_fails=self._abandon)
         if self._target.is_threadsafe:
             threading.Thread(target=self._watch, name="panel", daemon=True).start()
 
@@ -187,7 +187,7 @@ class Panel(Live):
         """
         if self._closed or self._performance:
             raise LearnerError("This experiment has already been played.", do="run the cell that makes its panel again")
-        open_views.add(self)
+        open_views.add(self, if_cell_fails=self._abandon)
         self._performance = Performance(self, self._experiment, knobs)
 
     # Commands
@@ -214,7 +214,8 @@ class Panel(Live):
             self._commands.put((deed, name))
         else:
             self._execute(deed, name)
-            self._experiment.poll()
+            for _ in range(2):  # A challenge needs a second look, and a world has no thread that would take it.
+                self._experiment.poll()
             self.show()
 
     def close(self) -> None:
@@ -233,6 +234,13 @@ class Panel(Live):
                 steps.callback(self._performance.end)
             steps.callback(self._experiment.close)
             steps.callback(self._target.close)
+
+    def _abandon(self) -> None:
+        """End a panel that was never displayed, and the processes that have no card because of it."""
+        if self._widget is None:
+            self.close()
+            if self._system:
+                self._system.discard_hidden()
 
     def act(self, what: str, value: Any) -> None:
         action, _, name = what.partition("|")
@@ -320,7 +328,9 @@ class Panel(Live):
 
     def _snapshot(self, notice: str = "") -> str:
         if self._system:
-            return panel_page.of_system(self._system, self._experiment, notice=notice)
+            lines = "".join(f"<p>{escape(line)}</p>" for line in self._experiment.lines())
+            table = f"<details><summary>Show as a table</summary>{self.table().page()}{lines}</details>"
+            return panel_page.of_system(self._system, self._experiment, notice=notice) + table
         return panel_page.framed(self.still(self.rows()), self._experiment, notice=notice)
 
     def controls(self) -> str:

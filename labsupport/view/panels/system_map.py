@@ -8,6 +8,7 @@ from html import escape
 from typing import NamedTuple
 
 from labsupport.node.text import cut, masked
+from labsupport.view.looks import GREY
 from labsupport.view.panels.cluster_map import BETWEEN, LINK
 
 BOX_HEIGHT = 80  # Heights are in pixels, and widths in percent, so that the map fills any window.
@@ -73,7 +74,9 @@ class SystemMap:
         return (
             '<div class="lab-system-frame">'
             f'<div class="lab-system" style="height:{height:g}px;min-width:{self._columns * MIN_COLUMN_PIXELS}px">'
-            f'<svg aria-hidden="true">{lines}</svg><div>{"".join(map(self._dot, dots))}</div>'
+            # Only the style sheet gives the lines a size, because without it the boxes have no places either.
+            f'<svg aria-hidden="true" width="0" height="0" fill="none" stroke="{GREY}">{lines}</svg>'
+            f"<div>{''.join(map(self._dot, dots))}</div>"
             f"<div>{''.join(map(self._box, boxes))}</div><div>{''.join(map(self._label, wires))}</div></div></div>"
         )
 

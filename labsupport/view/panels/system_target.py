@@ -269,6 +269,12 @@ class SystemTarget(Target):
         for part in self._of(ProcessPart):  # A restart that is in progress must not outlive `clean_up`.
             part.thread.join()
 
+    def discard_hidden(self) -> None:
+        """Stop the processes whose cards have given way to their boxes."""
+        for part in self._of(ProcessPart):
+            if part.subject._is_in_panel:
+                part.subject._discard()
+
     def reset(self) -> None:
         for part in self._of(ProcessPart):
             part.subject._discard()

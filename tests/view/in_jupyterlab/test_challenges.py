@@ -113,11 +113,11 @@ def test_a_reader_that_switches_to_an_isolated_replica_goes_back_in_time(play):
     player.button("Cut redis-0 – redis-2").click()
     expect(player.button("Heal redis-0 – redis-2")).to_be_visible()
     stale = "int(connect(nodes['redis-2']).get('Ada'))"
-    until(lambda: player.real(f"reads[-1] - {stale}") >= 3, "newer versions")
+    until(lambda: player.real(f"max(reads, default=0) - {stale}") >= 3, "newer versions")
     player.view.locator(".widget-toggle-button", has_text="redis-2").click()
     player.expect_met(1)
     expect(player.box("redis-2")).to_contain_text(f"has version {player.real(stale)}")
-    expect(player.reading("version read")).to_have_text(str(player.real(stale)))
+    expect(player.reading("last version read")).to_have_text(str(player.real(stale)))
 
 
 def test_a_lease_that_is_shorter_than_a_report_gives_two_leaders(play):
@@ -159,7 +159,7 @@ def test_the_moment_of_the_acknowledgement_decides_between_a_loss_and_a_duplicat
 
 
 def test_a_crash_duplicates_a_card_until_the_readers_answer_is_in_the_shop(play, screenshot):
-    player = play(7, "x-T-7", "check-T-7", "try")
+    player = play(7, "x-T-7", "check-T-7", "finale")
 
     def crash_worker():
         expect(player.box("worker")).to_contain_text("saved")
@@ -176,7 +176,7 @@ def test_a_crash_duplicates_a_card_until_the_readers_answer_is_in_the_shop(play,
     expect(player.reading("lost")).to_have_text("?")
     screenshot(player.page, "challenge-7-outage")
 
-    player.run("x-T-7", "check-T-7", "try")
+    player.run("x-T-7", "check-T-7", "finale")
     player.expect_met(0)
     until(lambda: crash_worker() or player.real("'redelivered' in worker.output"), "a redelivery")
     player.button("Add a worker").click()
