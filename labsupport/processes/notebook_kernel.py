@@ -5,6 +5,12 @@ from __future__ import annotations
 import sys
 from typing import Any
 
+# An output cannot be removed, so this takes the place of one that should not be seen.
+HIDDEN = {
+    "text/html": '<style>.jp-OutputArea-child:has(i.lab-gone){display:none}</style><i class="lab-gone"></i>',
+    "text/plain": "",
+}
+
 
 def ipython_shell() -> Any:
     """Return the current IPython shell, or None. This does not import IPython."""

@@ -1,7 +1,8 @@
 """Show what a widget's callback prints, displays or raises below the cell that made the widget.
 
 JupyterLab would put it into its log console, which a beginner never opens. So a cell that makes input widgets gets an
-empty `Output` widget, which captures the kernel's replies to each of their messages.
+`Output` widget, which captures the kernel's replies to each of their messages. It is displayed only while it has
+content, because a saved notebook may show an error in place of a widget.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import weakref
 from collections.abc import Callable
 from typing import Any
 
-from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
+from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
 
 WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 MAX_KEPT = 3
@@ -61,7 +62,13 @@ class _Capture:
 
             output = Output()
             self._outputs.update(dict.fromkeys(new, output))
-            display({WIDGET_MIME: output.get_view_spec()}, raw=True)
+            handle = display(HIDDEN, raw=True, display_id=True)
+
+            def show_unless_empty(change: Any) -> None:
+                if bool(change.new) != bool(change.old):
+                    handle.update({WIDGET_MIME: output.get_view_spec()} if change.new else HIDDEN, raw=True)
+
+            output.observe(show_unless_empty, "outputs")
 
     def begin(self) -> None:
         vars(_current).clear()  # A callback that was interrupted has not reached `end`.

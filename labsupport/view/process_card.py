@@ -11,11 +11,6 @@ from labsupport.view.looks import ORANGE
 
 MAX_LINES = 20
 MAX_LINE_LENGTH = 300
-# An output cannot be removed, so this takes the place of a card that is no longer wanted.
-HIDDEN = {
-    "text/html": '<style>.jp-OutputArea-child:has(i.lab-gone){display:none}</style><i class="lab-gone"></i>',
-    "text/plain": "",
-}
 
 
 @dataclasses.dataclass(repr=False)

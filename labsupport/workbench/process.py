@@ -18,9 +18,9 @@ from labsupport.observe.idleness import POLL_INTERVAL_S, IdleTimer
 from labsupport.observe.kernel_tap import kernel_tap
 from labsupport.observe.wiretap.lenient import running_servers
 from labsupport.processes import widget_callbacks
-from labsupport.processes.notebook_kernel import ipython_shell
+from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell
 from labsupport.view.panels import system_target
-from labsupport.view.process_card import HIDDEN, CardInWidget, ProcessCard
+from labsupport.view.process_card import CardInWidget, ProcessCard
 from labsupport.workbench import driver
 from labsupport.workbench.call import Call
 

@@ -12,10 +12,12 @@ from typing import Any
 
 from labsupport.errors import LearnerError
 from labsupport.processes.notebook_kernel import ipython_shell
+from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.charts.live_chart import LiveChart
 from labsupport.view.charts.readings import Reading, described, is_number
 
 UNATTENDED_S = 180.0
+HEAD_START_S = 0.7  # After Run All, the first picture is also the last, so it should have messages and readings.
 SAME_TURN_S = 1.5  # The changes of one knob within this time get a single mark.
 
 _playing: list[Any] = []
@@ -132,14 +134,16 @@ class Performance:
                 raise LearnerError(f"{knob!r} is not a widget.", do="pass each knob, as in panel.play(slider, button)")
             self._follow(knob, experiment)
         row = ipywidgets.HBox(knobs, layout={"flex_flow": "row wrap", "grid_gap": "0 12px"})
-        self._column = ipywidgets.VBox([row, panel.widget])
-        for widget in (row, row.layout, self._column, self._column.layout, panel.widget):
+        column = ipywidgets.VBox([row, panel.widget])
+        self._view = column.get_view_spec()
+        for widget in (row, row.layout, column, column.layout, panel.widget):
             self._undo.callback(widget.close)
         self._handle: Any = None
         # With the cell's context, the last update belongs to this cell. nbclient fails on it otherwise.
         self._context = contextvars.copy_context()
         shell = ipython_shell()
         if hasattr(shell, "kernel"):
+            time.sleep(HEAD_START_S)
             self._handle = display(self, display_id=True)
             shell.events.register("pre_run_cell", _end_all)  # IPython registers a function only once.
             _playing.append(panel)
@@ -168,7 +172,7 @@ class Performance:
         return {"text/html": self.panel.page(), "text/plain": self.panel.text()}
 
     def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
-        return self._column._repr_mimebundle_() | self._still()
+        return {WIDGET_MIME: self._view, **self._still()}
 
     def end(self) -> None:
         """Replace the widgets with the panel's last picture, which needs no kernel."""

@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import re
 import signal
 import socket
 import subprocess
@@ -198,3 +199,15 @@ def test_the_site_has_neither_a_solutions_output_nor_a_mark_scheme_nor_hidden_te
     course.write({"ours": "### BEGIN HIDDEN TESTS\nassert True\n### END HIDDEN TESTS"})
     with pytest.raises(LabError, match="HIDDEN TEST"):
         course.record()
+
+
+def test_a_live_experiment_is_recorded_with_a_kill_and_a_restart(course):
+    live = (
+        "import time, labsupport\n"
+        "labsupport.publish.site.twins.ACT_S = 0\n"
+        "labsupport.Panel([labsupport.spawn(time.sleep, 600)]).play()"
+    )
+    course.write({"live": live, "next": "pass"})
+    page = "".join(output.data["text/html"] for output in course.record()["live"].outputs)
+    assert re.findall(r'data-state="(\w+)"', page) == ["running", "stopped", "running"]
+    assert "data-do=" not in page

@@ -218,3 +218,21 @@ widgets.VBox([widgets.HBox([word, *buttons]), *(view.widget for view in views)])
     output.get_by_label("Word").fill("end")
     expect(output).to_contain_text("the knob has turned")
     screenshot(notebook.page, "callbacks")
+
+
+@pytest.mark.long
+def test_an_experiment_survives_a_reload_and_shows_its_last_state_on_the_next_day(open_notebook, screenshot):
+    player = Player(open_notebook, 1)
+    player.notebook.saved()
+    player.page.reload()
+    player.notebook.ready()
+    player.button("Add a worker").click()
+    player.do("Kill", "worker-2")
+    player.notebook.saved()
+    player.notebook.close()
+    player.page.reload()
+    player.notebook.ready()
+    expect(player.box("worker-2")).to_contain_text("killed")
+    expect(player.view.get_by_text("no longer live")).to_be_visible()
+    player.center()
+    screenshot(player.page, "next-day")
