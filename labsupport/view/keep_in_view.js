@@ -4,8 +4,10 @@
   const MARGIN_PX = 12;
   // A result that is farther than this from the window belongs to a place that the learner has left.
   const NEAR_PX = 80;
-  const SETTLE_FRAMES = 60;
-  const output = document.currentScript.parentElement;
+  // A widget can carry no script, so a hidden output holds the whole area for it. A widget also takes longer to appear.
+  const area = "forWidget" in document.currentScript.dataset && document.currentScript.closest(".jp-OutputArea");
+  const SETTLE_FRAMES = area ? 240 : 60;
+  const output = area || document.currentScript.parentElement;
   const cell = output.closest(".jp-Cell");
   const scroller = output.closest(".jp-WindowedPanel-outer");
   if (!cell || !scroller) return;

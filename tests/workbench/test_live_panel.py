@@ -125,7 +125,7 @@ def test_a_reading_that_fails_or_hangs_is_a_gap_and_delays_no_other(monkeypatch)
 
 
 def test_a_gap_interrupts_the_line():
-    drawing = strips.drawing(["a"], [(0, {"a": 1}), (1, {}), (2, {"a": 0}), (3, {"a": 1})], [], 4, "")
+    drawing = strips.drawing([["a"]], [(0, {"a": 1}), (1, {}), (2, {"a": 0}), (3, {"a": 1})], [], 4, "")
     [line] = re.findall(r'd="([^"]*)" stroke="#', drawing)
     assert re.sub(r"[\d. ]", "", line) == "MHMHVH"
 

@@ -37,7 +37,7 @@ MIN_STEPS = 4  # A shorter simulation by hand is continued, so that its recordin
 MAX_FRAMES = 16  # Each frame has a whole picture, so more frames would make the page slow to load.
 SCENE_TIMEOUT_S = 120
 POLL_INTERVAL_S = 0.25
-ACT_S = 6.0  # A live experiment runs for this long before each of its frames.
+ACT_S = 4.0  # A live experiment runs for this long before each of its frames.
 
 Bundle = dict[str, Any]
 

@@ -29,7 +29,8 @@ class LiveChart(LivePicture):
 
     Args:
         broker: A running `RabbitMQ`, `Nats` or `Kafka` service. Or a *reading*, or a list of them: a function that
-            returns a number or a dict of named numbers. While it raises an exception or hangs, its line has a gap.
+            returns a number or a dict of named numbers, which then share a scale. While it raises an exception or
+            hangs, its line has a gap.
         what: The name of the queue, stream or topic.
         group: For Kafka, the consumer group whose lag is shown.
 
@@ -82,7 +83,8 @@ class LiveChart(LivePicture):
         return ", ".join(f"{values[-1]:,} {name} (peak {max(values):,})" for name, values in lines)
 
     def _strips(self) -> str:
-        return strips.drawing(self.columns, self.changes, self.marks, self.after_s, self.summary)
+        assert self._readings
+        return strips.drawing(self._readings.groups, self.changes, self.marks, self.after_s, self.summary)
 
     def _lines(self) -> dict[str, list[int]]:
         """Return the sampled values of each line, keyed by the line's name."""

@@ -63,6 +63,11 @@ class Readings:
         return list(dict.fromkeys(name for names in self._names for name in names))
 
     @property
+    def groups(self) -> list[list[str]]:
+        """The `names` of each function."""
+        return list(map(list, self._names))
+
+    @property
     def errors(self) -> list[str]:
         """A sentence for each function whose latest call has raised an exception."""
         return [result.error for result in self._results if result.error]

@@ -1,4 +1,4 @@
-"""Draw the last minute of several readings as strips, which share the time axis but have a scale each."""
+"""Draw the last minute of several readings as strips along one time axis."""
 
 from __future__ import annotations
 
@@ -25,25 +25,34 @@ Stretch = tuple[float, float, float | None]  # A value, or None for a gap, follo
 
 
 def drawing(
-    names: Sequence[str], changes: Sequence[Sample], marks: Sequence[tuple[float, str]], now_s: float, said: str
+    groups: Sequence[Sequence[str]],
+    changes: Sequence[Sample],
+    marks: Sequence[tuple[float, str]],
+    now_s: float,
+    said: str,
 ) -> str:
-    """Return the strips as SVG. A name that is missing from a sample leaves a gap."""
+    """Return the strips as SVG. The names of a group share a scale, and one that is missing from a sample leaves a gap."""
     start_s = max(0.0, now_s - WINDOW_S)
     span_s = max(MIN_WINDOW_S, now_s - start_s)
 
     def x_of(at_s: float) -> float:
         return round(LEFT + (RIGHT - LEFT) * min(max(0.0, at_s - start_s) / span_s, 1.0), 1)
 
-    height = max(STRIP, MIN_PLOT // max(1, len(names)))
-    low = MARK_ROWS * MARK_ROW
-    parts: list[str] = []
-    for name, (color, _) in zip(names, itertools.cycle(LOOKS), strict=False):
-        low += height
+    def stretches_of(name: str) -> list[Stretch]:
         steps = [next(same) for _, same in itertools.groupby(((at, seen.get(name)) for at, seen in changes), _value)]
         ends = [*(at for at, _ in steps[1:]), now_s]
-        pairs = zip(steps, ends, strict=False)
-        stretches = [(x_of(at), x_of(end), value) for (at, value), end in pairs if end > start_s]
-        parts += _strip(name, stretches, color, low, height - 6)
+        return [(x_of(at), x_of(end), value) for (at, value), end in zip(steps, ends, strict=False) if end > start_s]
+
+    height = max(STRIP, MIN_PLOT // max(1, sum(map(len, groups))))
+    low = MARK_ROWS * MARK_ROW
+    colors = (color for color, _ in itertools.cycle(LOOKS))
+    parts: list[str] = []
+    for group in groups:
+        lines = {name: stretches_of(name) for name in group}
+        scale = [0, *(value for line in lines.values() for _, _, value in line if value is not None)]
+        for name, stretches in lines.items():
+            low += height
+            parts += _strip(name, stretches, scale, next(colors), low, height - 6)
     parts.append(text(LEFT, low + 13, f"{start_s:.0f} s"))
     parts.append(text(RIGHT, low + 13, f"{start_s + span_s:.0f} s", 'text-anchor="end"'))
     parts += _marks([mark for mark in marks if mark[0] >= start_s], x_of, low)
@@ -63,10 +72,12 @@ def _value(step: tuple[float, float | None]) -> float | None:
     return step[1]
 
 
-def _strip(name: str, stretches: Sequence[Stretch], color: str, low: int, height: int) -> Iterator[str]:
+def _strip(
+    name: str, stretches: Sequence[Stretch], scale: Sequence[float], color: str, low: int, height: int
+) -> Iterator[str]:
     values = [value for _, _, value in stretches if value is not None]
-    least = min([0, *values])
-    extent = max([0, *values]) - least or 1
+    least = min(scale)
+    extent = max(scale) - least or 1
     line = area = ""
     is_joined = False
     for left, right, value in stretches:

@@ -11,10 +11,11 @@ from html import escape
 from typing import Any
 
 from labsupport.errors import LearnerError
-from labsupport.processes.notebook_kernel import ipython_shell
+from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
 from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.charts.live_chart import LiveChart
 from labsupport.view.charts.readings import Reading, described, is_number
+from labsupport.view.player import sources
 
 UNATTENDED_S = 180.0
 HEAD_START_S = 0.7  # After Run All, the first picture is also the last, so it should have messages and readings.
@@ -143,6 +144,9 @@ class Performance:
         self._context = contextvars.copy_context()
         shell = ipython_shell()
         if hasattr(shell, "kernel"):
+            if running_cell_id():
+                script = f"<script data-for-widget>{sources('keep_in_view.js')}</script>"
+                display(HIDDEN | {"text/html": HIDDEN["text/html"] + script}, raw=True)
             time.sleep(HEAD_START_S)
             self._handle = display(self, display_id=True)
             shell.events.register("pre_run_cell", _end_all)  # IPython registers a function only once.

@@ -49,8 +49,10 @@ class Player:
         self.page.evaluate("() => window.jupyterapp.shell.activateById('filebrowser')")  # It narrows the notebook.
         self.page.emulate_media(reduced_motion="reduce")  # Without a GPU, motion takes a whole core.
         self.view = self.page.locator(".widget-vbox:has(.lab-live .lab-panel)")
-        self.run(*NEEDS[number].split(), "live")
-        self.center()
+        self.run(*NEEDS[number].split())
+        self.page.locator(".jp-Cell").nth(self.ids.index("live")).locator(".cm-line").last.click()
+        self.page.keyboard.press("Shift+Enter")
+        self.view.wait_for()
 
     def run(self, *names):
         for name in names:

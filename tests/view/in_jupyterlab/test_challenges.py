@@ -19,6 +19,9 @@ def play(open_notebook, screenshot):
 
     def start(number, *later):
         player = Player(open_notebook, number, *later)
+        if os.environ.get("LAB_SCREENSHOTS"):
+            player.page.wait_for_timeout(2000)
+            screenshot(player.page, f"challenge-{number}-arrival")
         player.expect_met(0)
         started.append((number, player))
         return player
