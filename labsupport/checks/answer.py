@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import inspect
 import os
 import pathlib
 import sys
@@ -15,7 +16,7 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from labsupport.copying.packing import pack
+from labsupport.copying.packing import INSIDE, pack
 from labsupport.node.contract import Node
 from labsupport.node.messages import learners
 from labsupport.observe.child.failures import ChildEnded, Failure, shortened_output
@@ -24,6 +25,18 @@ from labsupport.observe.child.process import Child, launch_process
 from labsupport.observe.child.recording.entries import Detail
 
 __all__ = ["Answer", "Child", "ChildEnded"]
+
+
+def _advice_on_copying(objects: Sequence[Any]) -> str:
+    """Return what to do if an answer uses a server or a connection of the notebook. The check provides its own."""
+    codes = [value.__code__ for value in objects if inspect.isfunction(value)]
+    names = dict.fromkeys(f"`{name}`" for code in codes for name in code.co_varnames[: code.co_argcount])
+    if not names:
+        return INSIDE
+    return (
+        f"use the given arguments ({', '.join(names)}) instead of the notebook's servers and connections, and create "
+        "any other such object inside the function"
+    )
 
 
 class Answer:
@@ -85,7 +98,8 @@ class Answer:
         """
         has_nodes = any(isinstance(value, type) and issubclass(value, Node) for value in objects)
         messages = learners() if has_nodes else {}
-        data = pack(", ".join(takes), (tuple(objects), messages), made_of=objects if has_nodes else ())
+        made_of = objects if has_nodes else ()
+        data = pack(", ".join(takes), (tuple(objects), messages), made_of, do=_advice_on_copying(objects))
         return cls(takes, "pickle", data)
 
     @classmethod

@@ -20,7 +20,7 @@ from labsupport.checks.search import Search
 from labsupport.copying.packing import CannotCopy
 from labsupport.errors import DISK_ERRORS, LabError
 from labsupport.node.trace import Trace
-from labsupport.node.verdict import Cause, Cited, Outcome, Verdict
+from labsupport.node.verdict import NO_EXCEPTION, Cause, Cited, Outcome, Verdict
 from labsupport.node.verdict import Misconception as Misconception
 from labsupport.node.verdict import Named as Named
 from labsupport.node.verdict import proved as proved
@@ -41,6 +41,7 @@ ENDED = {Outcome.PASS: PASSED, Outcome.FAIL: "failed", Outcome.UNKNOWN: "unknown
 MAX_TRACE_EVENTS = 400  # A verdict keeps only this many events from the end of a trace.
 MAX_ERROR_CHARACTERS = 300  # A verdict's summary quotes only this much of an exception from the check.
 CHECK_FAILED = "the check itself failed; this is a bug in the check, not in your code"
+RAISED = "your code raised"
 NO_PROGRESS = "your code made no progress"
 # A learner's check has a fixed seed, so that only a change in the code changes the result.
 DEFAULT_SEED = 1
@@ -187,6 +188,7 @@ class Run:
         self.situations: dict[str, str] = {}
         # A check without case methods sets this to the requirement that a timeout or an exit would break now.
         self.requirement: Cited = ""
+        self.remark = ""  # A pass ends with these sentences, about a design that meets the statement but is unwise.
         self.scene = Scene()
         self.detail = Detail.LINES  # This much is recorded if the check uses real servers.
         self._has_reached_goals: dict[str, bool] = {}
@@ -371,7 +373,8 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
     try:
         with cancellation.when(answer.interrupted.is_set):  # The check may have to install a server first.
             summary = _call_check(exercise, answer, run)
-        return Decided(Outcome.PASS, summary or "all test cases passed")
+        summary = summary or "all test cases passed"
+        return Decided(Outcome.PASS, f"{summary}. {run.remark}" if run.remark else summary)
     except Decided as decision:
         return decision
     except (Interrupted, cancellation.Canceled):
@@ -458,9 +461,10 @@ def _ended(ended: ChildEnded) -> Decided:
     if failure and failure.kind == CannotCopy.__name__:
         return Decided(Outcome.UNKNOWN, failure.message)
     if failure:
-        summary = f"your code raised {failure.kind} while the check was waiting for {ended.waiting_for}"
         lines = failure.lines
-        return Decided(Outcome.FAIL, summary, expected="no exception", got=lines[-1], evidence=lines, requirement=None)
+        is_brief = len(lines[-1]) <= MAX_ERROR_CHARACTERS and "\n" not in lines[-1]
+        summary = f"{RAISED} {lines[-1] if is_brief else failure.kind}"
+        return Decided(Outcome.FAIL, summary, expected=NO_EXCEPTION, got=lines[-1], evidence=lines, requirement=None)
     status = child.exit_status or 0
     if status == 0:
         return Decided(Outcome.FAIL, f"your code returned while the check was still waiting for {ended.waiting_for}")

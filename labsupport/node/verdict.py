@@ -17,6 +17,7 @@ Named = Misconception | Mapping[Misconception, object]
 # This is a requirement's number in the statement, or a name from its `Requirement.known_as`. "" cites none.
 Cited = int | str
 CLEARED = ("passed", "not applicable")  # A test case with one of these results has found no fault.
+NO_EXCEPTION = "no exception"  # A verdict expects this if the learner's code has raised one. No card shows it.
 
 
 def proved(named: Named) -> str:

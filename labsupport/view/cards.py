@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.compat.old_names import old_name
-from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.node.verdict import NO_EXCEPTION, Cause, Outcome, Verdict
 from labsupport.view.citations import label_and_text
 from labsupport.view.climb import Climb
 from labsupport.view.looks import BLUE, GREY, NO_MATH, OLIVE, ORANGE
@@ -197,7 +197,9 @@ class VerdictCard(Card):
         lines = []
         # Show "expected" and "got" unless they only repeat the summary, as they do after an exception or a timeout.
         is_repetition = not verdict.got and " " in verdict.expected and verdict.expected in verdict.summary
-        if verdict.got != verdict.summary and not is_repetition:
+        if verdict.expected == NO_EXCEPTION:
+            lines += [] if verdict.got in verdict.summary else [("got", verdict.got)]
+        elif verdict.got != verdict.summary and not is_repetition:
             lines += [(label, text) for label, text in (("expected", verdict.expected), ("got", verdict.got)) if text]
         if verdict.misconception:
             lines.append(("diagnosis", self.misconception or verdict.misconception.replace("_", " ")))

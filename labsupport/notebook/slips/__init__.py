@@ -5,7 +5,8 @@ A check sees only behavior, and a missing ``await`` behaves like a missing call.
 code raised. The rules in `exceptions`, `names`, `recorded`, `statements` and `values` know no particular exercise.
 
 Most answers are unfinished, so a rule needs a line that is wrong as it stands. An unused variable, or a timer that is
-not set yet, proves nothing. The rules that only read the source never blame a line of the starter.
+not set yet, proves nothing. The rules that only read the source never blame a line of the starter. A rule
+states the type of a value only if the run has recorded it, or if it is a literal.
 
 Only a defect that Python reported during the run, such as a NameError, replaces the check's diagnosis. Any other slip
 may be unrelated to the failure. It comes before the diagnosis if it is *certain* or raised the exception that ended the
@@ -20,9 +21,9 @@ import dataclasses
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
-from labsupport.checks.run import production_cases
+from labsupport.checks.run import RAISED, production_cases
 from labsupport.node.case_record import CaseRecord, EventKind, Nature
-from labsupport.node.verdict import Outcome, Verdict
+from labsupport.node.verdict import NO_EXCEPTION, Outcome, Verdict
 from labsupport.notebook.slips import exceptions, names, recorded, statements, values
 from labsupport.notebook.slips.code import Code, Slip
 from labsupport.notebook.slips.vocabulary import Vocabulary
@@ -65,9 +66,14 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     expected = verdict.expected
     if got == verdict.summary:
         got = expected = ""
+    parts = [*lines, f"The check's result: {observed}"] if comes_first else [observed, *lines]
+    if any(exceptions.is_stated(got, line) for line in lines):
+        if verdict.summary.startswith(RAISED) and verdict.expected == NO_EXCEPTION:
+            parts = lines
+        got = ""
     return dataclasses.replace(
         verdict,
-        summary="\n".join([*lines, f"The check's result: {observed}"] if comes_first else [observed, *lines]),
+        summary="\n".join(parts),
         misconception="" if replaces_diagnosis else verdict.misconception,
         requirement="" if replaces_diagnosis else verdict.requirement,
         expected=expected,

@@ -32,6 +32,8 @@ LANGUAGE_ERRORS = {"AttributeError", "IndexError", "KeyError", "TypeError", "Unb
 TRACEBACK = re.compile(r"^Traceback \(most recent call last\):\n((?:  .*\n)+)(?:\w+\.)*(\w+):? ?(.*)", re.M)
 FRAME = re.compile(r'File "(.*)", line (\d+), in (.*)\n    (.*)')
 AWAIT_GUESS = " An `await` is probably missing before the call that produced this value."
+# Python names the type of the value here. Other errors mention a coroutine because they wanted one.
+USED_COROUTINE = re.compile(r"""['"<]coroutine\b|coroutine (object|found)|(got|not|type) coroutine""")
 NEVER_AWAITED = re.compile(r":(\d+): RuntimeWarning: coroutine '(?:.*\.)?(\w+)' was never awaited")
 LAMBDA_TAKES = re.compile(r"<lambda>\(\) takes (\d+) positional")
 MISSING_KEY = re.compile(r"KeyError(?:: |\()'(\w+)'")
@@ -56,7 +58,7 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
     reported = [failure for child in answer.children for failure in _reported_by(child)]
     for failure in [*reported, *escaped]:
         frames = [frame for frame in failure.frames if failure in escaped or os.path.basename(frame.file) in own_files]
-        error = cut(" ".join(failure.lines[-1].split()), MAX_MESSAGE_CHARS)
+        error = _quotable(failure.lines[-1])
         is_defect = bool(DEFECT.match(error)) and not (error.endswith(set_elsewhere) or WRONG_JSON_TYPE.search(error))
         # Any other exception may be the correct response to an earlier test case.
         is_relevant = failure.kind in evidence or failure.kind in ("TypeError", "UnboundLocalError")
@@ -65,7 +67,7 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
         cause = escaped.get(failure)
         if frames and (is_defect or is_relevant or cause is not None):
             text = f"This line raised `{error}`."
-            if "coroutine" in error:
+            if USED_COROUTINE.search(error):
                 text += AWAIT_GUESS
             yield Slip(frames[-1].file, frames[-1].line, frames[-1].source, text, is_defect, cause is Nature.MISTAKE)
         elif is_defect:  # A call with the wrong arguments fails in the caller, which may be a library.
@@ -76,6 +78,15 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
             for call in code.calls(name):
                 if call.lineno == int(line) and isinstance(code.parent(call), ast.Expr):
                     yield missing_await(code, call)
+
+
+def _quotable(error: str) -> str:
+    return cut(" ".join(error.split()), MAX_MESSAGE_CHARS)
+
+
+def is_stated(error: str, text: str) -> bool:
+    """Return whether the text of a slip says all that a learner needs from an exception."""
+    return f"`{_quotable(error)}`." in text and ("What to do:" not in error or len(error) <= MAX_MESSAGE_CHARS)
 
 
 def _reported_by(child: Child) -> list[Failure]:

@@ -10,11 +10,10 @@ from typing import Any
 
 from labsupport.node.case_record import CaseEvent, EventKind, Nature, Place
 from labsupport.node.verdict import Verdict
-from labsupport.notebook.slips.code import Code, Slip, name_of
-from labsupport.observe.child.recording.snapshots import TYPE
+from labsupport.notebook.slips.code import Code, Slip
+from labsupport.observe.child.recording.snapshots import RAW_REPLIES
 
-RESULT_TYPES = {"encode": bytes, "bytes": bytes, "decode": str, "str": str}
-REDIS_CLIENTS = ("Redis", "Pipeline")
+CONVERSIONS: dict[tuple[type | None, str], type] = {(str, "encode"): bytes, (bytes, "decode"): str}
 REDIS_READS = ("get", "getdel", "getset", "hget", "lindex", "lpop", "rpop")
 # Redis's client rejects a value of the wrong type, and its server a wrong command or script.
 REFUSALS = ("DataError", "ResponseError")
@@ -57,7 +56,7 @@ def _mixed_comparisons(code: Code, place: Place, events: list[CaseEvent]) -> Ite
         if not isinstance(node.ops[0], ast.Eq | ast.NotEq):
             continue
         for event in events:
-            sides = {_type_of(code, side, event.variables or {}): side for side in (node.left, node.comparators[0])}
+            sides = {_type_of(side, event.variables or {}): side for side in (node.left, node.comparators[0])}
             if sides.keys() == {bytes, str}:
                 mixed[node] = ast.unparse(sides[bytes]), ast.unparse(sides[str])
             elif sides.keys() == {bytes}:
@@ -67,20 +66,19 @@ def _mixed_comparisons(code: Code, place: Place, events: list[CaseEvent]) -> Ite
         yield Slip(place.function.file, node.lineno, place.code, advice, is_certain=False, is_cause=True)
 
 
-def _type_of(code: Code, node: ast.expr, variables: Mapping[str, Any]) -> type | None:
-    """Return the type of an expression, as far as the source and the recorded variables show it."""
+def _type_of(node: ast.expr, variables: Mapping[str, Any]) -> type | None:
+    """Return the type of an expression, if it is a literal or follows from a recorded value. Never guess."""
     match node:
         case ast.Constant(value=value):
             return type(value)
         case ast.JoinedStr():
             return str
-        case ast.Call(func=function) if name_of(function) in RESULT_TYPES:
-            return RESULT_TYPES[name_of(function)]
+        case ast.Call(func=ast.Name(id="str" | "bytes" as name)):
+            return str if name == "str" else bytes
+        case ast.Call(func=ast.Attribute(value=owner, attr="encode" | "decode" as method)):
+            return CONVERSIONS.get((_type_of(owner, variables), method))
         case ast.Call(func=ast.Attribute(value=owner, attr=command)) if command in REDIS_READS:
-            client = _recorded(owner, variables)
-            kind = client.get(TYPE) if isinstance(client, dict) else client.strip("<>")
-            decodes = any("decode_responses" in source for source in code.sources.values())
-            return bytes if kind in REDIS_CLIENTS and not decodes else None
+            return bytes if str(_recorded(owner, variables)).endswith(RAW_REPLIES) else None
     literal = re.match("""(b?)['"](?!\\*+['"])""", str(_recorded(node, variables)))  # A masked value has lost its type.
     return None if literal is None else bytes if literal[1] else str
 

@@ -23,10 +23,10 @@ def containers(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
         match node:
             case ast.Call(args=[item]) if name_of(node.func) in ("set", "list", "update", "extend"):
                 if (name := ast.unparse(item)) in NODE_NAMES and not is_own(node.func):
-                    text = f"This splits the string `{name}` into its characters. Pass `[{name}]` instead."
+                    text = f"If `{name}` is a node's name, this splits it into its characters. Pass `[{name}]` instead."
                     yield code.slip(node, text, is_certain=isinstance(node.func, ast.Name) and name not in assigned)
             case ast.Call(func=ast.Attribute(attr="append"), args=[item]):
-                if any(isinstance(value, ast.ListComp) for value in assigned.get(ast.unparse(item), [item])):
+                if all(isinstance(value, ast.ListComp) for value in assigned.get(ast.unparse(item), [item])):
                     text = "`append` adds this whole list as one item. To add each of its items, use `extend`."
                     yield code.slip(node, text, is_certain=False)
             case ast.Call(func=ast.Attribute(attr="add" | "discard", value=owner)) if is_own(owner):

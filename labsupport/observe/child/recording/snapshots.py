@@ -27,6 +27,7 @@ CODE = (type, types.ModuleType, types.FunctionType, types.MethodType, types.Buil
 KAFKA_MODULES = ("cimpl", "confluent_kafka.cimpl")  # The name depends on the version of confluent-kafka.
 # The classes of these modules are plain values, whose text is quick to compute and has no effect.
 VALUE_MODULES = ("datetime", "decimal", "fractions", "ipaddress", "pathlib", "uuid")
+RAW_REPLIES = " that returns bytes>"  # This ends the text of a Redis client without `decode_responses`.
 _CONTAINERS: tuple[Any, ...] = (list, tuple, set, frozenset, deque)
 
 
@@ -74,7 +75,7 @@ class _Snapshot:
         except RuntimeError:  # Another thread has changed the container.
             parts = None
         if parts is None:
-            return f"<{kind.__name__}>"
+            return f"<{kind.__name__}{RAW_REPLIES if _returns_bytes(value) else '>'}"
         return {TYPE: kind.__name__} | {key: self.named(key, part, depth + 1) for key, part in parts.items()}
 
 
@@ -143,6 +144,14 @@ def _attributes(value: Any) -> dict[str, Any] | None:
         found = {name: item for name, item in public.items() if item is not None} if is_record else {}
     shown = itertools.islice(found.items(), MAX_ATTRIBUTES)
     return {f".{name}": item for name, item in shown if not issubclass(type(item), CODE)} or None
+
+
+def _returns_bytes(value: Any) -> bool:
+    """Return whether a value is a Redis client whose reads return bytes. A pipeline reads only while it watches."""
+    if type(value).__module__ != "redis.client" or type(value).__name__ not in ("Redis", "Pipeline"):
+        return False
+    settings = getattr(vars(value).get("connection_pool"), "connection_kwargs", None)
+    return settings is not None and vars(value).get("watching", True) and not settings.get("decode_responses")
 
 
 def _has_connection(kind: type) -> bool:
