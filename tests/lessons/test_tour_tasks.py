@@ -1,66 +1,18 @@
 """The tour's checks accept other designs, and explain the usual mistakes. The answers are model-written."""
 
+import re
+import threading
+
 import pytest
 
 from labsupport.checks.answer import Answer
+from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
+from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import once_known
 from tests.judging import Judge, is_right
+from tests.lessons.tour_answers import MISTAKES, OTHER_DESIGNS, SLIPS, source_of
 
-FROM_EARLIER_CELLS = """
-import zlib, grpc, pika, redis
-def shard_of(key, count): return zlib.crc32(key.encode()) % count
-def connect(url): return pika.BlockingConnection(pika.URLParameters(url))
-"""
-ACK = "channel.basic_ack(delivery.delivery_tag)"
-TAKE = 'store.set("leader", name, nx=True, ex=3)'
-SAVE = 'store.hset("cards-by-order", order_id, card)'
-COUNT = 'store.hlen("cards-by-order")'
-# Each mistake has the requirement that it breaks, its diagnosis, and its replacements in the reference solution.
-MISTAKES = [
-    ("T.1", 1, "returns_the_silent", {"<=": ">"}),
-    ("T.1", 1, "", {"<=": "<"}),
-    ("T.1", 1, "", {"<= timeout": "<= 2"}),
-    ("T.2", 1, "", {".message": ""}),
-    ("T.2", 2, "no_deadline", {", timeout=1": ""}),
-    ("T.2", 3, "", {"== 3": "== 2"}),
-    ("T.2", 3, "", {"(1, 2, 3)": "iter(int, 1)"}),
-    ("T.2", 4, "hides_the_failure", {"raise": "pass"}),
-    ("T.3", 1, "passes_bytes", {".decode()": ""}),
-    ("T.3", 1, "", {"*": "paris"}),
-    ("T.3", 2, "", {"*.printed": ">"}),
-    ("T.4", 1, "", {"set(key, value)": "set(key, value, nx=True)"}),
-    ("T.4", 2, "", {"first + 1": "first"}),
-    ("T.4", 2, "", {"shard_of(key, len(stores))": "0"}),
-    ("T.4", 3, "no_fallback", {"redis.ConnectionError": "ConnectionError"}),
-    ("T.5", 1, "never_expires", {", ex=3": "", 'store.expire("leader", 3)': "True"}),
-    ("T.5", 2, "", {"nx=True, ": ""}),
-    ("T.5", 2, "renews_a_rival", {"return False": 'store.expire("leader", 3)'}),
-    ("T.5", 3, "", {'store.expire("leader", 3)': "True"}),
-    ("T.5", 4, "looks_before_it_writes", {TAKE: 'store.get("leader") or store.set("leader", name, ex=3)'}),
-    ("T.6", 1, "", {"body.decode()": "str(body)"}),
-    ("T.6", 2, "", {ACK: ""}),
-    ("T.6", 3, "acknowledges_too_early", {ACK: "", "store.rpush": f"{ACK}; store.rpush"}),
-    ("T.6", 3, "acknowledges_too_early", {ACK: "", '"orders"': '"orders", auto_ack=True'}),
-    ("T.7", 1, "", {SAVE: 'store.sadd("cards", card)', COUNT: 'store.scard("cards")'}),
-    ("T.7", 1, "", {SAVE: 'store.sadd("cards", order_id)', COUNT: 'store.scard("cards")'}),
-    ("T.7", 2, "", {SAVE: 'store.rpush("cards", card)', COUNT: 'store.llen("cards")'}),
-    (
-        "T.7",
-        3,
-        "counts_in_two_steps",
-        {SAVE: 'if store.sadd("seen", order_id): store.rpush("cards", card)', COUNT: 'store.llen("cards")'},
-    ),
-]
-OTHER_DESIGNS = [
-    ("T.1", {"[": "{", "]": "}"}),
-    ("T.2", {"(request, timeout=1)": ".future(request, 1).result()"}),
-    ("T.3", {"*.printed": ">", "show(city": 'if message.subject.endswith(".printed"): show(city'}),
-    ("T.4", {"first + 1": "first - 1"}),
-    ("T.5", {TAKE: f"if {TAKE}: return True", 'expire("leader", 3)': 'set("leader", name, xx=True, px=3000)'}),
-    ("T.6", {'channel.consume("orders")': 'filter(any, iter(lambda: channel.basic_get("orders"), None))'}),
-    ("T.7", {SAVE: 'store.set(order_id, card); store.sadd("ids", order_id)', COUNT: 'store.scard("ids")'}),
-]
 TASKS = [stop.exercises[0] for stop in catalogue.TOUR]
 
 
@@ -68,34 +20,59 @@ TASKS = [stop.exercises[0] for stop in catalogue.TOUR]
 def verdict_on(tmp_path_factory):
     def judged(task, replacements):
         exercise = catalogue.find(task)
-        source = catalogue.solution_of(exercise)
-        for old, new in replacements.items():
-            assert old in source
-            source = source.replace(old, new)
         path = tmp_path_factory.mktemp("answer") / "answer.py"
-        path.write_text(FROM_EARLIER_CELLS + source)
+        path.write_text(source_of(task, replacements), "utf-8")
         return once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1))
 
     with Judge(*TASKS) as judge:
         yield judged
 
 
-@pytest.mark.parametrize(("task", "requirement", "misconception", "replacements"), MISTAKES)
-def test_a_mistake_gets_its_diagnosis(task, requirement, misconception, replacements, verdict_on):
+def blamed_lines(verdict):
+    return re.findall(r"(?:First fix|Look at) line \d+ of \S+ `(.*)`", verdict.summary)
+
+
+def tiered(rows):
+    """Keep one mistake per requirement and diagnosis of T.3 and T.6 in CI. Their checks wait for a missing card."""
+    first = {row[:3]: row for row in reversed(rows)}
+    long = [row for row in rows if row[0] in ("T.3", "T.6") and first[row[:3]] is not row]
+    return [pytest.param(*row, marks=[pytest.mark.long] * (row in long)) for row in rows]
+
+
+@pytest.mark.parametrize(("task", "requirement", "misconception", "symptom", "replacements"), tiered(MISTAKES))
+def test_a_mistake_gets_its_diagnosis(task, requirement, misconception, symptom, replacements, verdict_on):
     verdict = verdict_on(task, replacements)
-    assert is_right(verdict, misconception), verdict
+    assert is_right(verdict, misconception) and symptom in verdict.summary, VerdictCard(verdict).text()
     assert verdict.requirement == catalogue.find(task).cite(requirement)
+    # These answers have no Python slip, so the only line that a card may blame is one that the mistake has changed.
+    assert not [line for line in blamed_lines(verdict) if line in source_of(task, {})], verdict.summary
 
 
-@pytest.mark.parametrize(("task", "replacements"), OTHER_DESIGNS)
-def test_another_design_passes(task, replacements, verdict_on):
+@pytest.mark.parametrize(("task", "remark", "replacements"), OTHER_DESIGNS)
+def test_another_design_passes_with_a_remark_only_if_it_is_unwise(task, remark, replacements, verdict_on):
     verdict = verdict_on(task, replacements)
-    assert is_right(verdict, None), verdict
+    assert is_right(verdict, None), VerdictCard(verdict).text()
+    said = verdict.summary.partition(". ")[2]
+    assert remark in said and bool(remark) == bool(said), verdict.summary
 
 
-def test_a_missing_await_is_blamed_on_its_own_line_only(verdict_on):
-    summary = verdict_on("T.3", {"await nc": "nc"}).summary
-    assert summary.count("First fix") == 1 and "`nc.subscribe(...)` is never awaited" in summary
+@pytest.mark.parametrize(("task", "line", "explanation", "replacements"), SLIPS)
+def test_a_slip_is_stated_once_and_blamed_on_its_own_line_only(task, line, explanation, replacements, verdict_on):
+    verdict = verdict_on(task, replacements)
+    card = VerdictCard(verdict).text().partition("What happened")[0]
+    [blamed] = blamed_lines(verdict)
+    assert line in blamed and card.count(explanation) == 1, card
+    assert not re.search("no exception|was waiting for|probably missing", card), card
+
+
+def test_an_answer_that_uses_the_notebooks_server_is_told_its_arguments():
+    server = threading.Thread()
+
+    async def follow_printing(nc, show):
+        return server
+
+    with pytest.raises(LearnerError, match=r"use the given arguments \(`nc`, `show`\)"):
+        Answer.of(("follow_printing",), (follow_printing,))
 
 
 @pytest.mark.parametrize("task", TASKS, ids=lambda task: task.id)

@@ -42,6 +42,14 @@ RETRY = Exercise(
             "Your call had no deadline. If its request or its reply is lost, it can wait forever, and you never get "
             "the chance to retry. Pass `timeout` to every call."
         ),
+        "gives_up_early": (
+            "Your function stopped while it had attempts left, although the next call might have succeeded. Give "
+            "each greeting three attempts, and retry after any `grpc.RpcError`."
+        ),
+        "raises_another_error": (
+            "Your function raised another exception, so its caller cannot read the status of the last call. After the "
+            "last attempt, use a bare `raise` inside the `except` block."
+        ),
         "hides_the_failure": (
             "Your function returned normally although every call had failed, so its caller would go on without a "
             "greeting. After the last attempt, use `raise` inside the `except` block."
@@ -69,6 +77,14 @@ WILDCARD = Exercise(
         "passes_bytes": (
             "Your subscriber passed the payload on as `bytes`. NATS carries only bytes, and does not know that they "
             "are text. Turn them into a string with `decode()`."
+        ),
+        "silence_ends_it": (
+            "Your wait for the next message has a time limit, which for `next_msg` is one second by default. A shop "
+            "can be quiet for much longer. Loop over the subscription's `messages`, which waits without a limit."
+        ),
+        "blocks_the_loop": (
+            "Your coroutine was inside `time.sleep`. That blocks the whole event loop, so the NATS client cannot "
+            "receive any message. Use `await asyncio.sleep(...)` instead."
         ),
     },
     hints=(
@@ -155,6 +171,10 @@ WORKER = Exercise(
             "The broker deleted the job before the card was stored, so the crash left no trace of the order. "
             "Acknowledge a job yourself, and only after Redis has replied."
         ),
+        "acknowledges_twice": (
+            "With `auto_ack=True`, the broker deletes a job as soon as it has sent it. Your `basic_ack` then names an "
+            "unknown job, so the broker closes the channel. Remove `auto_ack=True`."
+        ),
     },
     hints=(
         "Open a row of the crash table in which the card is missing. Where was the job at the moment of the crash?",
@@ -178,6 +198,10 @@ ONCE = Exercise(
         "counts_in_two_steps": (
             "Your function needs several commands, and the crash left only some of them applied. Store the order with "
             "one command that is safe to repeat, and derive the count from what is stored."
+        ),
+        "races_between_commands": (
+            "Another worker saved its card between two of your commands, so your function went on from a state that "
+            "had changed. Store the order with one command that is safe to repeat."
         ),
     },
     hints=(

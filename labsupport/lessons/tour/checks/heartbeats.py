@@ -8,9 +8,18 @@ from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 
 
-def call(given: Any, tell: Any, heartbeats: dict[str, int], now: int, timeout: int) -> list[str] | str:
-    result = given.live_workers(heartbeats, now, timeout)
-    return sorted(map(str, result)) if isinstance(result, list | set | tuple) else repr(result)
+def call(given: Any, tell: Any, heartbeats: dict[str, float], now: float, timeout: float) -> tuple[object, str]:
+    """Return the sorted names, or the text of any other result, and a remark."""
+    argument = dict(heartbeats)
+    result = given.live_workers(argument, now, timeout)
+    if not isinstance(result, list | set | tuple):
+        return repr(result), ""
+    remark = ""
+    if argument != heartbeats:
+        remark = "It also changes the dictionary `heartbeats`, which its caller may still need."
+    elif not isinstance(result, list):
+        remark = f"It returns a {type(result).__name__}, though, where its caller expects a list."
+    return sorted(map(str, result)), remark
 
 
 class Detecting(Stage):
@@ -37,8 +46,17 @@ class Detecting(Stage):
     def silence(self) -> None:
         self.require([], {"ann": 10, "bob": 11}, now=50, timeout=3)
 
-    def require(self, alive: list[str], heartbeats: dict[str, int], now: int, timeout: int) -> None:
-        result = self.launch("monitor", call, heartbeats=heartbeats, now=now, timeout=timeout).result()
+    @situation("the times are not whole seconds", requirement=1)
+    def fractions(self) -> None:
+        self.require(["bob"], {"ann": 48.25, "bob": 48.75}, now=50.5, timeout=2)
+
+    @situation("there are no workers", requirement=1)
+    def no_workers(self) -> None:
+        self.require([], {}, now=50, timeout=3)
+
+    def require(self, alive: list[str], heartbeats: dict[str, float], now: float, timeout: float) -> None:
+        result, remark = self.launch("monitor", call, heartbeats=heartbeats, now=now, timeout=timeout).result()
+        self.run.remark = self.run.remark or remark
         silent = sorted(heartbeats.keys() - set(alive))
         self.must(
             result == alive,

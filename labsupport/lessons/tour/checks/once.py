@@ -1,74 +1,166 @@
-"""Check task T.7 with orders that several workers save, and with a crash before each command."""
+"""Check task T.7 with orders that several workers save, and with a crash and a race at each command.
+
+The learner chooses the keys and their types, so the check searches all of Redis for each card's text. A design may
+store a card in several places. A repeated order must not add to the number that one undisturbed call leaves.
+"""
 
 from __future__ import annotations
 
+import contextlib
+import functools
+from collections import Counter
 from typing import Any
 
+import redis
+
+from labsupport.checks.ledger import HANDSHAKE, NO_EXPIRY, preload_client
 from labsupport.checks.run import situation
+from labsupport.checks.stage import SERVERS_S
 from labsupport.lessons.tour.checks.store import StoreStage, connect
-from labsupport.observe.child import Child
+from labsupport.observe.child import Child, ChildEnded
 
 CARD = "Hello, Ada"
+FIRST = {"order-1": CARD}
+SECOND = {"order-2": "Hello, Grace"}
+RETRY_TIMEOUT_S = 10.0
 
 
-def save(given: Any, tell: Any, url: str, order_ids: list[str]) -> None:
+def preload() -> None:
+    preload_client()
+
+
+def save(given: Any, tell: Any, url: str, orders: dict[str, str]) -> None:
     store = connect(url)
-    for order_id in order_ids:
-        given.save_card(store, order_id, CARD)
+    for order_id, card in orders.items():
+        given.save_card(store, order_id, card)
 
 
 def count(given: Any, tell: Any, url: str) -> str:
     return repr(given.count_cards(connect(url)))
 
 
+def items_of(store: Any, key: bytes) -> list[object]:
+    """Return the items that a key of any type holds."""
+    match store.type(key):
+        case b"string":
+            return [store.get(key)]
+        case b"list":
+            return store.lrange(key, 0, -1)
+        case b"hash":
+            return list(store.hgetall(key).items())
+        case b"set":
+            return list(store.smembers(key))
+        case b"zset":
+            return store.zrange(key, 0, -1)
+        case b"stream":
+            return store.xrange(key)
+    return []
+
+
 class Counting(StoreStage):
     """The test cases of task T.7."""
 
-    passed = "each order counted once, despite duplicates and a crash"
+    passed = "each order kept its card and counted once, despite duplicates, crashes and races"
+
+    def begin(self) -> None:
+        super().begin()
+        # A value such as a pickle is not valid text, so this client does not decode.
+        self.raw_store: Any = self.keep_open(redis.Redis.from_url(self.url, socket_timeout=SERVERS_S))
+
+    @situation("one order is saved", requirement=1)
+    def one_order(self) -> None:
+        self.save("worker 1", FIRST).result()
+        self.usual_copies = self.copies(CARD)
+        self.require_orders(FIRST, "a worker saved order-1")
 
     @situation("several customers named Ada place an order", requirement=1)
     def different_orders(self) -> None:
-        orders = self.run.random.randint(3, 5)
-        self.save("worker 1", *(f"order-{number + 1}" for number in range(orders))).result()
-        self.must(
-            self.last_sent(about=CARD), misconception="", sentence=f"save_card never sent the card {CARD!r} to Redis"
-        )
-        self.require_count(orders, f"{orders} different orders were saved, each with the text {CARD!r}")
+        numbers = [12, *range(1, self.run.random.randint(3, 5))]  # The IDs are out of order, and one contains another.
+        orders = {f"order-{number}": CARD for number in numbers}
+        self.save("worker 1", orders).result()
+        self.require_orders(orders, f"{len(orders)} different orders were saved, each with the text {CARD!r}")
 
     @situation("there are no orders yet", requirement=1)
     def no_orders(self) -> None:
-        self.require_count(0, "nothing was saved")
+        self.require_orders({}, "nothing was saved")
 
     @situation("another worker saves the same order", requirement=2)
     def repeated_order(self) -> None:
-        self.save("worker 1", "order-1", "order-2").result()
-        self.save("worker 2", "order-1").result()
-        self.require_count(2, "one worker saved order-1 and order-2, and another saved order-1 again")
+        self.save("worker 1", FIRST | SECOND).result()
+        self.save("worker 2", FIRST).result()
+        self.require_orders(FIRST | SECOND, "one worker saved order-1 and order-2, and another saved order-1 again")
 
     @situation("a worker crashes while it saves an order", requirement=3)
     def crash(self) -> None:
-        def start() -> Child:
-            self.wire.show("check: empties Redis")
-            self.store.flushdb()
-            return self.save("worker 1", "order-1")
-
-        for worker, held in self.each_message(
-            start, is_done=lambda worker: worker.has_ended, wanted=lambda event: event.kind == "command"
-        ):
+        for worker, held in self.each_command("worker 1", functools.partial(self.save, "worker 1", FIRST)):
             self.kill(worker, held, why="its command never reaches Redis")
-            is_half_done = self.store.dbsize() > 0
-            self.save("worker 2", "order-1").result()
-            self.require_count(1, "a worker crashed while saving order-1, and another saved it again", is_half_done)
+            diagnosis = "counts_in_two_steps" if self.store.dbsize() else ""
+            leases = self.expiring_keys()
+            successor = self.save("worker 2", FIRST)
+            if not self.let_run(successor) and leases:
+                self.wire.show("check: lets the crashed worker's lock expire")
+                self.store.delete(*leases)
+            successor.result(RETRY_TIMEOUT_S, what="another worker to save the crashed worker's order")
+            self.require_orders(FIRST, "a worker crashed while saving order-1, and another saved it again", diagnosis)
 
-    def save(self, who: str, *order_ids: str) -> Child:
-        return self.launch(who, save, url=self.wire.relay(self.url, who), order_ids=order_ids)
+    @situation("two workers save the same order at the same moment", requirement=2)
+    def race(self) -> None:
+        self.require_race(FIRST, "two workers saved order-1 at the same moment")
 
-    def require_count(self, expected: int, history: str, is_half_done: bool = False) -> None:
-        got = self.launch("reporter", count, url=self.wire.relay(self.url, "reporter")).result()
+    @situation("two workers save different orders at the same moment", requirement=1)
+    def race_of_two_orders(self) -> None:
+        self.require_race(SECOND, "two workers saved order-1 and order-2 at the same moment")
+        self.run.remark = self.remark()  # The last repetition has saved order-1 alone.
+
+    def save(self, who: str, orders: dict[str, str]) -> Child:
+        return self.launch(who, save, url=self.wire.relay(self.url, who), orders=orders)
+
+    def count(self) -> str:
+        return self.launch("reporter", count, url=self.wire.relay(self.url, "reporter")).result()
+
+    def copies(self, card: str) -> int:
+        """Return how often Redis holds a card's text. As part of a key, it counts for each of that key's items."""
+        store = self.raw_store
+        return sum(repr((key, item)).count(card) for key in store.keys("*") for item in items_of(store, key))
+
+    def expiring_keys(self) -> list[bytes]:
+        return [key for key in self.raw_store.keys("*") if self.store.ttl(key) > NO_EXPIRY]
+
+    def remark(self) -> str:
+        """Return what is unwise about a design that has just saved one order, or ""."""
+        if self.expiring_keys():
+            return "But one of your keys has an expiry time, after which Redis deletes it."
+        self.store.set("leader", "Ann")
+        with contextlib.suppress(ChildEnded):
+            if self.count() == "1":
+                return ""
+        return "But your count depends on every key in Redis, so the reporters' lease would spoil it in the shop."
+
+    def require_race(self, order: dict[str, str], history: str) -> None:
+        """Let a second worker save `order` before each of the first worker's commands in turn."""
+        for worker, held in self.each_command("worker 1", functools.partial(self.save, "worker 1", FIRST)):
+            is_midway = any(event.kind == "reply" and event.name not in HANDSHAKE for event in self.events)
+            rival = self.save("worker 2", order)
+            self.let_run(rival)
+            held.release()
+            worker.result()
+            rival.result()
+            self.require_orders(FIRST | order, history, "races_between_commands" if is_midway else "")
+
+    def require_orders(self, orders: dict[str, str], history: str, diagnosis: str = "") -> None:
+        got = self.count()
         self.must(
-            got == repr(expected),
-            misconception={"counts_in_two_steps": is_half_done},
+            got == repr(len(orders)),
+            misconception=diagnosis,
             sentence=f"{history}, but count_cards returned {got}",
-            expected=str(expected),
+            expected=len(orders),
             got=got,
         )
+        for card, wanted in Counter(orders.values()).items():
+            copies = self.copies(card)
+            holds = f"holds the card {card!r} {'only once' if copies == 1 else f'{copies} times'}"
+            self.must(
+                wanted <= copies <= wanted * self.usual_copies,
+                misconception=diagnosis,
+                sentence=f"{history}, but Redis {holds if copies else f'does not hold the card {card!r}'}",
+            )

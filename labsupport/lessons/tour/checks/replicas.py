@@ -6,6 +6,7 @@ from typing import Any
 
 import redis
 
+from labsupport.checks.ledger import NO_EXPIRY, preload_client
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.lessons.tour.checks import CUSTOMERS
@@ -13,6 +14,10 @@ from labsupport.lessons.tour.checks.store import connect
 from labsupport.services import Redis
 
 UNREACHABLE = "redis.ConnectionError"
+
+
+def preload() -> None:
+    preload_client()
 
 
 def put_all(given: Any, tell: Any, urls: list[str], cards: dict[str, str]) -> None:
@@ -33,24 +38,43 @@ def first_wrong_read(given: Any, tell: Any, urls: list[str], cards: dict[str, st
     return None
 
 
+def read_around_put(given: Any, tell: Any, urls: list[str], key: str, value: str) -> str:
+    stores = [connect(url) for url in urls]
+    given.get(stores, key)
+    given.put(stores, key, value)
+    return repr(given.get(stores, key))
+
+
 class Replicating(Stage):
     """The test cases of task T.4."""
 
     passed = "every card could still be read, whichever server crashed"
 
     def begin(self) -> None:
-        self.servers = [self.keep_open(Redis().start(external=False)) for _ in range(3)]
+        self.servers = [self.keep_open(self.run.lend(Redis)) for _ in range(3)]
         self.stores = [self.keep_open(connect(server.url)) for server in self.servers]
         self.cards: dict[str, str | None] = {}
 
     @situation("all servers are up", requirement=1)
     def healthy(self) -> None:
         self.put({name: f"Hello, {name}" for name in CUSTOMERS})
-        self.require_cards()
+        self.require_cards(" after another process had stored that key")
+
+    @situation("a client reads a card, replaces it, and reads it again", requirement=1)
+    def read_again(self) -> None:
+        key = self.run.random.choice(CUSTOMERS)
+        value = "Get well soon"
+        got = self.launch("client", read_around_put, urls=self.urls("client"), key=key, value=value).result()
+        self.must(
+            got == repr(value),
+            misconception="",
+            sentence=f"after put(stores, {key!r}, {value!r}), get returned {got}",
+        )
 
     @situation("a card is replaced, and an unknown one is read", requirement=1)
     def replaced(self) -> None:
-        self.put({self.run.random.choice(CUSTOMERS): "Happy birthday"})
+        names = self.run.random.sample(CUSTOMERS, len(CUSTOMERS))
+        self.put({name: f"Happy birthday, {name}" for name in names} | {names[0]: ""})
         self.cards["Zoe"] = None
         self.require_cards()
 
@@ -62,6 +86,13 @@ class Replicating(Stage):
             count = sum(key in keys for keys in contents)
             self.must(count == 2, misconception="", sentence=f"{key!r} is on {count} of 3 servers", evidence=listing)
         self.must(all(contents), misconception="", sentence="one server has no keys at all", evidence=listing)
+        expiring = [key for store in self.stores for key in CUSTOMERS if store.ttl(key) > NO_EXPIRY]
+        self.must(
+            not expiring,
+            misconception="",
+            sentence="your `put` sets an expiry time, after which Redis deletes the value",
+            requirement=1,
+        )
 
     @situation("one server is down", requirement=3)
     def crashes(self) -> None:
@@ -69,8 +100,9 @@ class Replicating(Stage):
             self.wire.show(f"check: kills server {index}")
             server.nodes[0].kill()
             self.require_cards(f" while server {index} was down")
-            self.wire.show(f"check: restarts server {index}")
-            server.recover()
+            if server is not self.servers[-1]:
+                self.wire.show(f"check: restarts server {index}")
+                server.recover()
 
     def urls(self, who: str) -> list[str]:
         return [self.wire.relay(server.url, who, f"server {index}") for index, server in enumerate(self.servers)]
@@ -83,10 +115,11 @@ class Replicating(Stage):
         if wrong := self.launch("reader", first_wrong_read, urls=self.urls("reader"), cards=self.cards).result():
             key, outcome = wrong
             self.story(key)
+            verb = "raised" if outcome == UNREACHABLE else "returned"
             self.must(
                 False,
-                misconception={"no_fallback": when and outcome == UNREACHABLE and self.cards[key]},
-                sentence=f"get(stores, {key!r}) {'raised' if outcome == UNREACHABLE else 'returned'} {outcome}{when}",
+                misconception={"no_fallback": outcome == UNREACHABLE and self.cards[key] is not None},
+                sentence=f"get(stores, {key!r}) {verb} {outcome}{when}",
                 expected=repr(self.cards[key]),
-                got=outcome,
+                got="" if outcome == UNREACHABLE else outcome,
             )

@@ -6,11 +6,12 @@ failure to retry.
 
 from __future__ import annotations
 
+import contextlib
 import importlib
-import itertools
 import threading
+from collections.abc import Iterator
 from concurrent import futures
-from typing import Any
+from typing import Any, NamedTuple
 
 import grpc
 
@@ -18,36 +19,59 @@ from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.stubs import generated
+from labsupport.observe.child.clock import CLOCK
 
 MAX_CALLS = 3
 MAX_TIMEOUT_S = 1.0
-RAISED = "grpc.RpcError"
+SHORTENED_TIMEOUT_S = 0.02  # A call that will get no reply waits this long, and the answer's clock skips the rest.
+NO_REPLY = "DEADLINE_EXCEEDED"
+REFUSALS = {"UNAVAILABLE": "the server is restarting", "RESOURCE_EXHAUSTED": "the server is overloaded"}
 
 
-class CallLog(grpc.UnaryUnaryClientInterceptor):
-    """Records the timeout and the status of each call on a channel."""
+def preload() -> None:
+    """Import what the generated modules need."""
+    importlib.import_module("google.protobuf.internal.builder")
 
-    def __init__(self) -> None:
+
+class Greeting(NamedTuple):
+    """How one call of `greet` ended, and the timeout and the status of each call that it made."""
+
+    outcome: str
+    has_raised: bool
+    is_last_error: bool
+    calls: list[tuple[float | None, str]]
+
+
+class FaultyCalls(grpc.UnaryUnaryClientInterceptor):
+    """Asks the server to fail the first calls with the statuses in `faults`, and records each call."""
+
+    def __init__(self, faults: list[str]) -> None:
+        self.faults = iter(faults)
         self.calls: list[tuple[float | None, str]] = []
+        self.last: Any = None
 
     def intercept_unary_unary(self, continuation: Any, details: Any, request: Any) -> Any:
-        outcome = continuation(details, request)
-        self.calls.append((details.timeout, outcome.code().name))
-        return outcome
+        timeout_s = details.timeout
+        fault = next(self.faults, "OK")
+        if fault == NO_REPLY:
+            CLOCK.advance(max(timeout_s or 0, 0))
+            details = details._replace(timeout=SHORTENED_TIMEOUT_S)
+        self.last = continuation(details._replace(metadata=[("fault", fault)]), request)
+        self.calls.append((timeout_s, self.last.code().name))
+        return self.last
 
 
-def call(given: Any, tell: Any, customer: str, failures: int, is_silent: bool) -> tuple[str, list[Any]]:
-    """Return the outcome of `greet`, and its calls."""
-    messages = importlib.import_module("hello_pb2")
-    services = importlib.import_module("hello_pb2_grpc")
-    received = itertools.count(1)
-    is_over = threading.Event()
-
+@contextlib.contextmanager
+def channel_to_greeter(messages: Any, services: Any) -> Iterator[grpc.Channel]:
     def say_hello(request: Any, context: grpc.ServicerContext) -> Any:
-        if next(received) <= failures:
-            if is_silent:
-                is_over.wait(2 * MAX_TIMEOUT_S)
-            context.abort(grpc.StatusCode.UNAVAILABLE, "the server is restarting")
+        fault = str(dict(context.invocation_metadata())["fault"])
+        if fault in REFUSALS:
+            context.abort(grpc.StatusCode[fault], REFUSALS[fault])
+        if fault == NO_REPLY:
+            is_over = threading.Event()
+            if context.add_callback(is_over.set):
+                is_over.wait()
+            context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "Deadline Exceeded")
         return messages.HelloResponse(message="Hello, " + request.name)
 
     greeter = services.GreeterServicer()
@@ -56,19 +80,39 @@ def call(given: Any, tell: Any, customer: str, failures: int, is_silent: bool) -
     services.add_GreeterServicer_to_server(greeter, server)
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
-    log = CallLog()
     try:
         with grpc.insecure_channel(f"127.0.0.1:{port}", options=[("grpc.enable_http_proxy", 0)]) as channel:
-            stub = services.GreeterStub(grpc.intercept_channel(channel, log))
-            result = given.greet(stub, messages.HelloRequest(name=customer))
-        return "the whole HelloResponse" if isinstance(result, messages.HelloResponse) else repr(result), log.calls
-    except grpc.RpcError as error:
-        if log.calls and log.calls[-1][1] == "INTERNAL":
-            raise TypeError("SayHello needs a HelloRequest, such as your function's `request`") from error
-        return RAISED, log.calls
+            yield channel
     finally:
-        is_over.set()
         server.stop(grace=None).wait()
+
+
+def greet_all(given: Any, tell: Any, customers: list[str], faults: list[str]) -> list[Greeting]:
+    messages = importlib.import_module("hello_pb2")
+    services = importlib.import_module("hello_pb2_grpc")
+    CLOCK.skip_sleeps()
+
+    def greet(channel: grpc.Channel, customer: str) -> Greeting:
+        log = FaultyCalls(faults)
+        stub = services.GreeterStub(grpc.intercept_channel(channel, log))
+        try:
+            result = given.greet(stub, messages.HelloRequest(name=customer))
+        except Exception as error:
+            statuses = [status for _, status in log.calls]
+            if "INTERNAL" in statuses:
+                raise TypeError("SayHello needs a HelloRequest, such as your function's `request`") from error
+            if isinstance(error, grpc.Call):
+                return Greeting(f"an RpcError with the status {error.code().name}", True, error is log.last, log.calls)
+            if "OK" in statuses or len(statuses) < MAX_CALLS or isinstance(error, NotImplementedError):
+                raise
+            return Greeting(f"{type(error).__name__}: {error}", True, False, log.calls)
+        if isinstance(result, grpc.RpcError):
+            return Greeting("the error as a value", False, False, log.calls)
+        outcome = "the whole HelloResponse" if isinstance(result, messages.HelloResponse) else repr(result)
+        return Greeting(outcome, False, False, log.calls)
+
+    with channel_to_greeter(messages, services) as channel:
+        return [greet(channel, customer) for customer in customers]
 
 
 class Retrying(Stage):
@@ -78,21 +122,30 @@ class Retrying(Stage):
 
     @situation("the first call succeeds", requirement=1)
     def success(self) -> None:
-        self.require_retries(failures=0)
+        self.greet([])
 
     @situation("two calls get no reply", requirement=1)
     def lost_replies(self) -> None:
-        self.require_retries(failures=MAX_CALLS - 1, is_silent=True)
+        self.greet([NO_REPLY, NO_REPLY])
 
     @situation("three calls fail", requirement=4)
     def outage(self) -> None:
-        self.require_retries(failures=MAX_CALLS)
+        self.greet(["UNAVAILABLE", "RESOURCE_EXHAUSTED", NO_REPLY])
 
-    def require_retries(self, failures: int, is_silent: bool = False) -> None:
-        customer = self.run.random.choice(CUSTOMERS)
-        outcome, self.calls = self.launch(
-            "client", call, path=generated("hello.proto"), customer=customer, failures=failures, is_silent=is_silent
-        ).result()
+    @situation("one client greets three customers, and each first call fails", requirement=3)
+    def further_customers(self) -> None:
+        self.greet(["UNAVAILABLE"], count=3)
+
+    def greet(self, faults: list[str], count: int = 1) -> None:
+        customers = self.run.random.sample(CUSTOMERS, count)
+        client = self.launch("client", greet_all, path=generated("hello.proto"), customers=customers, faults=faults)
+        for customer, fields in zip(customers, client.result(), strict=True):
+            self.require_retries(customer, len(faults), Greeting(*fields))
+
+    def require_retries(self, customer: str, failures: int, ending: Greeting) -> None:
+        self.run.scene.expects_exceptions = True  # The line whose call we have made fail is not the mistake.
+        outcome = ending.outcome
+        self.calls = ending.calls
         self.must(self.calls, misconception="", sentence="your function did not call SayHello", requirement=1)
         for timeout_s, _ in self.calls:
             self.must(
@@ -100,6 +153,12 @@ class Retrying(Stage):
                 misconception={"no_deadline": timeout_s is None},
                 sentence=f"your call could wait {'forever' if timeout_s is None else f'for {timeout_s:g} s'}",
                 requirement=2,
+            )
+            self.must(
+                (timeout_s or 0) > 0,
+                misconception="",
+                sentence="your function made a call whose deadline had already passed, so it could not succeed",
+                requirement=3,
             )
         statuses = [status for _, status in self.calls]
         self.must(
@@ -124,14 +183,22 @@ class Retrying(Stage):
             return
         self.must(
             len(statuses) == MAX_CALLS,
-            misconception="",
-            sentence=f"your function gave up after call {len(statuses)} of {MAX_CALLS}",
+            misconception="gives_up_early",
+            sentence=f"your function gave up after call {len(statuses)} of {MAX_CALLS} failed with {statuses[-1]}",
             requirement=3,
         )
         self.must(
-            outcome == RAISED,
+            ending.has_raised,
             misconception="hides_the_failure",
             sentence=f"all three calls failed, but your function returned {outcome}",
+            requirement=4,
+        )
+        self.must(
+            ending.is_last_error,
+            misconception="raises_another_error",
+            sentence="all three calls failed, but your caller did not get the error of the last call",
+            expected=f"the last call's RpcError, with the status {statuses[-1]}",
+            got=outcome,
             requirement=4,
         )
         if failures < MAX_CALLS:

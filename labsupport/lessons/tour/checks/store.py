@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import redis
 
+from labsupport.checks.ledger import HANDSHAKE
 from labsupport.checks.stage import SERVERS_S, Stage
+from labsupport.observe.child import Child
+from labsupport.observe.wiretap import Stop
 from labsupport.services import Redis
+
+POLLS = 4  # A process that has sent the same command this often is waiting for something, such as a lock.
 
 
 def connect(url: str) -> Any:
@@ -28,3 +35,27 @@ class StoreStage(Stage):
 
     def round_trip(self) -> None:
         self.store.ping()
+
+    def each_command(self, who: str, start: Callable[[], Child]) -> Iterator[tuple[Child, Stop]]:
+        """Start the process `who` on an empty server again and again, and hold back each of its commands in turn."""
+
+        def start_afresh() -> Child:
+            self.wire.show("check: empties Redis")
+            self.before_each()
+            return start()
+
+        return self.each_message(
+            start_afresh,
+            is_done=lambda child: child.has_ended,
+            wanted=lambda event: event.kind == "command" and event.who == who and event.name not in HANDSHAKE,
+        )
+
+    def let_run(self, child: Child) -> bool:
+        """Wait until a process has ended or cannot get further on its own. Return whether it has ended."""
+
+        def is_polling() -> bool:
+            sent = Counter(event.words for event in self.said(child, "command") if event.name not in HANDSHAKE)
+            return max(sent.values(), default=0) >= POLLS
+
+        self.happens(lambda: child.has_ended or is_polling(), by=child)
+        return child.has_ended

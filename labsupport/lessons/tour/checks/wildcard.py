@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import re
+from collections import Counter
 from typing import Any
 
 import nats
@@ -10,9 +12,23 @@ import nats
 from labsupport.checks.run import situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.lessons.tour.checks import CUSTOMERS
+from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.services import Nats
 
 CITIES = ("accra", "cairo", "delhi", "hanoi", "oslo", "quito", "seoul")
+OTHER_SUBJECTS = ("cards.lima.ordered", "posters.lima.printed", "cards.lima.misprinted", "cards.closed")
+OTHER_PAYLOAD = "Tony"
+TICK_S = 0.01
+
+
+async def keep_time(tell: Any) -> None:
+    """Keep the event loop awake until the clock has jumped, and report when the overdue timers have had their turn."""
+    while not CLOCK.offset_s:
+        await asyncio.sleep(TICK_S)
+    for _ in range(20):  # A timeout takes several iterations of the loop to reach the learner's code.
+        await asyncio.sleep(0)
+    tell("later")
 
 
 async def subscribe(given: Any, tell: Any, url: str) -> None:
@@ -30,7 +46,10 @@ async def subscribe(given: Any, tell: Any, url: str) -> None:
         tell("shown", call=f"show({city!r}, {name!r})")
 
     nc.subscribe = confirmed_subscribe  # type: ignore[method-assign]
+    CLOCK.share_with("asyncio.base_events")
+    timekeeper = asyncio.create_task(keep_time(tell))
     await given.follow_printing(nc, show)
+    await timekeeper
     await asyncio.Event().wait()  # An answer with a callback has returned, and is still subscribed.
 
 
@@ -41,51 +60,88 @@ class Following(Stage):
 
     def begin(self) -> None:
         self.url = self.keep_open(self.run.lend(Nats)).url
+        self.expected: list[str] = []
 
     @situation("a card is printed in Paris", requirement=1)
     def example(self) -> None:
         self.worker = self.launch("subscriber", subscribe, url=self.wire.relay(self.url, "subscriber"))
         self.keep_open(self.worker)  # It must end before the server does, or it logs the broken connection.
         self.until(lambda: self.worker.heard("subscribed"), what="your function to subscribe")
-        self.require_card("paris", "Ada")
+        self.require_cards(("paris", "Ada"))
 
     @situation("the shop opens in other cities", requirement=1)
     def new_cities(self) -> None:
-        for city in self.run.random.sample(CITIES, 2):
-            self.require_card(city, self.run.random.choice(CUSTOMERS))
+        first, second = self.run.random.sample(CITIES, 2)
+        self.require_cards((first, self.run.random.choice(CUSTOMERS)), (second, "Zoë"))
+
+    @situation("two customers have the same name", requirement=1)
+    def namesakes(self) -> None:
+        self.require_cards(("rome", "Ada"), ("rome", "Ada"))
 
     @situation("other events are published too", requirement=2)
     def other_events(self) -> None:
-        for subject in ("cards.lima.ordered", "posters.lima.printed"):
-            self.require_card("paris", "Ada", after=subject)
+        for subject, name in zip(OTHER_SUBJECTS, CUSTOMERS, strict=False):
+            self.require_cards(("bern", name), after=subject)
 
-    def require_card(self, city: str, name: str, after: str = "") -> None:
-        """Publish a printed card, after a message to the subject `after`, and require that only the card is shown."""
-        seen = len(self.worker.heard("shown"))
-        subject = f"cards.{city}.printed"
-        asyncio.run(self.publish({after: "Grace", subject: name} if after else {subject: name}))
-        shown = self.happens(lambda: self.worker.heard("shown")[seen:])
-        got = shown[0]["call"] if shown else "no call of show"
-        expected = f"show({city!r}, {name!r})"
+    @situation("no card is printed for an hour", requirement=1)
+    def quiet_hour(self) -> None:
+        self.wait_for_reaction(self.worker)
+        self.wire.show("check: advances your subscriber's clock by an hour")
+        self.worker.advance(MUCH_LATER_S)
+        try:
+            self.until(lambda: self.worker.heard("later"), what="your subscriber to wait for the next card")
+            self.require_cards(("paris", "Grace"), when="after a quiet hour, ")
+        except ChildEnded:
+            failure = self.worker.failure
+            self.must(
+                not (failure and failure.kind == "TimeoutError"),
+                misconception="silence_ends_it",
+                sentence="your subscriber timed out while no card was printed, and missed the next one",
+                at=self.worker,
+            )
+            raise
+
+    def shown(self) -> list[str]:
+        return [event["call"] for event in self.worker.heard("shown")]
+
+    def require_cards(self, *cards: tuple[str, str], after: str = "", when: str = "") -> None:
+        """Publish printed cards, after a message to the subject `after`. Each card so far must be shown once."""
+        calls = [f"show({city!r}, {name!r})" for city, name in cards]
+        self.expected += calls
+        messages = [(f"cards.{city}.printed", name) for city, name in cards]
+        asyncio.run(self.publish([(after, OTHER_PAYLOAD), *messages] if after else messages))
+        self.happens(lambda: len(self.shown()) >= len(self.expected), progress=self.shown)
+        shown = Counter(self.shown())
+        extra = next(iter(shown - Counter(self.expected)), "")
         self.must(
-            not (after and "Grace" in got),
+            not (after and OTHER_PAYLOAD in extra),
             misconception="",
             sentence=f"your subscriber reported a message to {after}, which is not a printed card",
         )
-        self.must(
-            got == expected,
-            misconception={"passes_bytes": got == f"show({city!r}, {name.encode()!r})"},
-            sentence=f'the message "{name}" to {subject} led to {got}',
-            expected=expected,
-            got=got,
-            requirement=1,
-        )
+        missing = Counter(self.expected) - shown
+        for (subject, name), call in zip(messages, calls, strict=True):
+            if call in missing and extra not in self.expected:
+                got = extra or "no call of show"
+                is_bytes = extra == call.replace(repr(name), repr(name.encode()))
+                self.must(
+                    False,
+                    misconception={"passes_bytes": is_bytes} if extra else self.diagnose_timeout(self.worker),
+                    sentence=f'{when}the {"second " * (call in shown)}message "{name}" to {subject} led to {got}',
+                    expected=call,
+                    got=got,
+                    requirement=1,
+                )
+        self.must(not extra, misconception="", sentence=f"your subscriber called {extra} too often", requirement=1)
+
+    def diagnose_timeout(self, actor: Child) -> str:
+        line = "".join(actor.where()[-1:])
+        return "blocks_the_loop" if re.search(r"(?<!await )(?<![\w.])(time\.)?sleep\(", line) else ""
 
     def round_trip(self) -> None:
-        asyncio.run(self.publish({}))
+        asyncio.run(self.publish([]))
 
-    async def publish(self, messages: dict[str, str]) -> None:
+    async def publish(self, messages: list[tuple[str, str]]) -> None:
         async with await nats.connect(self.url, connect_timeout=SERVERS_S) as nc:
-            for subject, name in messages.items():
+            for subject, name in messages:
                 self.wire.show(f'check: publishes "{name}" to {subject}')
                 await nc.publish(subject, name.encode())

@@ -2,17 +2,34 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Callable
 from typing import Any
 
+from pika.adapters import select_connection
+
+from labsupport.checks.ledger import preload_client
 from labsupport.checks.rabbitmq import Queues
 from labsupport.checks.run import situation
 from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.checks.store import StoreStage
+from labsupport.observe.child import ChildEnded
+from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
 
 QUEUE = "orders"
+TICK_S = 0.02
+# With these settings, a jump of the clock breaks no connection.
+PATIENT = f"heartbeat=0&socket_timeout={2 * MUCH_LATER_S}&stack_timeout={2 * MUCH_LATER_S}"
+
+
+def preload() -> None:
+    preload_client()
 
 
 def work(given: Any, tell: Any, broker_url: str, store_url: str) -> None:
+    # pika times the answer's `inactivity_timeout`, and notices a jump of the clock only when it wakes up.
+    CLOCK.share_with("pika")
+    select_connection._PollerBase._MAX_POLL_TIMEOUT = TICK_S
     given.card_worker(broker_url, store_url)
 
 
@@ -25,56 +42,115 @@ class Working(StoreStage):
         super().begin()
         self.queues = self.keep_open(Queues.of(self.run))
         self.queues.show = self.wire.show
+        self.expected: list[str] = []
 
     def round_trip(self) -> None:
         super().round_trip()
         self.queues.round_trip()
 
+    def before_each(self) -> None:
+        """Keep the cards, because a worker must leave those of earlier jobs alone."""
+
     @situation("two jobs arrive", requirement=1)
     def two_jobs(self) -> None:
-        names = self.run.random.sample(CUSTOMERS, 2)
+        self.names = self.run.random.sample(CUSTOMERS, 2)
         self.queues.declare(QUEUE)
-        self.queues.publish(QUEUE, *(name.encode() for name in names))
+        self.order(*self.names)
         self.start_worker()
-        self.require_cards(names)
+        self.require_cards()
+
+    @situation("another customer has the same name", requirement=1)
+    def namesake(self) -> None:
+        self.order(self.names[-1])
+        self.require_cards()
+
+    @situation("a job arrives after a quiet hour", requirement=1)
+    def quiet_hour(self) -> None:
+        self.wait_for_reaction(self.worker)
+        self.wire.show("check: advances your worker's clock by an hour")
+        self.worker.advance(MUCH_LATER_S)
+        self.sleep(3 * TICK_S)
+        self.wait_for_reaction(self.worker)
+        self.order("Zoë")
+        self.require_cards()
 
     @situation("the worker is killed before the card reaches Redis", requirement=3)
     def crash(self) -> None:
-        name = self.run.random.choice(CUSTOMERS)
+        name = "Zoë"  # The previous card has this name too, which must not make the redelivered job look finished.
         held = self.wire.stop_at(lambda event: event.kind == "command" and event.concerns([f"Hello, {name}"]))
-        self.queues.publish(QUEUE, name.encode())
+        self.order(name, self.names[0])
         self.until(lambda: held.reached, what=f"your worker to store {name}'s card", requirement=1)
+        self.wait_for_reaction(self.worker)
         self.kill(self.worker, held, why="the card never reaches Redis")
         self.settles(lambda: self.queues.take_back(QUEUE), what="the broker to notice the crash")
         self.must(
-            self.queues.waiting(QUEUE),
+            self.queues.waiting(QUEUE) >= len(self.missing()),
             misconception="acknowledges_too_early",
             sentence=f"we killed your worker, and {name}'s order was lost: it is neither in Redis nor in the queue",
             at=self.worker,
         )
         self.start_worker()
-        self.require_cards([name])
+        self.wait_for(lambda: not self.missing())
+        self.must(
+            not self.missing(),
+            misconception="",
+            sentence=f"we killed your worker and restarted it, and the list 'cards' now lacks {self.missing()}",
+            expected=self.expected,
+            got=self.cards(),
+        )
+        self.require_empty_queue()
+
+    def order(self, *names: str) -> None:
+        self.expected += [f"Hello, {name}" for name in names]
+        self.queues.publish(QUEUE, *(name.encode() for name in names))
 
     def start_worker(self) -> None:
-        broker_url = self.wire.relay(self.queues.url)
+        broker_url = f"{self.wire.relay(self.queues.url)}?{PATIENT}"
         self.worker = self.launch("worker", work, broker_url=broker_url, store_url=self.wire.relay(self.url))
 
     def cards(self) -> list[str]:
         return self.store.lrange("cards", 0, -1) if self.store.type("cards") == "list" else []
 
-    def require_cards(self, names: list[str]) -> None:
-        expected = [f"Hello, {name}" for name in names]
-        self.happens(lambda: len(self.cards()) >= len(expected))
+    def missing(self) -> list[str]:
+        return list((Counter(self.expected) - Counter(self.cards())).elements())
+
+    def wait_for(self, condition: Callable[[], object]) -> object:
+        """Wait as `happens` does, and explain the usual reasons why a worker stops."""
+        try:
+            return self.happens(condition)
+        except ChildEnded:
+            is_automatic = any("no_ack" in event.text for event in self.events if event.sent)
+            self.must(
+                not (is_automatic and self.said(self.worker, "ack")),
+                misconception="acknowledges_twice",
+                sentence="your worker acknowledged a job that the broker had already deleted",
+                at=self.last_sent("ack"),
+                requirement=3,
+            )
+            self.must(
+                self.worker.broke_down,
+                misconception="",
+                sentence="your function returned, and left a job in the queue; a worker must keep waiting for jobs",
+                at=self.worker,
+                requirement=1,
+            )
+            raise
+
+    def require_cards(self) -> None:
+        self.wait_for(lambda: len(self.cards()) >= len(self.expected))
+        cards = self.cards()
         self.must(
-            self.cards() == expected,
+            cards == self.expected,
             misconception="",
-            sentence=f"the list 'cards' does not hold the greeting for {' and then for '.join(names)}",
-            expected=str(expected),
-            got=str(self.cards()),
-            requirement=1,
+            sentence="the list 'cards' does not hold one greeting for each job, in the order of the jobs",
+            expected=self.expected,
+            got=cards,
         )
+        self.require_empty_queue()
+
+    def require_empty_queue(self) -> None:
         self.must(
-            self.happens(lambda: not self.queues.waiting(QUEUE) and not self.queues.in_hand(QUEUE)),
+            self.wait_for(lambda: not self.queues.waiting(QUEUE) and not self.queues.in_hand(QUEUE)),
             misconception="",
             sentence="your worker stored a card, but the broker is still waiting for the job's acknowledgement",
             requirement=2,
