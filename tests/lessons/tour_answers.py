@@ -99,6 +99,14 @@ CACHED_GET = """def get(stores, key):
         seen.append((key, read(stores, key)))
     return dict(seen)[key]
 """
+WATCHING = """
+def campaign(store, name):
+    def attempt(pipeline):
+        if pipeline.get("leader") in (None, name):
+            pipeline.multi()
+            pipeline.set("leader", name, ex=3)
+    return bool(store.transaction(attempt, "leader"))
+"""
 BLOB = 'json.loads(store.get("cards") or "{}")'
 IN_ONE_STRING = {COUNT: f"len({BLOB})", SAVE: f'store.set("cards", json.dumps({BLOB} | {{order_id: card}}))'}
 
@@ -140,7 +148,13 @@ MISTAKES = [
     ("T.3", 1, "", "no call of show", {"*": "paris"}),
     ("T.3", 1, "", "Zoë", {"message.data.decode()": "str(message.data)[2:-1]"}),
     ("T.3", 1, "", "second message", {SHOW: f"if seen[-1:] != [message.data]: {SHOW}; seen.append(message.data)"}),
-    ("T.3", 1, "silence_ends_it", "timed out", {LOOP: "while message := await subscription.next_msg(timeout=600):"}),
+    (
+        "T.3",
+        1,
+        "silence_ends_it",
+        "no card was printed",
+        {LOOP: "while message := await subscription.next_msg(timeout=600):"},
+    ),
     ("T.3", 1, "", "quiet hour", {LOOP: f"{POLL.replace('()', '(60)')} return"}),
     ("T.3", 1, "blocks_the_loop", "no call", CALLBACK | {SHOW: lines(SHOW, SUBSCRIBE, "while True: time.sleep(1)")}),
     ("T.3", 2, "", "lima.ordered", {"*.printed": ">"}),
@@ -199,6 +213,7 @@ MISTAKES = [
     ("T.6", 2, "", "acknowledgement", {ACK: f"if not delivery.redelivered: {ACK}"}),
     ("T.6", 3, "acknowledges_too_early", "was lost", {ACK: "", PUSH: f"{ACK}; {PUSH}"}),
     ("T.6", 3, "acknowledges_too_early", "was lost", {ACK: "", '"orders"': '"orders", auto_ack=True'}),
+    ("T.6", 3, "acknowledges_too_early", "Vint's order", {ACK: "channel.basic_ack(multiple=True)"}),
     ("T.6", 3, "acknowledges_twice", "already deleted", {'"orders"': '"orders", auto_ack=True'}),
     ("T.6", 3, "", "now lacks", {PUSH: f"if not (delivery.redelivered and {IS_STORED}): {PUSH}"}),
     ("T.7", 1, "", "returned 1", {SAVE: 'store.sadd("cards", card)', COUNT: 'store.scard("cards")'}),
@@ -207,7 +222,7 @@ MISTAKES = [
     ("T.7", 1, "", "returned None", {COUNT: f"{COUNT} or None"}),
     ("T.7", 1, "", "different orders", {SAVE: f'if order_id not in str(store.hkeys("cards")): {SAVE}'}),
     ("T.7", 1, "races_between_commands", "returned 1", IN_ONE_STRING),
-    ("T.7", 2, "", "2 times", {SAVE: f"{PUSH}; {MARK}"} | COUNT_MARKS),
+    ("T.7", 2, "stores_the_card_again", "2 times", {SAVE: f"{PUSH}; {MARK}"} | COUNT_MARKS),
     ("T.7", 2, "", "returned 3", {SAVE: PUSH} | COUNT_LIST),
     (
         "T.7",
@@ -243,6 +258,7 @@ OTHER_DESIGNS = [
     ("T.5", "", {TAKE: f"if {TAKE}: return True", 'expire("leader", 3)': 'set("leader", name, xx=True, px=3000)'}),
     ("T.5", "no expiry time", {", ex=3": ""}),
     ("T.5", "`None`", {"return False": ""}),
+    ("T.5", "", {RIGHT["T.5"]: WATCHING}),
     ("T.6", "", {'channel.consume("orders")': 'filter(any, iter(lambda: channel.basic_get("orders"), None))'}),
     ("T.6", "", {'"orders"):': f"{IDLE} continue"}),
     ("T.7", "", {SAVE: f"store.set(order_id, card); {MARK}"} | COUNT_MARKS),
@@ -255,6 +271,7 @@ OTHER_DESIGNS = [
 # Each slip has words of the only line that a card may blame, and words that the card must have exactly once.
 SLIPS = [
     ("T.1", ".item()", "AttributeError", {".items": ".item"}),
+    ("T.1", "limit", "is not defined", {"<= timeout": "<= limit"}),
     ("T.2", "raise error", "UnboundLocalError", {"raise": lines("pass", "raise error")}),
     ("T.3", "nc.subscribe", "is never awaited", {"await nc": "nc"}),
     (

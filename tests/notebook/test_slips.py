@@ -2,6 +2,7 @@
 
 import ast
 import dataclasses
+import functools
 import json
 import re
 import runpy
@@ -61,11 +62,17 @@ def test_a_slip_in_a_reference_solution_is_explained(exercise, old, new, pattern
 
 
 @pytest.mark.long
-def test_no_diagnosed_answer_has_a_certain_slip():
+def test_no_diagnosed_answer_has_a_certain_slip_and_no_line_of_the_solution_is_blamed():
+    solution_of = functools.cache(lambda name: catalogue.solution_of(catalogue.find(name)))
+    blamed = []
     for path in answer_files():
-        if misconception(path):
-            found = slips.in_source(exercises_of(path)[0], Code({path.name: full_source(path)}))
-            assert not [slip for slip in found if slip.is_certain], path
+        if misconception(path) is not None:
+            exercise = exercises_of(path)[0]
+            for slip in slips.in_source(exercise, Code({path.name: full_source(path)})):
+                is_right_line = slip.source in solution_of(exercise.id).splitlines()
+                if is_right_line or (slip.is_certain and misconception(path)):
+                    blamed.append(f"{exercise.id}: {slip}")
+    assert not blamed, "\n".join(blamed)
 
 
 @pytest.mark.parametrize("outcome", Outcome)

@@ -169,7 +169,7 @@ WORKER = Exercise(
     misconceptions={
         "acknowledges_too_early": (
             "The broker deleted the job before the card was stored, so the crash left no trace of the order. "
-            "Acknowledge a job yourself, and only after Redis has replied."
+            "Acknowledge each job yourself, by its delivery tag, and only after Redis has replied."
         ),
         "acknowledges_twice": (
             "With `auto_ack=True`, the broker deletes a job as soon as it has sent it. Your `basic_ack` then names an "
@@ -195,6 +195,10 @@ ONCE = Exercise(
         Requirement(3, "it also counts once if a worker crashes inside `save_card`, and another repeats the call"),
     ),
     misconceptions={
+        "stores_the_card_again": (
+            "Your count is right, but the repeated call stored a second card, so `save_card` is not idempotent. Store "
+            "the card under its order's ID, so that saving it again changes nothing."
+        ),
         "counts_in_two_steps": (
             "Your function needs several commands, and the crash left only some of them applied. Store the order with "
             "one command that is safe to repeat, and derive the count from what is stored."

@@ -49,7 +49,8 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     certain = [slip for slip in slips if slip.is_certain]
     causes = [slip for slip in slips if slip.is_cause and not replaces_diagnosis]
     slips = [*causes, *certain] or (slips if verdict.outcome is Outcome.FAIL else [])
-    lines = list({slip.place: str(slip) for slip in slips}.values())[:MAX_SLIPS]
+    shown = list({slip.place: slip for slip in slips}.values())[:MAX_SLIPS]
+    lines = list(map(str, shown))
     if not certain and not verdict.misconception and verdict.outcome is Outcome.FAIL:
         lines += exceptions.clues(code, verdict)
     if not lines:
@@ -67,7 +68,7 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     if got == verdict.summary:
         got = expected = ""
     parts = [*lines, f"The check's result: {observed}"] if comes_first else [observed, *lines]
-    if any(exceptions.is_stated(got, line) for line in lines):
+    if any(exceptions.is_stated(got, slip.text) for slip in shown):
         if verdict.summary.startswith(RAISED) and verdict.expected == NO_EXCEPTION:
             parts = lines
         got = ""

@@ -36,6 +36,7 @@ AWAIT_GUESS = " An `await` is probably missing before the call that produced thi
 USED_COROUTINE = re.compile(r"""['"<]coroutine\b|coroutine (object|found)|(got|not|type) coroutine""")
 NEVER_AWAITED = re.compile(r":(\d+): RuntimeWarning: coroutine '(?:.*\.)?(\w+)' was never awaited")
 LAMBDA_TAKES = re.compile(r"<lambda>\(\) takes (\d+) positional")
+UNDEFINED = re.compile(r"NameError: name '(\w+)'")
 MISSING_KEY = re.compile(r"KeyError(?:: |\()'(\w+)'")
 BYTES = re.compile(r"""(?:^|[\s"(\[{=])b'[^\s,:)\]}]""")
 MAX_MESSAGE_CHARS = 300
@@ -86,6 +87,8 @@ def _quotable(error: str) -> str:
 
 def is_stated(error: str, text: str) -> bool:
     """Return whether the text of a slip says all that a learner needs from an exception."""
+    if (undefined := UNDEFINED.match(error)) and text.startswith(f"`{undefined[1]}` is not defined"):
+        return True
     return f"`{_quotable(error)}`." in text and ("What to do:" not in error or len(error) <= MAX_MESSAGE_CHARS)
 
 

@@ -88,7 +88,8 @@ class Counting(StoreStage):
     def repeated_order(self) -> None:
         self.save("worker 1", FIRST | SECOND).result()
         self.save("worker 2", FIRST).result()
-        self.require_orders(FIRST | SECOND, "one worker saved order-1 and order-2, and another saved order-1 again")
+        history = "one worker saved order-1 and order-2, and another saved order-1 again"
+        self.require_orders(FIRST | SECOND, history, is_repeated=True)
 
     @situation("a worker crashes while it saves an order", requirement=3)
     def crash(self) -> None:
@@ -147,7 +148,9 @@ class Counting(StoreStage):
             rival.result()
             self.require_orders(FIRST | order, history, "races_between_commands" if is_midway else "")
 
-    def require_orders(self, orders: dict[str, str], history: str, diagnosis: str = "") -> None:
+    def require_orders(
+        self, orders: dict[str, str], history: str, diagnosis: str = "", is_repeated: bool = False
+    ) -> None:
         got = self.count()
         self.must(
             got == repr(len(orders)),
@@ -161,6 +164,6 @@ class Counting(StoreStage):
             holds = f"holds the card {card!r} {'only once' if copies == 1 else f'{copies} times'}"
             self.must(
                 wanted <= copies <= wanted * self.usual_copies,
-                misconception=diagnosis,
+                misconception=diagnosis or {"stores_the_card_again": copies > wanted and is_repeated},
                 sentence=f"{history}, but Redis {holds if copies else f'does not hold the card {card!r}'}",
             )

@@ -93,11 +93,12 @@ class Following(Stage):
             self.require_cards(("paris", "Grace"), when="after a quiet hour, ")
         except ChildEnded:
             failure = self.worker.failure
+            error = failure.lines[-1] if failure else ""
             self.must(
-                not (failure and failure.kind == "TimeoutError"),
+                not error.startswith("TimeoutError"),
                 misconception="silence_ends_it",
-                sentence="your subscriber timed out while no card was printed, and missed the next one",
-                at=self.worker,
+                sentence="your subscriber ended while no card was printed, and missed the next one",
+                got=error,
             )
             raise
 

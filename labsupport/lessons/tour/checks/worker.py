@@ -15,6 +15,7 @@ from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.checks.store import StoreStage
 from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
+from labsupport.observe.wiretap import Stop
 
 QUEUE = "orders"
 TICK_S = 0.02
@@ -77,8 +78,23 @@ class Working(StoreStage):
     @situation("the worker is killed before the card reaches Redis", requirement=3)
     def crash(self) -> None:
         name = "Zoë"  # The previous card has this name too, which must not make the redelivered job look finished.
-        held = self.wire.stop_at(lambda event: event.kind == "command" and event.concerns([f"Hello, {name}"]))
-        self.order(name, self.names[0])
+        held = self.hold_card(name)
+        self.order(name)
+        self.require_recovery(name, held)
+
+    @situation("the worker is killed after the first of two jobs", requirement=3)
+    def crash_with_backlog(self) -> None:
+        first = self.hold_card("Tony")  # The second job must be there before the first one is acknowledged.
+        second = self.hold_card("Vint")
+        self.order("Tony", "Vint")
+        first.release()
+        self.require_recovery("Vint", second)
+
+    def hold_card(self, name: str) -> Stop:
+        return self.wire.stop_at(lambda event: event.kind == "command" and event.concerns([f"Hello, {name}"]))
+
+    def require_recovery(self, name: str, held: Stop) -> None:
+        """Kill the worker while a card is on its way. After that, a card may be stored twice, but none may be lost."""
         self.until(lambda: held.reached, what=f"your worker to store {name}'s card", requirement=1)
         self.wait_for_reaction(self.worker)
         self.kill(self.worker, held, why="the card never reaches Redis")
