@@ -208,6 +208,7 @@ MISTAKES = [
     ),
     ("T.6", 1, "", "one greeting for each", {PUSH: f"if not {IS_STORED}: {PUSH}"}),
     ("T.6", 1, "", "one greeting for each", {"body.decode()": "str(body)"}),
+    ("T.6", 1, "", "in the order", {"rpush": "lpush"}),
     ("T.6", 1, "", "keep waiting", {'"orders"):': f"{IDLE} break"}),
     ("T.6", 2, "", "acknowledgement", {ACK: ""}),
     ("T.6", 2, "", "acknowledgement", {ACK: f"if not delivery.redelivered: {ACK}"}),

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labsupport.node.case_record import ACTIONS, MESSAGES, CaseEvent, CaseRecord, EventKind, Place, Source
+from labsupport.observe.child.recording.snapshots import RAW_REPLIES
 from labsupport.view.run import values
 from labsupport.view.run.recording import Mark, Recording, Step
 from labsupport.view.run.source import Call, Function
@@ -29,7 +30,7 @@ DRAWN_AS = {
 }
 STATUS_AFTER = {"restart": "up", "crash": "down", "exit": "down", "pause": "paused", "resume": "up"}
 # A client object, which shows only its class, and a server's address would push the other variables out of view.
-UNINFORMATIVE = re.compile(r"<(?!(dict|list|set|tuple)>)\w+>|'\w+://(\S*@)?127\.0\.0\.1:\d+(/[^/]*)?'")
+UNINFORMATIVE = re.compile(rf"<(?!(dict|list|set|tuple)>)\w+(>|{RAW_REPLIES})|'\w+://(\S*@)?127\.0\.0\.1:\d+(/[^/]*)?'")
 
 
 def recording_of(record: CaseRecord, sentence: str) -> Recording:
