@@ -3,6 +3,7 @@
 import re
 
 MASK = "***"
+RAW_REPLIES = " that returns bytes>"  # This ends the text of a Redis client without `decode_responses`.
 # The second alternative matches the part of a URL that `urlsplit` calls `netloc`.
 _PASSWORD_IN_URL = re.compile(r"(://[^\s:/@]{0,100}:|:(?=[^\s:/@]{1,200}@[\w.-]{1,200}:\d))[^\s/@]{1,200}@")
 

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from labsupport.node.case_record import CaseEvent, EventKind, Nature, Place
+from labsupport.node.text import RAW_REPLIES
 from labsupport.node.verdict import Verdict
 from labsupport.notebook.slips.code import Code, Slip
-from labsupport.observe.child.recording.snapshots import RAW_REPLIES
 
 CONVERSIONS: dict[tuple[type | None, str], type] = {(str, "encode"): bytes, (bytes, "decode"): str}
 REDIS_READS = ("get", "getdel", "getset", "hget", "lindex", "lpop", "rpop")

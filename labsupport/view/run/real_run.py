@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labsupport.node.case_record import ACTIONS, MESSAGES, CaseEvent, CaseRecord, EventKind, Place, Source
-from labsupport.observe.child.recording.snapshots import RAW_REPLIES
+from labsupport.node.text import RAW_REPLIES
 from labsupport.view.run import values
 from labsupport.view.run.recording import Mark, Recording, Step
 from labsupport.view.run.source import Call, Function

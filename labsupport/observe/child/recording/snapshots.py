@@ -13,7 +13,7 @@ import types
 from collections import deque
 from typing import Any
 
-from labsupport.node.text import MASK, cut, masked
+from labsupport.node.text import MASK, RAW_REPLIES, cut, masked
 
 TYPE = ""
 MAX_DEPTH = 3
@@ -27,7 +27,6 @@ CODE = (type, types.ModuleType, types.FunctionType, types.MethodType, types.Buil
 KAFKA_MODULES = ("cimpl", "confluent_kafka.cimpl")  # The name depends on the version of confluent-kafka.
 # The classes of these modules are plain values, whose text is quick to compute and has no effect.
 VALUE_MODULES = ("datetime", "decimal", "fractions", "ipaddress", "pathlib", "uuid")
-RAW_REPLIES = " that returns bytes>"  # This ends the text of a Redis client without `decode_responses`.
 _CONTAINERS: tuple[Any, ...] = (list, tuple, set, frozenset, deque)
 
 
