@@ -44,7 +44,7 @@ RETRY = Exercise(
         ),
         "gives_up_early": (
             "Your function stopped while it had attempts left, although the next call might have succeeded. Give "
-            "each greeting three attempts, and retry after any `grpc.RpcError`."
+            "each greeting three attempts, whether a call times out or the server is unavailable."
         ),
         "raises_another_error": (
             "Your function raised another exception, so its caller cannot read the status of the last call. After the "

@@ -25,7 +25,7 @@ MAX_CALLS = 3
 MAX_TIMEOUT_S = 1.0
 SHORTENED_TIMEOUT_S = 0.02  # A call that will get no reply waits this long, and the answer's clock skips the rest.
 NO_REPLY = "DEADLINE_EXCEEDED"
-REFUSALS = {"UNAVAILABLE": "the server is restarting", "RESOURCE_EXHAUSTED": "the server is overloaded"}
+REFUSED = "UNAVAILABLE"  # An answer may treat any status but these two as permanent.
 
 
 def preload() -> None:
@@ -65,8 +65,8 @@ class FaultyCalls(grpc.UnaryUnaryClientInterceptor):
 def channel_to_greeter(messages: Any, services: Any) -> Iterator[grpc.Channel]:
     def say_hello(request: Any, context: grpc.ServicerContext) -> Any:
         fault = str(dict(context.invocation_metadata())["fault"])
-        if fault in REFUSALS:
-            context.abort(grpc.StatusCode[fault], REFUSALS[fault])
+        if fault == REFUSED:
+            context.abort(grpc.StatusCode.UNAVAILABLE, "the server is restarting")
         if fault == NO_REPLY:
             is_over = threading.Event()
             if context.add_callback(is_over.set):
@@ -130,11 +130,12 @@ class Retrying(Stage):
 
     @situation("three calls fail", requirement=4)
     def outage(self) -> None:
-        self.greet(["UNAVAILABLE", "RESOURCE_EXHAUSTED", NO_REPLY])
+        self.greet([REFUSED, REFUSED, NO_REPLY])
+        self.greet([NO_REPLY, NO_REPLY, REFUSED])
 
     @situation("one client greets three customers, and each first call fails", requirement=3)
     def further_customers(self) -> None:
-        self.greet(["UNAVAILABLE"], count=3)
+        self.greet([REFUSED], count=3)
 
     def greet(self, faults: list[str], count: int = 1) -> None:
         customers = self.run.random.sample(CUSTOMERS, count)
