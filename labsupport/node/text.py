@@ -3,6 +3,7 @@
 import re
 
 MASK = "***"
+MAX_QUOTED_CHARS = 300
 RAW_REPLIES = " that returns bytes>"  # This ends the text of a Redis client without `decode_responses`.
 # The second alternative matches the part of a URL that `urlsplit` calls `netloc`.
 _PASSWORD_IN_URL = re.compile(r"(://[^\s:/@]{0,100}:|:(?=[^\s:/@]{1,200}@[\w.-]{1,200}:\d))[^\s/@]{1,200}@")
@@ -24,3 +25,15 @@ def printable(line: str) -> str:
 def masked(text: str) -> str:
     """Hide the password of each URL in `text`."""
     return _PASSWORD_IN_URL.sub(rf"\1{MASK}@", text) if "@" in text else text
+
+
+def quotable(error: str) -> str:
+    """Return an exception's text as one short line."""
+    return cut(" ".join(error.split()), MAX_QUOTED_CHARS)
+
+
+def is_stated(error: str, text: str) -> bool:
+    """Return whether `text` explains a slip with all that a learner needs from an exception."""
+    if (undefined := re.match(r"NameError: name '(\w+)'", error)) and f"`{undefined[1]}` is not defined" in text:
+        return True
+    return f"raised `{quotable(error)}`" in text and ("What to do:" not in error or len(error) <= MAX_QUOTED_CHARS)

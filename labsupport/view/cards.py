@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.compat.old_names import old_name
+from labsupport.node.text import is_stated
 from labsupport.node.verdict import NO_EXCEPTION, Cause, Outcome, Verdict
 from labsupport.view.citations import label_and_text
 from labsupport.view.climb import Climb
@@ -196,11 +197,12 @@ class VerdictCard(Card):
         verdict = self.verdict
         lines = []
         # Show "expected" and "got" unless they only repeat the summary, as they do after an exception or a timeout.
-        is_repetition = not verdict.got and " " in verdict.expected and verdict.expected in verdict.summary
+        got = "" if is_stated(verdict.got, verdict.summary) else verdict.got
+        is_repetition = not got and " " in verdict.expected and verdict.expected in verdict.summary
         if verdict.expected == NO_EXCEPTION:
-            lines += [] if verdict.got in verdict.summary else [("got", verdict.got)]
+            lines += [] if got in verdict.summary else [("got", got)]
         elif verdict.got != verdict.summary and not is_repetition:
-            lines += [(label, text) for label, text in (("expected", verdict.expected), ("got", verdict.got)) if text]
+            lines += [(label, text) for label, text in (("expected", verdict.expected), ("got", got)) if text]
         if verdict.misconception:
             lines.append(("diagnosis", self.misconception or verdict.misconception.replace("_", " ")))
         return lines

@@ -60,6 +60,7 @@ def test_another_design_passes_with_a_remark_only_if_it_is_unwise(task, remark, 
 def test_a_slip_is_stated_once_and_blamed_on_its_own_line_only(task, line, explanation, replacements, verdict_on):
     verdict = verdict_on(task, replacements)
     card = VerdictCard(verdict).text().partition("What happened")[0]
+    assert "Error" in verdict.got  # Programs read this field, although the card leaves it out.
     [blamed] = blamed_lines(verdict)
     assert line in blamed and card.count(explanation) == 1, card
     assert not re.search("no exception|was waiting for|probably missing", card), card

@@ -23,6 +23,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import RAISED, production_cases
 from labsupport.node.case_record import CaseRecord, EventKind, Nature
+from labsupport.node.text import is_stated
 from labsupport.node.verdict import NO_EXCEPTION, Outcome, Verdict
 from labsupport.notebook.slips import exceptions, names, recorded, statements, values
 from labsupport.notebook.slips.code import Code, Slip
@@ -49,8 +50,7 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     certain = [slip for slip in slips if slip.is_certain]
     causes = [slip for slip in slips if slip.is_cause and not replaces_diagnosis]
     slips = [*causes, *certain] or (slips if verdict.outcome is Outcome.FAIL else [])
-    shown = list({slip.place: slip for slip in slips}.values())[:MAX_SLIPS]
-    lines = list(map(str, shown))
+    lines = list({slip.place: str(slip) for slip in slips}.values())[:MAX_SLIPS]
     if not certain and not verdict.misconception and verdict.outcome is Outcome.FAIL:
         lines += exceptions.clues(code, verdict)
     if not lines:
@@ -68,10 +68,8 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     if got == verdict.summary:
         got = expected = ""
     parts = [*lines, f"The check's result: {observed}"] if comes_first else [observed, *lines]
-    if any(exceptions.is_stated(got, slip.text) for slip in shown):
-        if verdict.summary.startswith(RAISED) and verdict.expected == NO_EXCEPTION:
-            parts = lines
-        got = ""
+    if verdict.summary.startswith(RAISED) and expected == NO_EXCEPTION and is_stated(got, "\n".join(lines)):
+        parts = lines
     return dataclasses.replace(
         verdict,
         summary="\n".join(parts),

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from labsupport.checks.answer import Answer
 from labsupport.node.case_record import Nature
-from labsupport.node.text import cut
+from labsupport.node.text import quotable
 from labsupport.node.verdict import Verdict
 from labsupport.notebook.slips.code import Code, Slip, is_own
 from labsupport.notebook.slips.statements import missing_await
@@ -36,10 +36,8 @@ AWAIT_GUESS = " An `await` is probably missing before the call that produced thi
 USED_COROUTINE = re.compile(r"""['"<]coroutine\b|coroutine (object|found)|(got|not|type) coroutine""")
 NEVER_AWAITED = re.compile(r":(\d+): RuntimeWarning: coroutine '(?:.*\.)?(\w+)' was never awaited")
 LAMBDA_TAKES = re.compile(r"<lambda>\(\) takes (\d+) positional")
-UNDEFINED = re.compile(r"NameError: name '(\w+)'")
 MISSING_KEY = re.compile(r"KeyError(?:: |\()'(\w+)'")
 BYTES = re.compile(r"""(?:^|[\s"(\[{=])b'[^\s,:)\]}]""")
-MAX_MESSAGE_CHARS = 300
 
 
 def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
@@ -59,7 +57,7 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
     reported = [failure for child in answer.children for failure in _reported_by(child)]
     for failure in [*reported, *escaped]:
         frames = [frame for frame in failure.frames if failure in escaped or os.path.basename(frame.file) in own_files]
-        error = _quotable(failure.lines[-1])
+        error = quotable(failure.lines[-1])
         is_defect = bool(DEFECT.match(error)) and not (error.endswith(set_elsewhere) or WRONG_JSON_TYPE.search(error))
         # Any other exception may be the correct response to an earlier test case.
         is_relevant = failure.kind in evidence or failure.kind in ("TypeError", "UnboundLocalError")
@@ -79,17 +77,6 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
             for call in code.calls(name):
                 if call.lineno == int(line) and isinstance(code.parent(call), ast.Expr):
                     yield missing_await(code, call)
-
-
-def _quotable(error: str) -> str:
-    return cut(" ".join(error.split()), MAX_MESSAGE_CHARS)
-
-
-def is_stated(error: str, text: str) -> bool:
-    """Return whether the text of a slip says all that a learner needs from an exception."""
-    if (undefined := UNDEFINED.match(error)) and text.startswith(f"`{undefined[1]}` is not defined"):
-        return True
-    return f"`{_quotable(error)}`." in text and ("What to do:" not in error or len(error) <= MAX_MESSAGE_CHARS)
 
 
 def _reported_by(child: Child) -> list[Failure]:
