@@ -99,7 +99,7 @@ class Replicating(Stage):
         for index, server in enumerate(self.servers):
             self.wire.show(f"check: kills server {index}")
             server.nodes[0].kill()
-            self.require_cards(f" while server {index} was down")
+            self.require_cards(f" while server {index} was down", is_down=True)
             if server is not self.servers[-1]:
                 self.wire.show(f"check: restarts server {index}")
                 server.recover()
@@ -111,14 +111,14 @@ class Replicating(Stage):
         self.launch("writer", put_all, urls=self.urls("writer"), cards=cards).result()
         self.cards.update(cards)
 
-    def require_cards(self, when: str = "") -> None:
+    def require_cards(self, when: str = "", is_down: bool = False) -> None:
         if wrong := self.launch("reader", first_wrong_read, urls=self.urls("reader"), cards=self.cards).result():
             key, outcome = wrong
             self.story(key)
             verb = "raised" if outcome == UNREACHABLE else "returned"
             self.must(
                 False,
-                misconception={"no_fallback": outcome == UNREACHABLE and self.cards[key] is not None},
+                misconception={"no_fallback": is_down and outcome == UNREACHABLE and self.cards[key] is not None},
                 sentence=f"get(stores, {key!r}) {verb} {outcome}{when}",
                 expected=repr(self.cards[key]),
                 got="" if outcome == UNREACHABLE else outcome,

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from pika.adapters import select_connection
+from pika.connection import Parameters
 
 from labsupport.checks.ledger import preload_client
 from labsupport.checks.rabbitmq import Queues
@@ -19,8 +20,6 @@ from labsupport.observe.wiretap import Stop
 
 QUEUE = "orders"
 TICK_S = 0.02
-# With these settings, a jump of the clock breaks no connection.
-PATIENT = f"heartbeat=0&socket_timeout={2 * MUCH_LATER_S}&stack_timeout={2 * MUCH_LATER_S}"
 
 
 def preload() -> None:
@@ -31,6 +30,10 @@ def work(given: Any, tell: Any, broker_url: str, store_url: str) -> None:
     # pika times the answer's `inactivity_timeout`, and notices a jump of the clock only when it wakes up.
     CLOCK.share_with("pika")
     select_connection._PollerBase._MAX_POLL_TIMEOUT = TICK_S
+    # With these defaults, the jump breaks no connection.
+    Parameters.DEFAULT_HEARTBEAT_TIMEOUT = 0
+    Parameters.DEFAULT_SOCKET_TIMEOUT = 2 * MUCH_LATER_S
+    Parameters.DEFAULT_STACK_TIMEOUT = 2 * MUCH_LATER_S
     given.card_worker(broker_url, store_url)
 
 
@@ -121,7 +124,7 @@ class Working(StoreStage):
         self.queues.publish(QUEUE, *(name.encode() for name in names))
 
     def start_worker(self) -> None:
-        broker_url = f"{self.wire.relay(self.queues.url)}?{PATIENT}"
+        broker_url = self.wire.relay(self.queues.url)
         self.worker = self.launch("worker", work, broker_url=broker_url, store_url=self.wire.relay(self.url))
 
     def cards(self) -> list[str]:
