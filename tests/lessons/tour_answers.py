@@ -107,6 +107,8 @@ def campaign(store, name):
             pipeline.set("leader", name, ex=3)
     return bool(store.transaction(attempt, "leader"))
 """
+SHARE = 'digest = zlib.crc32(card.encode()); store.hset("texts", digest, card)'
+POINT = 'store.hset("cards", order_id, digest)'
 BLOB = 'json.loads(store.get("cards") or "{}")'
 IN_ONE_STRING = {COUNT: f"len({BLOB})", SAVE: f'store.set("cards", json.dumps({BLOB} | {{order_id: card}}))'}
 
@@ -216,6 +218,8 @@ MISTAKES = [
     ("T.7", 1, "", "returned 1", {SAVE: 'store.sadd("cards", card)', COUNT: 'store.scard("cards")'}),
     ("T.7", 1, "", "does not hold", {SAVE: MARK} | COUNT_MARKS),
     ("T.7", 1, "", "only once", {SAVE: f'store.sadd("cards", card); {MARK}'} | COUNT_MARKS),
+    ("T.7", 1, "", "only once", {SAVE: f'{SHARE}; store.hset("cards", order_id, time.time())'}),
+    ("T.7", 3, "counts_in_two_steps", "other data", {SAVE: lines(SHARE, f"if {MARK}: {POINT}")} | COUNT_MARKS),
     ("T.7", 1, "", "returned None", {COUNT: f"{COUNT} or None"}),
     ("T.7", 1, "", "different orders", {SAVE: f'if order_id not in str(store.hkeys("cards")): {SAVE}'}),
     ("T.7", 1, "races_between_commands", "returned 1", IN_ONE_STRING),
@@ -263,6 +267,7 @@ OTHER_DESIGNS = [
     ("T.7", "", {SAVE: f"{SAVE}; store.set(order_id, pickle.dumps(card))"}),
     ("T.7", "", {SAVE: 'store.zadd("cards", {order_id + card: 0})', "hlen": "zcard"}),
     ("T.7", "", IN_ONE_STRING | {"store.set": 'with store.lock("lock", timeout=60, sleep=0.01): store.set'}),
+    ("T.7", "", {SAVE: lines(SHARE, POINT)}),
     ("T.7", "every key", {SAVE: "store.set(order_id, card)", COUNT: "len(store.keys())"}),
     ("T.7", "expiry time", {SAVE: f'{SAVE}; store.expire("cards", 86400)'}),
 ]

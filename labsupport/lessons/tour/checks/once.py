@@ -1,7 +1,8 @@
 """Check task T.7 with orders that several workers save, and with a crash and a race at each command.
 
 The learner chooses the keys and their types, so the check searches all of Redis for each card's text. A design may
-store a card in several places. A repeated order must not add to the number that one undisturbed call leaves.
+store a card in several places. A repeated order must not add to the number that one undisturbed call leaves. A design
+may also store equal texts once, and point to them. Faults must then leave exactly what undisturbed calls leave.
 """
 
 from __future__ import annotations
@@ -20,9 +21,11 @@ from labsupport.lessons.tour.checks.store import StoreStage, connect
 from labsupport.observe.child import Child, ChildEnded
 
 CARD = "Hello, Ada"
+OTHER_CARD = "Hello, Grace"
 FIRST = {"order-1": CARD}
-SECOND = {"order-2": "Hello, Grace"}
+SECOND = {"order-2": OTHER_CARD}
 RETRY_TIMEOUT_S = 10.0
+HARMLESS_STALL_S = 0.5
 
 
 def preload() -> None:
@@ -66,6 +69,8 @@ class Counting(StoreStage):
         super().begin()
         # A value such as a pickle is not valid text, so this client does not decode.
         self.raw_store: Any = self.keep_open(redis.Redis.from_url(self.url, socket_timeout=SERVERS_S))
+        self.shares_texts = False
+        self.undisturbed: list[tuple[dict[str, str], list[str]]] = []
 
     @situation("one order is saved", requirement=1)
     def one_order(self) -> None:
@@ -78,6 +83,11 @@ class Counting(StoreStage):
         numbers = [12, *range(1, self.run.random.randint(3, 5))]  # The IDs are out of order, and one contains another.
         orders = {f"order-{number}": CARD for number in numbers}
         self.save("worker 1", orders).result()
+        if self.copies(CARD) < len(orders) and self.count() == repr(len(orders)):
+            self.shares_texts = self.points_to_texts()
+            if self.shares_texts:
+                self.undisturbed = [(one, self.save_afresh(one)) for one in (FIRST, FIRST | SECOND, SECOND | FIRST)]
+            self.save_afresh(orders)
         self.require_orders(orders, f"{len(orders)} different orders were saved, each with the text {CARD!r}")
 
     @situation("there are no orders yet", requirement=1)
@@ -119,10 +129,26 @@ class Counting(StoreStage):
     def count(self) -> str:
         return self.launch("reporter", count, url=self.wire.relay(self.url, "reporter")).result()
 
+    def contents(self) -> list[str]:
+        store = self.raw_store
+        return sorted(repr((key, item)) for key in store.keys("*") for item in items_of(store, key))
+
+    def save_afresh(self, orders: dict[str, str]) -> list[str]:
+        """Save orders in an empty Redis, and return its contents."""
+        self.empty()
+        self.save("worker 1", orders).result()
+        return self.contents()
+
+    def points_to_texts(self) -> bool:
+        """Return whether Redis records which order has which text: its contents change only if two orders swap them."""
+        orders = {f"order-{number}": card for number, card in enumerate([CARD, OTHER_CARD] * 3, 1)}
+        swapped = orders | {"order-3": OTHER_CARD, "order-4": CARD}  # Neither is the first or last use of its text.
+        contents = self.save_afresh(orders)
+        return contents != self.save_afresh(swapped) and contents == self.save_afresh(orders)
+
     def copies(self, card: str) -> int:
         """Return how often Redis holds a card's text. As part of a key, it counts for each of that key's items."""
-        store = self.raw_store
-        return sum(repr((key, item)).count(card) for key in store.keys("*") for item in items_of(store, key))
+        return sum(item.count(card) for item in self.contents())
 
     def expiring_keys(self) -> list[bytes]:
         return [key for key in self.raw_store.keys("*") if self.store.ttl(key) > NO_EXPIRY]
@@ -141,12 +167,14 @@ class Counting(StoreStage):
         """Let a second worker save `order` before each of the first worker's commands in turn."""
         for worker, held in self.each_command("worker 1", functools.partial(self.save, "worker 1", FIRST)):
             is_midway = any(event.kind == "reply" and event.name not in HANDSHAKE for event in self.events)
-            rival = self.save("worker 2", order)
-            self.let_run(rival)
-            held.release()
-            worker.result()
-            rival.result()
-            self.require_orders(FIRST | order, history, "races_between_commands" if is_midway else "")
+            excuse = self.excusing_stalls(HARMLESS_STALL_S, self.store.ping)  # A stall can outlast a worker's lock.
+            with excuse if self.expiring_keys() else contextlib.nullcontext():
+                rival = self.save("worker 2", order)
+                self.let_run(rival)
+                held.release()
+                worker.result()
+                rival.result()
+                self.require_orders(FIRST | order, history, "races_between_commands" if is_midway else "")
 
     def require_orders(
         self, orders: dict[str, str], history: str, diagnosis: str = "", is_repeated: bool = False
@@ -163,7 +191,16 @@ class Counting(StoreStage):
             copies = self.copies(card)
             holds = f"holds the card {card!r} {'only once' if copies == 1 else f'{copies} times'}"
             self.must(
-                wanted <= copies <= wanted * self.usual_copies,
+                (1 if self.shares_texts else wanted) <= copies <= wanted * self.usual_copies,
                 misconception=diagnosis or {"stores_the_card_again": copies > wanted and is_repeated},
                 sentence=f"{history}, but Redis {holds if copies else f'does not hold the card {card!r}'}",
+            )
+        if allowed := [contents for saved, contents in self.undisturbed if saved == orders]:
+            contents = self.contents()
+            self.must(
+                contents in allowed,
+                misconception=diagnosis,
+                sentence=f"{history}, but Redis holds other data than after one undisturbed call for each order",
+                expected=", ".join(allowed[0]),
+                got=", ".join(contents),
             )

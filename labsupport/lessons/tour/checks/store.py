@@ -33,6 +33,10 @@ class StoreStage(Stage):
         self.store.flushdb()
         self.story()
 
+    def empty(self) -> None:
+        self.wire.show("check: empties Redis")
+        self.before_each()
+
     def round_trip(self) -> None:
         self.store.ping()
 
@@ -40,8 +44,7 @@ class StoreStage(Stage):
         """Start the process `who` on an empty server again and again, and hold back each of its commands in turn."""
 
         def start_afresh() -> Child:
-            self.wire.show("check: empties Redis")
-            self.before_each()
+            self.empty()
             return start()
 
         return self.each_message(
