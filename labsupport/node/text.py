@@ -36,4 +36,4 @@ def is_stated(error: str, text: str) -> bool:
     """Return whether `text` explains a slip with all that a learner needs from an exception."""
     if (undefined := re.match(r"NameError: name '(\w+)'", error)) and f"`{undefined[1]}` is not defined" in text:
         return True
-    return f"raised `{quotable(error)}`" in text and ("What to do:" not in error or len(error) <= MAX_QUOTED_CHARS)
+    return f"`{quotable(error)}`." in text and ("What to do:" not in error or len(error) <= MAX_QUOTED_CHARS)

@@ -116,7 +116,7 @@ def clues(code: Code, verdict: Verdict) -> Iterator[str]:
     if BYTES.search(verdict.got) and not BYTES.search(f"{verdict.expected} {verdict.summary}"):
         yield "The result has `b'...'`, which is how Python shows bytes. If it should be a string, use `.decode()`."
     for frames, kind, message in TRACEBACK.findall(verdict.printed):
-        error = cut(f"{kind}: {message}", MAX_MESSAGE_CHARS)
+        error = quotable(f"{kind}: {message}")
         if DEFECT.match(error) and not any(os.path.basename(file) in frames for file in code.sources):
             yield f"A library raised `{error}`. Check the order and the types of the values that you pass to it."
             return
