@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from labsupport.checks.answer import Answer
 from labsupport.node.case_record import Nature
-from labsupport.node.text import cut
+from labsupport.node.text import quotable
 from labsupport.node.verdict import Verdict
 from labsupport.notebook.slips.code import Code, Slip, is_own
 from labsupport.notebook.slips.statements import missing_await
@@ -32,11 +32,12 @@ LANGUAGE_ERRORS = {"AttributeError", "IndexError", "KeyError", "TypeError", "Unb
 TRACEBACK = re.compile(r"^Traceback \(most recent call last\):\n((?:  .*\n)+)(?:\w+\.)*(\w+):? ?(.*)", re.M)
 FRAME = re.compile(r'File "(.*)", line (\d+), in (.*)\n    (.*)')
 AWAIT_GUESS = " An `await` is probably missing before the call that produced this value."
+# Python names the type of the value here. Other errors mention a coroutine because they wanted one.
+USED_COROUTINE = re.compile(r"""['"<]coroutine\b|coroutine (object|found)|(got|not|type) coroutine""")
 NEVER_AWAITED = re.compile(r":(\d+): RuntimeWarning: coroutine '(?:.*\.)?(\w+)' was never awaited")
 LAMBDA_TAKES = re.compile(r"<lambda>\(\) takes (\d+) positional")
 MISSING_KEY = re.compile(r"KeyError(?:: |\()'(\w+)'")
 BYTES = re.compile(r"""(?:^|[\s"(\[{=])b'[^\s,:)\]}]""")
-MAX_MESSAGE_CHARS = 300
 
 
 def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
@@ -56,7 +57,7 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
     reported = [failure for child in answer.children for failure in _reported_by(child)]
     for failure in [*reported, *escaped]:
         frames = [frame for frame in failure.frames if failure in escaped or os.path.basename(frame.file) in own_files]
-        error = cut(" ".join(failure.lines[-1].split()), MAX_MESSAGE_CHARS)
+        error = quotable(failure.lines[-1])
         is_defect = bool(DEFECT.match(error)) and not (error.endswith(set_elsewhere) or WRONG_JSON_TYPE.search(error))
         # Any other exception may be the correct response to an earlier test case.
         is_relevant = failure.kind in evidence or failure.kind in ("TypeError", "UnboundLocalError")
@@ -65,7 +66,7 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
         cause = escaped.get(failure)
         if frames and (is_defect or is_relevant or cause is not None):
             text = f"This line raised `{error}`."
-            if "coroutine" in error:
+            if USED_COROUTINE.search(error):
                 text += AWAIT_GUESS
             yield Slip(frames[-1].file, frames[-1].line, frames[-1].source, text, is_defect, cause is Nature.MISTAKE)
         elif is_defect:  # A call with the wrong arguments fails in the caller, which may be a library.
@@ -115,7 +116,7 @@ def clues(code: Code, verdict: Verdict) -> Iterator[str]:
     if BYTES.search(verdict.got) and not BYTES.search(f"{verdict.expected} {verdict.summary}"):
         yield "The result has `b'...'`, which is how Python shows bytes. If it should be a string, use `.decode()`."
     for frames, kind, message in TRACEBACK.findall(verdict.printed):
-        error = cut(f"{kind}: {message}", MAX_MESSAGE_CHARS)
+        error = quotable(f"{kind}: {message}")
         if DEFECT.match(error) and not any(os.path.basename(file) in frames for file in code.sources):
             yield f"A library raised `{error}`. Check the order and the types of the values that you pass to it."
             return

@@ -13,7 +13,7 @@ import types
 from collections import deque
 from typing import Any
 
-from labsupport.node.text import MASK, cut, masked
+from labsupport.node.text import MASK, RAW_REPLIES, cut, masked
 
 TYPE = ""
 MAX_DEPTH = 3
@@ -74,7 +74,7 @@ class _Snapshot:
         except RuntimeError:  # Another thread has changed the container.
             parts = None
         if parts is None:
-            return f"<{kind.__name__}>"
+            return f"<{kind.__name__}{RAW_REPLIES if _returns_bytes(value) else '>'}"
         return {TYPE: kind.__name__} | {key: self.named(key, part, depth + 1) for key, part in parts.items()}
 
 
@@ -143,6 +143,14 @@ def _attributes(value: Any) -> dict[str, Any] | None:
         found = {name: item for name, item in public.items() if item is not None} if is_record else {}
     shown = itertools.islice(found.items(), MAX_ATTRIBUTES)
     return {f".{name}": item for name, item in shown if not issubclass(type(item), CODE)} or None
+
+
+def _returns_bytes(value: Any) -> bool:
+    """Return whether a value is a Redis client whose reads return bytes. A pipeline reads only while it watches."""
+    if type(value).__module__ != "redis.client" or type(value).__name__ not in ("Redis", "Pipeline"):
+        return False
+    settings = getattr(vars(value).get("connection_pool"), "connection_kwargs", None)
+    return settings is not None and vars(value).get("watching", True) and not settings.get("decode_responses")
 
 
 def _has_connection(kind: type) -> bool:
