@@ -36,7 +36,7 @@ class _SingleValue(argparse.Action):
 
 def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     """Add the grading commands to the parser. `command` creates one subcommand."""
-    grade = command("grade", "labsupport.grading.grade", "grade a class's submissions", needs_programs=True)
+    grade = command("grade", "labsupport.grading.grade", "grade a class's submissions")
     grade.register("action", None, _SingleValue)
     grade.usage = "%(prog)s [SUBMISSIONS ...] --out DIR [OPTIONS]"
     grade.description = (
@@ -69,7 +69,7 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     export = command("export", "labsupport.grading.gradescope:export", words)
     # The choice "otter" only explains why there is no such export.
     export.add_argument("system", choices=["gradescope", "otter"], metavar="gradescope", help="the grading system")
-    export.add_argument("lesson", metavar="LESSON", help="the lesson's number, such as 12")
+    export.add_argument("lesson", metavar="LESSON", help="the lesson's number, such as 12, or tour")
     export.add_argument(
         "--out", required=True, type=Path, metavar="DIR", help="write the autograder to DIR and DIR.zip"
     )
@@ -92,7 +92,9 @@ def _add_weekly_options(parser: argparse.ArgumentParser) -> None:
     add("--out", required=True, type=Path, metavar="DIR", help=words)
     words = "a class list as CSV or .xlsx: a gradebook export, Moodle's grading worksheet, or a column of names"
     add("--class", dest="roster", type=Path, metavar="FILE", help=words)
-    words = "what the submissions count for, such as week-01 or 12; may be repeated (default: every lesson in them)"
+    words = (
+        "what the submissions count for, such as week-01, 12 or tour; may be repeated (default: every lesson in them)"
+    )
     add("--assignment", "--lesson", action="append", default=[], dest="lessons", metavar="NAME", help=words)
     words = 'when work that came by email was submitted, such as "2027-03-14 18:30"'
     add("--submitted", default="", metavar="TIME", help=words)

@@ -23,6 +23,7 @@ from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal
 from labsupport.grading.reasons import about, joined
+from labsupport.lessons.catalogue import name_of
 
 T = TypeVar("T")
 BATCH_SIZE = 8  # A grading process is asked to read this many submitted files per request.
@@ -85,22 +86,37 @@ class Refused(NamedTuple):
     digest: str = ""
     defect: Defect | None = None
 
+    @property
+    def has_no_answer(self) -> bool:
+        """Whether it is certain that the file answers nothing that was assigned."""
+        return self.defect in (Defect.EMPTY, Defect.UNGRADED, Defect.OTHER_LESSON)
+
+    @property
+    def is_wrong_file(self) -> bool:
+        """Whether the learner has attached something else, such as a PDF, as opposed to a damaged notebook."""
+        is_other_format = self.defect is Defect.NOT_JSON and not self.lesson and not self.name.endswith(".ipynb")
+        return self.has_no_answer or is_other_format or self.defect in (Defect.NO_NOTEBOOK, Defect.OTHER_COURSE)
+
     def __str__(self) -> str:
         return about(self.hand_in.owner.name, about(self.name, self.why))
 
 
-def parse(found: Sequence[HandIn], files: Files) -> tuple[list[Notebook], list[Refused]]:
-    """Read the submitted files. Return the notebooks and projects in them, and the files that cannot be graded."""
+def parse(found: Sequence[HandIn], files: Files, stops: Collection[str] = ()) -> tuple[list[Notebook], list[Refused]]:
+    """Read the submitted files. Return the notebooks and projects in them, and the files that cannot be graded.
+
+    Args:
+        stops: The numbers of the tour's notebooks that are assigned.
+    """
     python_files = _python_files(found, files)
     project_files = {one for one, contents in python_files.items() if contents.notebooks or contents.refused}
     requests = {one: FileRequest(one.path, one.name, one.member) for one in _worth_reading(found, project_files)}
-    contents = python_files | files.read(requests)
+    contents = python_files | {one: inside.with_stops(stops) for one, inside in files.read(requests).items()}
     by_owner: dict[Owner, dict[HandIn, FileContents]] = {}
     for one in found:
         if not (one.lms and one.lms.is_receipt) or one in contents:
             by_owner.setdefault(one.owner, {})[one] = contents.get(one) or FileContents(unread=(_own_path(one),))
     notebooks = [_notebook(work) for submitted in by_owner.values() for work in linking.link(submitted)]
-    # The primer and the tour are part of every course folder. They are reported once, and only in place of a lesson.
+    # Every course folder has the primer and the tour. Unassigned, they are reported once, in place of a lesson.
     settled = {(one.owner, one.hand_in.export) for one in notebooks}
     refused = []
     for one, inside in contents.items():
@@ -223,7 +239,8 @@ def assigned_lessons(notebooks: Iterable[Notebook]) -> set[tuple[str, str]]:
     """Infer which lessons the class was asked to submit. Return pairs of an LMS download and a lesson number.
 
     A lesson counts as assigned if more than half as many learners worked on it as on the most common lesson of the
-    download. Any other notebook is a stray, such as last week's notebook attached by mistake.
+    download. Any other notebook is a stray, such as last week's notebook attached by mistake. The tour is one lesson
+    here, because few learners may reach its last stops.
     """
     authors: dict[tuple[str, str], set[Owner]] = collections.defaultdict(set)
     untouched: dict[tuple[str, str], set[Owner]] = collections.defaultdict(set)
@@ -236,13 +253,14 @@ def assigned_lessons(notebooks: Iterable[Notebook]) -> set[tuple[str, str]]:
     for one in notebooks:
         if any(users.get((one.owner, answer.code), set()) - {one.lesson} for answer in one.exercises if answer.code):
             continue
-        (authors if one.begun else untouched)[one.hand_in.export, one.lesson].add(one.owner)
+        (authors if one.begun else untouched)[one.hand_in.export, name_of(one.lesson)].add(one.owner)
     with_answers = {export for export, _ in authors}
     authors |= {key: owners for key, owners in untouched.items() if key[0] not in with_answers}
     most: collections.Counter[str] = collections.Counter()
     for (export, _), owners in authors.items():
         most[export] = max(most[export], len(owners))
-    return {key for key, owners in authors.items() if 2 * len(owners) > most[key[0]]}
+    usual = {key for key, owners in authors.items() if 2 * len(owners) > most[key[0]]}
+    return {(one.hand_in.export, one.lesson) for one in notebooks if (one.hand_in.export, name_of(one.lesson)) in usual}
 
 
 def candidates(
@@ -268,7 +286,7 @@ def candidates(
         if not graded:
             one = next(iter(lessons.values()))[0]
             why = f"the notebook belongs to lesson {one.lesson}, which is not being graded in this run"
-            refused.append(Refused(one.hand_in, one.name, why))
+            refused.append(Refused(one.hand_in, one.name, why, defect=Defect.OTHER_LESSON))
         for lesson in sorted(graded):
             distinct: dict[str, Notebook] = {}
             for one in sorted(lessons[lesson], key=_precedence):

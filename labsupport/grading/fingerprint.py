@@ -20,7 +20,7 @@ def fingerprint(modules: Sequence[str]) -> str:
     """
     files = build.code_files()
     for module in modules:
-        spec = importlib.util.find_spec(module)
+        spec = importlib.util.find_spec(module.partition(":")[0])
         if spec and spec.origin:
             files[module] = Path(spec.origin)
     if checks := catalogue.extra_checks():

@@ -70,6 +70,7 @@ class Folder:
         is_kept: Whether the learner has left the class list, and keeps an earlier mark.
         was_final: Whether that earlier mark was exported or excused.
         extensions, unread_extension: The deadlines that the LMS states, and why one of them cannot be read.
+        replaced: The IDs of the wrong files after which the learner has submitted readable work.
     """
 
     submissions: list[Notebook | Refused] = dataclasses.field(default_factory=list)
@@ -82,6 +83,7 @@ class Folder:
     was_final: bool = False
     extensions: list[datetime.datetime] = dataclasses.field(default_factory=list)
     unread_extension: str = ""
+    replaced: set[str] = dataclasses.field(default_factory=set)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -350,12 +352,13 @@ class Gradebook:
         unreadable = [one for one in own if isinstance(one, Refused)]
         if versions:
             papers = resubmissions.weighed([self._paper(assignment, one, folder, work) for one in versions])
-            paper = self._best(list(zip(versions, papers, strict=True)), unreadable)
+            paper = self._best(list(zip(versions, papers, strict=True)), unreadable, folder.replaced)
         else:
             # The instructor can still give points, so every exercise gets a mark.
             files = tuple(one.hand_in for one in unreadable)
-            why = about(unreadable[0].name, unreadable[0].why) if files else NOTHING_SUBMITTED
-            outcome = Outcome.UNKNOWN if files else Outcome.NOT_STARTED
+            unsettled = [one for one in unreadable if one.hand_in.id not in folder.replaced or not one.has_no_answer]
+            why = about(unsettled[0].name, unsettled[0].why) if unsettled else NOTHING_SUBMITTED
+            outcome = Outcome.UNKNOWN if unsettled else Outcome.NOT_STARTED
             answers = [Assembled(exercise, missing=why, outcome=outcome) for exercise in assignment.ids]
             empty = Notebook(files[0] if files else HandIn(owner), "", "", lesson, [], answers)
             doubts = tuple(file.doubt for file in files if file.doubt)
@@ -364,7 +367,9 @@ class Gradebook:
             return dataclasses.replace(paper, review=(*paper.review, *dict.fromkeys(folder.doubts)))
         return paper
 
-    def _best(self, papers: Sequence[tuple[Notebook, Paper]], unreadable: Sequence[Refused]) -> Paper:
+    def _best(
+        self, papers: Sequence[tuple[Notebook, Paper]], unreadable: Sequence[Refused], replaced: Collection[str]
+    ) -> Paper:
         """Return the result of the version that earns the most points, and add the warnings about it."""
         warnings = self._warnings
         dated = {one.digest for one, _ in papers if _is_dated(one.hand_in)}
@@ -397,8 +402,12 @@ class Gradebook:
         review = [*paper.review, *(file.doubt for file in files)]
         if not all(mark.verdict or mark.is_excused for mark in paper.marks) or (paper.late and paper.late_percent):
             # Another notebook from this learner, which is unreadable or has undecided marks, might earn more points
-            # than the best one.
-            review += [about(one.name, one.why) for one in unreadable]
+            # than the best one. Even a replaced PDF might show that late work was finished on time.
+            review += [
+                about(one.name, one.why)
+                for one in unreadable
+                if one.hand_in.id not in replaced or (paper.late_percent and not one.has_no_answer)
+            ]
             review += [
                 Reason(Kind.OTHER_VERSION, file=one.name, reason=undecided[0].open)
                 for one, other in ranked[1:]

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import secrets
 import sys
 import tempfile
@@ -28,6 +29,7 @@ from labsupport.grading import collect, grade, judging
 from labsupport.grading.intake import advice
 from labsupport.grading.intake.names import printable
 from labsupport.grading.policy.file import FILE_NAME as POLICY_FILE
+from labsupport.grading.policy.rules import Assignment, Rules
 from labsupport.grading.reports import tables
 from labsupport.lessons import catalogue
 from labsupport.publish import edition, release
@@ -47,15 +49,15 @@ def export(arguments: argparse.Namespace) -> int:
             ),
             do="grade with `python3 -m labsupport grade`, or export to Gradescope, which runs this course's grader",
         )
-    lesson, folder = catalogue.lesson(arguments.lesson), arguments.out
+    lesson, folder = _assignment(arguments.lesson), arguments.out
     seed = secrets.randbelow(10**6) if arguments.seed is None else arguments.seed
-    solved = f"solutions/{lesson.notebook}.ipynb"
-    if not (release.ROOT / solved).is_file():
+    solved = [f"solutions/{one.notebook}.ipynb" for one in catalogue.named(lesson.number)]
+    if not all((release.ROOT / name).is_file() for name in solved):
         raise LearnerError(
             "This copy of the course has no solutions, and the autograder needs them to test itself.",
             do="run `python3 -m labsupport export` in a clone of the course",
         )
-    course = {**edition.given_out(), solved: (release.ROOT / solved).read_bytes()}
+    course = edition.given_out() | {name: (release.ROOT / name).read_bytes() for name in solved}
     files = {f"course/{name}": data for name, data in course.items()}
     for name, here in SCRIPTS.items():
         script = Path(__file__).with_name(here).read_text("utf-8")
@@ -72,14 +74,21 @@ def export(arguments: argparse.Namespace) -> int:
     return 0
 
 
+def _assignment(name: str) -> Lesson:
+    """Return the lesson with this number, or the tour as one lesson."""
+    lessons = catalogue.named(name)
+    return Assignment.of(name, lessons, Rules()) if name == catalogue.TOUR_NAME else lessons[0]
+
+
 def autograde(arguments: argparse.Namespace) -> int:
     """Run the ``autograde`` command, which grades one submission on Gradescope.
 
     With ``--prove``, verify instead that the solved notebook gets full marks.
     """
-    lesson = catalogue.lesson(arguments.lesson)
+    lesson = _assignment(arguments.lesson)
     if arguments.prove:
-        results = graded(release.SOLUTIONS / f"{lesson.notebook}.ipynb", lesson)
+        solved = [release.SOLUTIONS / f"{one.notebook}.ipynb" for one in catalogue.named(lesson.number)]
+        results = graded(Path(os.path.commonpath(solved)), lesson)
         if results["score"] != lesson.points:
             report = json.dumps(results, indent=1)
             raise LabBug(
@@ -97,9 +106,13 @@ def autograde(arguments: argparse.Namespace) -> int:
 
 def graded(place: Path, lesson: Lesson, seed: int | None = None) -> dict[str, Any]:
     """Grade one learner's files at `place`, and return the results in Gradescope's format."""
-    module = catalogue.lesson_modules()[catalogue.lessons().index(lesson)]
-    wanted = " or ".join(filter(None, [f"{lesson.notebook}.ipynb", lesson.project_file]))
-    options = grade.Options(jobs=1, seed=seed, modules=(module,), submitter="submission")
+    if lesson.number == catalogue.TOUR_NAME:
+        modules = list(catalogue.STOP_MODULES)
+        wanted = "the notebooks of the tour"
+    else:
+        modules = [catalogue.lesson_modules()[catalogue.lessons().index(lesson)]]
+        wanted = " or ".join(filter(None, [f"{lesson.notebook}.ipynb", lesson.project_file]))
+    options = grade.Options(jobs=1, seed=seed, modules=tuple(modules), submitter="submission")
     with tempfile.TemporaryDirectory() as out:
         # Gradescope records a score at once, so a failure that depends on the seed cannot wait for a review.
         Path(out, POLICY_FILE).write_text('seed_failures = "pass"\n', "utf-8")

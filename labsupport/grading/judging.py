@@ -22,6 +22,7 @@ from labsupport.grading.collect import Notebook
 from labsupport.grading.execution.orders import Code, Judgment, Order, Runner
 from labsupport.grading.journal import verdict_key
 from labsupport.grading.verdicts import Job, Verdicts
+from labsupport.lessons.catalogue import lesson_of
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.publish import starters
 
@@ -103,7 +104,7 @@ class Judge:
         """Return the reference solutions of these exercises. The learners' edition of the course has none."""
         found = {}
         for exercise in exercises:
-            lesson = self.verdicts.lessons[exercise.partition(".")[0]]
+            lesson = self.verdicts.lessons[lesson_of(exercise)]
             if reference := lesson.references.get(exercise):
                 found[exercise] = Code(reference.parts, reference.files)
         return found

@@ -10,7 +10,8 @@ from pathlib import Path
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading.policy.file import PolicyFile
-from labsupport.grading.policy.rules import Assignment, Policy, lesson_of
+from labsupport.grading.policy.rules import Assignment, Policy
+from labsupport.lessons import catalogue
 
 
 @dataclasses.dataclass(frozen=True)
@@ -55,9 +56,11 @@ class Options:
 
     def exercises(self, lessons: Mapping[str, Lesson], policy: Policy) -> set[str]:
         """Return the exercises that ``--lesson`` and ``--only`` select. Without those options, the set is empty."""
-        choices = {**{one.name: one for one in policy.assignments if one.exercises}, **lessons}
+        choices = catalogue.by_name(lessons.values())
+        choices |= {one.name: [one] for one in policy.assignments if one.exercises and one.name not in lessons}
         only = known(self.only, [one.id for lesson in lessons.values() for one in lesson.exercises], "exercise")
-        whole = {one.id for name in known(self.lessons, choices, "lesson") for one in choices[name].exercises}
+        chosen = [lesson for name in known(self.lessons, choices, "lesson") for lesson in choices[name]]
+        whole = {one.id for lesson in chosen for one in lesson.exercises}
         if only and whole and not only & whole:
             raise LearnerError("--only names no exercise of the lessons in --lesson.", do="leave out --lesson")
         return only & whole or only or whole
@@ -92,10 +95,11 @@ def assign(file: PolicyFile, lessons: Mapping[str, Lesson], exercises: Collectio
     """Add the exercises that no assignment includes to the assignments that are named after their lessons."""
     assignments = {one.name: one.ids for one in file.policy(lessons).assignments}
     new = set(exercises).difference(*assignments.values())
-    for number in sorted(set(map(lesson_of, new))):
-        whole = {exercise.id for exercise in lessons[number].exercises}
-        chosen = new & whole | assignments.get(number, set())
-        file.set("assignments", number, "exercises", value=[number] if chosen == whole else sorted(chosen))
+    for name, own in catalogue.by_name(lessons.values()).items():
+        whole = {exercise.id for lesson in own for exercise in lesson.exercises}
+        if new & whole:
+            chosen = new & whole | assignments.get(name, set())
+            file.set("assignments", name, "exercises", value=[name] if chosen == whole else sorted(chosen))
 
 
 def known(asked: Collection[str], choices: Collection[str], what: str) -> set[str]:

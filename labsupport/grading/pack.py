@@ -38,6 +38,7 @@ SIGNATURE = b"labsupport pack"  # This zip comment marks an archive that the com
 NOT_SEARCHED = {*answer_files.COURSE_FOLDERS, *submissions.SKIPPED, "backups", "build", "node_modules"}
 MAX_DEPTH = 4  # Python files are searched in this many levels of subfolders.
 MAX_NAME_LENGTH = 120
+LESSON_NAME = re.compile(rf"\d\d?|{catalogue.TOUR_NAME}")
 TOP_LEVEL_IMPORT = re.compile(r"^(?:from (\w+)[\w.]* import|import (\w+))", re.MULTILINE)
 
 
@@ -48,24 +49,27 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
         setbacks: Describes each exercise whose latest check did worse than an earlier one. The learner may have
             repaired it since, so this does not affect the exit status.
     """
-    more = [path for path in arguments.files if re.fullmatch(r"\d\d?", str(path)) and not path.exists()]
+    more = [path for path in arguments.files if LESSON_NAME.fullmatch(str(path)) and not _is_own_file(path)]
     named = [Path(os.path.abspath(path)) for path in arguments.files if path not in more]
-    numbers = sorted({str(number).zfill(2) for number in (*arguments.lesson.split(","), *more)})
-    if not {lesson.number for lesson in catalogue.lessons()}.issuperset(numbers):
+    names = sorted({str(name).zfill(2) for name in (*arguments.lesson.split(","), *more)})
+    if not set(catalogue.by_name(catalogue.assignable())).issuperset(names):
         catalogue.add_lessons_beside_notebook()
-    packed = [catalogue.lesson(number) for number in numbers]
+    groups = {name: catalogue.named(name) for name in names}
+    packed = [lesson for group in groups.values() for lesson in group]
+    numbers = [lesson.number for lesson in packed]
     target = arguments.out or Path()
     if target.is_dir():
-        target /= f"{'_'.join(lesson.notebook for lesson in packed)[:MAX_NAME_LENGTH]}_submission.zip"
+        stems = dict.fromkeys(Path(lesson.notebook).parts[0] for lesson in packed)
+        target /= f"{'_'.join(stems)[:MAX_NAME_LENGTH]}_submission.zip"
     _require_replaceable(target)
     lessons = list(map(learners_pristine, packed))
     # The other lessons are needed to recognize a notebook that was named by mistake.
     if any(path.suffix == ".ipynb" for path in named):
-        for other in catalogue.lessons():
+        for other in catalogue.assignable():
             with contextlib.suppress(LearnerError):  # The lesson has not been released yet.
                 lessons += [learners_pristine(other)] if other.number not in numbers else []
     reader = Reader(lessons)
-    paths = sorted({path for lesson in packed for path in _select(reader, lesson, named, numbers)})
+    paths = sorted({path for name in names for path in _select(reader, name, named, numbers)})
     root = Path(os.path.commonpath([path.parent for path in paths]))
     if any(path.suffix == ".py" for path in paths) and not (root / "lessons").is_dir():
         root = root.parent  # The folder may be a package, whose name the imports need.
@@ -74,7 +78,7 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
         write_atomically(target, _zipped(files))
     print(f"Wrote {target} with:", *map(printable, files), sep="\n  ")
     archive = _read(reader, [target])
-    reports = [_report(lesson, archive) for lesson in packed]
+    reports = [_report(group, archive) for group in groups.values()]
     if worse := [sentence for lesson in packed for sentence in setbacks(lesson)]:
         print("", *(f"Warning: {sentence}" for sentence in worse), sep="\n")
         print("Only the packed code earns points. If it is still broken, repair it, save, and pack again.")
@@ -82,6 +86,11 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
     print(f"\nSubmit {target}." if is_ready else "\nCorrect this, and run the command again.")
     print("Only saved changes are packed, and no check was run.")
     return int(not is_ready)
+
+
+def _is_own_file(path: Path) -> bool:
+    """Return whether an argument that looks like a lesson is a path. In lessons/, "tour" is also the tour's folder."""
+    return path.exists() and str(path) != catalogue.TOUR_NAME
 
 
 def learners_pristine(lesson: Lesson) -> Pristine:
@@ -101,18 +110,22 @@ def learners_pristine(lesson: Lesson) -> Pristine:
         ) from None
 
 
-def _select(reader: Reader, lesson: Lesson, named: Sequence[Path], packed: Sequence[str]) -> list[Path]:
-    """Return the files that answer a lesson, with their modules. `named` replaces the search for answers."""
+def _select(reader: Reader, lesson: str, named: Sequence[Path], packed: Sequence[str]) -> list[Path]:
+    """Return the files that answer a lesson or the tour, with their modules. `named` replaces the search."""
+    own = {one.number: one for one in catalogue.named(lesson)}
     folders = [path if path.is_dir() else _above_packages(path.parent) for path in named]
     chosen = [path for path in named if not path.is_dir()]
+    if lesson == catalogue.TOUR_NAME:
+        chosen += [notebook for folder in filter(Path.is_dir, named) for notebook in folder.glob("*.ipynb")]
     if not named:
         folders = [locations.working_folder()]
         own_lessons = catalogue.extra_checks()
         places = [folders[0] / "lessons", *([own_lessons.parent] if own_lessons else [])]
-        copies = [place / f"{lesson.notebook}.ipynb" for place in places]
-        chosen = [path for path in copies if path.is_file()][:1]
+        for one in own.values():
+            copies = [place / f"{one.notebook}.ipynb" for place in places]
+            chosen += [path for path in copies if path.is_file()][:1]
         folders += [path.parent for path in chosen]
-    modules = [path for folder in folders for path in _python_files(folder)]
+    modules = [path for folder in set(folders) for path in _python_files(folder)]
     if not named:
         modules += filter(Path.is_file, Path.cwd().glob("*.py"))  # `check --starter` writes to the current directory.
     read = _read(reader, sorted({*chosen, *modules}))
@@ -122,19 +135,21 @@ def _select(reader: Reader, lesson: Lesson, named: Sequence[Path], packed: Seque
 
     for file in filter(is_wanted, read):
         for name, why, number, defect in read[file].refused:
-            if number == lesson.number or Path(file.path) in chosen:
+            if number in own or Path(file.path) in chosen:
                 do = advice.to_learner(advice.for_refusal(name, defect))
-                raise LearnerError(f"{file.path} cannot be graded as lesson {lesson.number}: {why}.", do=do)
+                raise LearnerError(f"{file.path} cannot be graded as {_in_words(lesson)}: {why}.", do=do)
     works = [work for work in linking.link(read) if is_wanted(work.hand_in)]
     for work in works:
         if work.parsed.lesson not in packed and not work.parsed.is_python_file:
-            number = work.parsed.lesson
-            raise LearnerError(f"{work.hand_in.path} belongs to lesson {number}.", do=f"run: labsupport pack {number}")
-    works = [work for work in works if work.parsed.lesson == lesson.number]
+            number = catalogue.name_of(work.parsed.lesson)
+            raise LearnerError(
+                f"{work.hand_in.path} belongs to {_in_words(number)}.", do=f"run: labsupport pack {number}"
+            )
+    works = [work for work in works if work.parsed.lesson in own]
     if not works:
         raise LearnerError(
-            f"No file of lesson {lesson.number} was found in {', '.join(map(str, named or folders))}.",
-            do=f"name your file, as in: labsupport pack {lesson.number} FILE",
+            f"No file of {_in_words(lesson)} was found in {', '.join(map(str, named or folders))}.",
+            do=f"name your file, as in: labsupport pack {lesson} FILE",
         )
     # An empty __init__.py looks like any other, so files are matched by the end of their path too.
     used = {(place, text) for work in works for files in work.files for place, text in files.items()}
@@ -145,6 +160,10 @@ def _select(reader: Reader, lesson: Lesson, named: Sequence[Path], packed: Seque
         if text in contents.modules.values() and (text.strip() or file.path.endswith(f"/{place}"))
     ]
     return sorted({*chosen, *(Path(file.path) for file in (*needed, *(work.hand_in for work in works)))})
+
+
+def _in_words(name: str) -> str:
+    return "the tour" if name == catalogue.TOUR_NAME else f"lesson {name}"
 
 
 def _above_packages(folder: Path) -> Path:
@@ -165,12 +184,13 @@ def _python_files(folder: Path) -> Iterator[Path]:
 
 def _read(reader: Reader, paths: Sequence[Path]) -> dict[HandIn, FileContents]:
     found = {}
+    stops = [stop.number for stop in catalogue.TOUR]
     for path in paths:
         name = f"{path.parent.name}/{path.name}"
         request = FileRequest(str(path), name, as_module=answer_files.is_module(path.name))
         try:
             with path.open("rb") as file:
-                found[HandIn(Owner("learner"), path=str(path))] = reader.read(request, file)
+                found[HandIn(Owner("learner"), path=str(path))] = reader.read(request, file).with_stops(stops)
         except OSError as error:
             raise LearnerError(f"{path} cannot be read: {error.strerror}.", do="check the file's path") from None
     return found
@@ -197,22 +217,30 @@ def _zipped(files: Mapping[str, bytes]) -> bytes:
     return buffer.getvalue()
 
 
-def _report(lesson: Lesson, archive: Mapping[HandIn, FileContents]) -> bool:
-    """Print what the grader finds for each exercise. Return whether there is an answer and no problem."""
-    works = [work for work in linking.link(archive) if work.parsed.lesson == lesson.number]
-    begun = [work for work in works if work.is_begun]
+def _report(lessons: Sequence[Lesson], archive: Mapping[HandIn, FileContents]) -> bool:
+    """Print what the grader finds for one lesson or the tour. Return whether there is an answer and no problem."""
     problems = [f"{one.name}: {one.why}" for contents in archive.values() for one in contents.refused]
-    for work in begun or works[:1]:
-        print(f"\nIn {printable(work.parsed.path)}, the grader finds:")
-        problems += work.parsed.warnings
-        for exercise, answer in zip(lesson.exercises, work.parsed.exercises, strict=True):
-            found = f"no answer ({answer.missing})" if answer.missing else ", ".join(answer.takes)
-            modules = f", using {', '.join(sorted(answer.files))}" if answer.files else ""
-            print(f"  {exercise.id} {exercise.title}: {found}{modules}")
-            problems += _problems(answer)
-    if len(begun) > 1:
-        print("\nOf these versions, the one with the most points counts.")
-    if not begun:
+    has_answer = False
+    if len(lessons) > 1:
+        print("\nIn the tour, the grader finds:")
+    for lesson in lessons:
+        works = [work for work in linking.link(archive) if work.parsed.lesson == lesson.number]
+        begun = [work for work in works if work.is_begun]
+        has_answer |= bool(begun)
+        for exercise in () if works else lesson.exercises:
+            print(f"  {exercise.id} {exercise.title}: no answer (its notebook is not among the files)")
+        for work in begun or works[:1]:
+            if len(lessons) == 1:
+                print(f"\nIn {printable(work.parsed.path)}, the grader finds:")
+            problems += work.parsed.warnings
+            for exercise, answer in zip(lesson.exercises, work.parsed.exercises, strict=True):
+                found = f"no answer ({answer.missing})" if answer.missing else ", ".join(answer.takes)
+                modules = f", using {', '.join(sorted(answer.files))}" if answer.files else ""
+                print(f"  {exercise.id} {exercise.title}: {found}{modules}")
+                problems += _problems(answer)
+        if len(begun) > 1:
+            print("\nOf these versions, the one with the most points counts.")
+    if not has_answer:
         problems.append("no exercise has an answer; save the notebook, or name the file that has your answers")
     for problem in dict.fromkeys(problems):
         print(f"Warning: {printable(advice.to_learner(problem))}")

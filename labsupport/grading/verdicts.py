@@ -17,8 +17,9 @@ from labsupport.grading.assembly.later_requirements import apply_exemption
 from labsupport.grading.collect import Notebook
 from labsupport.grading.execution.orders import Judgment
 from labsupport.grading.journal import Journal, verdict_key
-from labsupport.grading.policy.rules import lesson_of
 from labsupport.grading.reasons import Kind, Reason, about
+from labsupport.lessons import catalogue
+from labsupport.lessons.catalogue import lesson_of
 from labsupport.node.verdict import Outcome, Verdict
 
 SUSPECT_FAILURE = (
@@ -37,7 +38,7 @@ def seed_of(lesson: str, seed: int) -> int:
     """Return the seed of one lesson's checks. Its feedback shows it, so it must not reveal the term's secret `seed`."""
     if seed < SECRET_SEEDS:
         return seed
-    return int(hashlib.sha256(f"{seed} {lesson}".encode()).hexdigest(), 16) % 10**6
+    return int(hashlib.sha256(f"{seed} {catalogue.name_of(lesson)}".encode()).hexdigest(), 16) % 10**6
 
 
 class Job(NamedTuple):

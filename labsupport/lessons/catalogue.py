@@ -5,6 +5,9 @@ An instructor's folder has the same layout as the course, except that its checks
     solutions/NN_name.ipynb
     lessons/NN_name.ipynb
     lessons/lab_checks/lNN_name/lesson.py
+
+Each notebook of the tour, called a *stop*, is a `Lesson` of its own, with a number such as "tour/3". Commands and terms
+name all seven at once, as "tour". `lessons` has only the numbered lessons, and `assignable` has the stops too.
 """
 
 from __future__ import annotations
@@ -14,6 +17,7 @@ import functools
 import importlib
 import json
 import os
+from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport import lessons as course
@@ -28,7 +32,12 @@ SOLUTIONS = locations.COURSE / "solutions"  # The learners' edition and the whee
 BEGIN = "### BEGIN SOLUTION"
 END = "### END SOLUTION"
 STUB = "#:"
-UNGRADED = (PRIMER, *TOUR)  # The tasks of these notebooks carry no points.
+UNGRADED = (PRIMER, *TOUR)  # These notebooks are optional, unless a term assigns the tour.
+TOUR_NAME = "tour"
+TOUR_TITLE = "The tour"
+STOP_OF_TASK = {task.id: stop for stop in TOUR for task in stop.exercises}
+# The grader's processes know a lesson by the name of its module. The stops share one, so each name adds the task.
+STOP_MODULES = {f"{course.__name__}.tour.tasks:{task}": stop for task, stop in STOP_OF_TASK.items()}
 CHECKS_FOLDER = "lab_checks"
 INSTRUCTORS_NUMBERS = frozenset(map(str, range(50, 100)))
 BUILT_IN = Path(__file__).parent
@@ -111,6 +120,57 @@ def lessons() -> tuple[Lesson, ...]:
     return tuple(map(omissions.current().applied_to, complete_lessons()))
 
 
+def defined_in(module: str) -> Lesson:
+    """Import and return the lesson of a module, or of a key of `STOP_MODULES`."""
+    return STOP_MODULES.get(module) or importlib.import_module(module).LESSON
+
+
+def assignable() -> tuple[Lesson, ...]:
+    """Return the stops of the tour whose tasks count in this copy of the course, followed by all lessons."""
+    return (*(stop for stop in TOUR if omissions.current().applied_to(stop).exercises), *lessons())
+
+
+def lesson_of(exercise_id: str) -> str:
+    """Return the number of an exercise's lesson, such as "07" for "07.4" and "tour/3" for "T.3"."""
+    return STOP_OF_TASK[exercise_id].number if exercise_id in STOP_OF_TASK else exercise_id.partition(".")[0]
+
+
+def name_of(number: str) -> str:
+    """Return what commands and terms call the lesson with this number: the number itself, or "tour"."""
+    return number.partition("/")[0]
+
+
+def is_stop(number: str) -> bool:
+    """Return whether the lesson with this number is a notebook of the tour."""
+    return name_of(number) == TOUR_NAME
+
+
+def position(number: str) -> str:
+    """Return a key that sorts lessons' numbers in course order. The stops share the first position."""
+    return "" if is_stop(number) else number
+
+
+def by_name(chosen: Iterable[Lesson]) -> dict[str, list[Lesson]]:
+    """Group lessons by their `name_of`."""
+    found: dict[str, list[Lesson]] = {}
+    for one in chosen:
+        found.setdefault(name_of(one.number), []).append(one)
+    return found
+
+
+def named(name: str) -> list[Lesson]:
+    """Return the lesson with a number such as "07", or the stops for "tour".
+
+    Raises:
+        LearnerError: There is no such lesson.
+    """
+    choices = by_name(assignable())
+    if name not in choices:
+        _explain_missing_instructors_lesson(name)
+        raise LearnerError(f"There is no lesson {name}.", do=f"choose from {', '.join(sorted(choices))}")
+    return choices[name]
+
+
 def given_lessons() -> list[Lesson]:
     """Return the lessons whose notebooks the learner has received."""
     withheld = omissions.current().lessons
@@ -141,7 +201,7 @@ def lesson(number: str) -> Lesson:
 
 
 def find(exercise_id: str) -> Exercise:
-    """Return the exercise with this ID, such as "07.4", or a task without points, such as "P.1" or "T.1".
+    """Return the exercise with this ID, such as "07.4", or a task, such as "P.1" or "T.1".
 
     An exercise that an instructor has left out is found too, so that an existing answer can still be checked.
 

@@ -15,6 +15,7 @@ from urllib.parse import quote
 from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
+from labsupport.lessons.catalogue import name_of
 
 FILE = "labsupport/lessons/route.json"
 OPENING_LESSON = "00"
@@ -22,14 +23,14 @@ OPENING_LESSON = "00"
 
 @dataclasses.dataclass(frozen=True)
 class Assignment:
-    """An assignment of a term. Each item of its `work` is a lesson's number or an exercise's ID."""
+    """An assignment of a term. Each item of its `work` is a lesson's number, "tour" or an exercise's ID."""
 
     name: str
     work: tuple[str, ...]
 
     def exercises_in(self, lesson: Lesson) -> list[str]:
         """Return the IDs of the exercises that this assignment takes from a lesson, in the notebook's order."""
-        return [one.id for one in lesson.exercises if lesson.number in self.work or one.id in self.work]
+        return [one.id for one in lesson.exercises if name_of(lesson.number) in self.work or one.id in self.work]
 
 
 @dataclasses.dataclass

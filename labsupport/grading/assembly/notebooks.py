@@ -20,9 +20,9 @@ MAX_FILE_BYTES = 100_000_000
 MAX_CELL_LENGTH = 100_000  # A code cell with more characters than this is skipped.
 MAX_CODE_LENGTH = 400_000  # This limits the characters in all code cells together, because analyzing code is slow.
 
-EXERCISE_CELL = re.compile(r"x-\d\d(?:-[a-z0-9-]+)?")
+EXERCISE_CELL = re.compile(r"x-(?:\d\d|T)(?:-[a-z0-9-]+)?")
 # This matches the first line of a check's result in a cell's saved output, such as "PASS 12.1".
-HEADLINE = re.compile(r"^(PASS|FAIL|IN PROGRESS|NOT STARTED) (\d\d\.\d+)\b", re.MULTILINE)
+HEADLINE = re.compile(r"^(PASS|FAIL|IN PROGRESS|NOT STARTED) ((?:\d\d|T)\.\d+)\b", re.MULTILINE)
 # This matches a result that leads with a gained stage, and lists a failed case of the next one.
 GAIN = re.compile(r"^(\d\d\.\d+) · Stage \d+ of \d+ done.*(?:\n  .*)*?\n {6}✗", re.MULTILINE)
 # This finds a Git merge conflict marker in a notebook file. Valid JSON never has such a line, so a match is reliable.
@@ -34,6 +34,7 @@ class Defect(enum.Enum):
 
     MALFORMED = "malformed"
     NOT_JSON = "not JSON"
+    EMPTY = "empty"
     INCOMPLETE = "incomplete"
     TOO_LARGE = "too large"
     OUT_OF_MEMORY = "out of memory"
@@ -42,7 +43,8 @@ class Defect(enum.Enum):
     NEWER_RELEASE = "newer release"
     ALTERED = "altered"
     OTHER_COURSE = "other course"
-    UNGRADED = "primer"  # This includes the tour. Journals store the value.
+    OTHER_LESSON = "other lesson"
+    UNGRADED = "primer"  # This includes the tour, unless it is assigned. Journals store the value.
     PROJECT_FILE = "unreadable project file"
     NO_NOTEBOOK = "no notebook"
     NO_PROJECT = "no project"
@@ -133,7 +135,7 @@ def parse(data: bytes) -> Document:
     """
     refuse_if_too_large(len(data))
     if not data.strip():
-        raise Unreadable("the file is empty", Defect.INCOMPLETE)
+        raise Unreadable("the file is empty", Defect.EMPTY)
     if b"<<<<<<< " in data and CONFLICT.search(data):
         raise Unreadable("the file contains Git merge conflict markers", Defect.MERGE_CONFLICT)
     text, odd = _decoded(data)

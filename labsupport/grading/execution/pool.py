@@ -17,6 +17,7 @@ import psutil
 from labsupport.errors import LabError
 from labsupport.grading import records
 from labsupport.grading.execution.orders import Key, Order, Reply, Settings
+from labsupport.lessons.catalogue import lesson_of, name_of
 from labsupport.processes import capacity, garbage, orphans
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services.commands import prefetch
@@ -58,7 +59,7 @@ class Pool(contextlib.AbstractContextManager["Pool"]):
         Raises:
             LabError: The processes cannot start, or a program that a lesson needs cannot be installed.
         """
-        lessons = {exercise.partition(".")[0] for order in orders.values() for exercise in order.exercises}
+        lessons = {name_of(lesson_of(exercise)) for order in orders.values() for exercise in order.exercises}
         for lesson in sorted(lessons - self._installed_lessons):
             # Install the lesson's programs now, because grading processes have no network to download them.
             prefetch.bring(lesson)

@@ -29,6 +29,7 @@ from labsupport.grading.execution.reading import SandboxedReader
 from labsupport.grading.execution.server_pool import Servers
 from labsupport.grading.sandbox import isolation
 from labsupport.grading.sandbox.sandbox import WARM_FOR_CLASS, Sandbox, Zygote
+from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
@@ -52,7 +53,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
     def __init__(self, settings: Settings) -> None:
         if settings.isolated:
             isolation.own_network()
-        lessons = [importlib.import_module(name).LESSON for name in settings.modules]
+        lessons = list(map(catalogue.defined_in, settings.modules))
         self._exercises = {exercise.id: exercise for lesson in lessons for exercise in lesson.exercises}
         self._settings = settings
         self._lessons = {exercise.id: lesson for lesson in lessons for exercise in lesson.exercises}

@@ -14,11 +14,13 @@ def _ask(request: str) -> Reason:
 
 
 SUBMIT_NOTEBOOK = _ask("submit the .ipynb file")
+SUBMIT_ASSIGNED = _ask("submit the notebook of the assigned lesson")
 CLEAR_OUTPUTS = _ask("clear the outputs and submit the notebook again")
 OPEN_IT = _ask("check that the notebook opens in JupyterLab, and submit it again")
 BY_DEFECT = {
     Defect.MALFORMED: OPEN_IT,
     Defect.NOT_JSON: OPEN_IT,
+    Defect.EMPTY: _ask("submit the file again"),
     Defect.INCOMPLETE: _ask("submit the file again"),
     Defect.TOO_LARGE: CLEAR_OUTPUTS,
     Defect.OUT_OF_MEMORY: CLEAR_OUTPUTS,
@@ -29,7 +31,8 @@ BY_DEFECT = {
     Defect.OTHER_COURSE: _ask(
         "submit the course's notebook with the answers in it, or pass --extra if it is one of your own lessons"
     ),
-    Defect.UNGRADED: _ask("submit the notebook of the assigned lesson"),
+    Defect.OTHER_LESSON: SUBMIT_ASSIGNED,
+    Defect.UNGRADED: SUBMIT_ASSIGNED,
     Defect.PROJECT_FILE: _ask("save the file as UTF-8, or split it into modules if it is too large"),
     Defect.NO_NOTEBOOK: SUBMIT_NOTEBOOK,
     Defect.NO_PROJECT: _ask(

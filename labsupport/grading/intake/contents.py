@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from collections.abc import Collection
 from typing import NamedTuple
 
 from labsupport.grading.assembly.assemble import Assembled
@@ -74,6 +75,8 @@ class FileContents:
         digest: The SHA-256 of its bytes, or an empty string if they were not read.
         unread: The names of some files in it that were not read, Python files first.
         is_provisional: Whether the machine may have caused the refusal, so that the next run reads the file again.
+        stops, damaged_stops: Its notebooks of the tour. The reader does not know whether the term assigns them, so
+            `refused` lists them too, and they count only after `with_stops`.
     """
 
     notebooks: tuple[ParsedNotebook, ...] = ()
@@ -83,6 +86,17 @@ class FileContents:
     digest: str = ""
     unread: tuple[str, ...] = ()
     is_provisional: bool = False
+    stops: tuple[ParsedNotebook, ...] = ()
+    damaged_stops: tuple[Refusal, ...] = ()
+
+    def with_stops(self, assigned: Collection[str]) -> FileContents:
+        """Return the contents in which the tour's notebooks with these numbers are lessons like any other."""
+        stops = [one for one in self.stops if one.lesson in assigned]
+        damaged = [one for one in self.damaged_stops if one.lesson in assigned]
+        if not stops and not damaged:
+            return self
+        refused = [one for one in self.refused if one.defect is not Defect.UNGRADED]
+        return dataclasses.replace(self, notebooks=(*self.notebooks, *stops), refused=(*refused, *damaged))
 
     @classmethod
     def refusing(cls, request: FileRequest, why: str, defect: Defect = Defect.MALFORMED) -> FileContents:

@@ -256,7 +256,7 @@ class Adjustments:
     def lessons(self, owner: Owner) -> set[str]:
         """Return the lessons for which the table has a decision on a learner."""
         decided = [key for key, change in self._found.items() if change]
-        return {scope.partition(".")[0] for name, scope in decided if name in self.spellings(owner, scope)}
+        return {catalogue.lesson_of(scope) for name, scope in decided if name in self.spellings(owner, scope)}
 
     def of(self, owner: Owner, *scopes: str, work: Work = NO_WORK) -> Adjustment:
         """Return the sum of the instructor's changes to a learner's marks for these lessons or exercises.
@@ -443,7 +443,7 @@ def _parsed(path: Path, table: Table, policy: Policy, maxima: Mapping[str, float
         change = _with_marks(where, cells, scope, _adjustment(where, cells, scope, policy), maxima)
         if cells["belongs_to"]:
             authors = filter(None, map(str.strip, cells["belongs_to"].split(";")))
-            changes.authors.setdefault((learner, scope.partition(".")[0]), []).extend(authors)
+            changes.authors.setdefault((learner, catalogue.lesson_of(scope)), []).extend(authors)
             if change == Adjustment():
                 continue
         if (learner, scope) in found:
@@ -519,6 +519,8 @@ def _scope(where: str, text: str, assignments: Collection[str]) -> str:
     """Normalize a lesson number or an exercise ID, such as "1" to "01". Return "" if `text` means all lessons."""
     if text.lower() in ("", "all"):
         return ""
+    if text.upper() in catalogue.STOP_OF_TASK:
+        return text.upper()
     found = LESSON.fullmatch(text)
     if found:
         return ".".join(filter(None, [found["lesson"].zfill(2), found["exercise"]]))

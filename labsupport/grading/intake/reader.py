@@ -37,7 +37,7 @@ from labsupport.grading.assembly import (
     python_versions,
     similarity,
 )
-from labsupport.grading.assembly.assemble import CHECK_CALL_SCORE, EXERCISE_CELL_SCORE, Assembled, Pristine
+from labsupport.grading.assembly.assemble import EXERCISE_CELL_SCORE, Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Defect, Unreadable, refuse_if_too_large
 from labsupport.grading.assembly.written import written_answers
 from labsupport.grading.intake import archives, ungraded
@@ -64,7 +64,7 @@ def warm(modules: Sequence[str], folder: str) -> None:
     """Load the saved lessons in advance, so that the forked processes that parse submissions inherit them."""
     saved = pickle.loads(Path(folder, SAVED_LESSONS).read_bytes())
     for module, (cells, prose) in zip(modules, saved, strict=True):
-        PRISTINE.append(Pristine.of_cells(importlib.import_module(module).LESSON, cells, prose))
+        PRISTINE.append(Pristine.of_cells(catalogue.defined_in(module), cells, prose))
 
 
 def pristine_of(module: str) -> Pristine:
@@ -72,18 +72,18 @@ def pristine_of(module: str) -> Pristine:
 
     If the module has a ``FOLDER``, the notebook is read from there.
     """
-    found = importlib.import_module(module)
-    return Pristine.of(found.LESSON, getattr(found, "FOLDER", None))
+    found = importlib.import_module(module.partition(":")[0])
+    return Pristine.of(catalogue.defined_in(module), getattr(found, "FOLDER", None))
 
 
 def load_lessons(modules: Sequence[str]) -> tuple[dict[str, Pristine], list[str]]:
     """Return the lessons by module name, and a warning for each lesson that cannot be loaded.
 
     Args:
-        modules: The modules that hold the lessons. If it is empty, the course's lessons are used.
+        modules: The modules that hold the lessons. If it is empty, the course's lessons and the tour are used.
     """
     found, problems = {}, []
-    for name in modules or catalogue.lesson_modules():
+    for name in modules or (*catalogue.STOP_MODULES, *catalogue.lesson_modules()):
         try:
             found[name] = pristine_of(name)
         except (ImportError, FileNotFoundError, LabBug) as error:
@@ -93,7 +93,7 @@ def load_lessons(modules: Sequence[str]) -> tuple[dict[str, Pristine], list[str]
 
 
 def _is_omitted(module: str) -> bool:
-    return importlib.import_module(module).LESSON.number in omissions.current().lessons
+    return module in catalogue.STOP_MODULES or catalogue.defined_in(module).number in omissions.current().lessons
 
 
 def serve(_: Any, __: Any, fd: int) -> None:
@@ -118,6 +118,8 @@ class _Found:
     modules: dict[str, str] = dataclasses.field(default_factory=dict)
     digest: str = ""
     unread: list[str] = dataclasses.field(default_factory=list)
+    stops: list[ParsedNotebook] = dataclasses.field(default_factory=list)
+    damaged_stops: list[Refusal] = dataclasses.field(default_factory=list)
 
 
 class Reader:
@@ -131,7 +133,9 @@ class Reader:
     """
 
     def __init__(self, lessons: Sequence[Pristine] | None = None) -> None:
-        self._lessons = PRISTINE if lessons is None else lessons
+        lessons = PRISTINE if lessons is None else lessons
+        self._lessons = [one for one in lessons if not catalogue.is_stop(one.lesson.number)]
+        self._stops = [one for one in lessons if catalogue.is_stop(one.lesson.number)]
         self._archive: Archive | None = None
         self._archive_state: tuple[int, ...] = ()
         self._archive_file = contextlib.ExitStack()
@@ -167,7 +171,13 @@ class Reader:
             self._take(found, data_of, request.name)
         unread = sorted(found.unread, key=lambda name: not answer_files.is_module(name))[:MAX_UNREAD_NAMES]
         return FileContents(
-            tuple(found.notebooks), tuple(found.refused), found.modules, digest=found.digest, unread=tuple(unread)
+            tuple(found.notebooks),
+            tuple(found.refused),
+            found.modules,
+            digest=found.digest,
+            unread=tuple(unread),
+            stops=tuple(found.stops),
+            damaged_stops=tuple(found.damaged_stops),
         )
 
     def close(self) -> None:
@@ -226,16 +236,39 @@ class Reader:
                 raise Unreadable(why, Defect.NO_PROJECT)
         except Unreadable as error:
             found.refused.append(_refusal(name, data, error, self._lessons))
+            if found.refused[-1].defect is Defect.UNGRADED:
+                self._take_stops(found, data, name, path)
         except MemoryError:
             found.refused.append(
                 Refusal(name, "reading the notebook exceeded the memory limit", "", Defect.OUT_OF_MEMORY)
             )
 
+    def _take_stops(self, found: _Found, data: bytes, name: str, path: str) -> None:
+        """Add a notebook to `found` once for each stop of the tour whose task it has."""
+        try:
+            document = notebooks.parse(data)
+        except Unreadable as error:
+            damaged = [one.lesson for one in self._stops if ungraded.has_task(one.lesson, _cell_ids(data))]
+            found.damaged_stops += [Refusal(name, str(error), one.number, error.defect) for one in damaged]
+            return
+        ids = {cell.name for cell in document.cells}
+        sources = {cell.source.strip() for cell in document.cells}
+        for stop in self._stops:
+            if ungraded.has_task(stop.lesson, ids, sources):
+                parsed = self._answers(name, data, document, stop, stop.recognized(document.cells))
+                found.stops += [dataclasses.replace(one, path=path) for one in parsed]
+
     def _notebooks(self, name: str, data: bytes) -> list[ParsedNotebook]:
-        """Parse a notebook. Return it, followed by any project file that it writes with ``%%writefile``."""
+        """Parse a notebook of a numbered lesson."""
         document = notebooks.parse(data)
         self._bound_caches(sum(len(cell.source) for cell in document.cells))
-        pristine, cells = _lesson_of(name, document.cells, self._lessons)
+        return self._answers(name, data, document, *_lesson_of(name, document.cells, self._lessons))
+
+    @staticmethod
+    def _answers(
+        name: str, data: bytes, document: notebooks.Document, pristine: Pristine, cells: Sequence[Cell]
+    ) -> list[ParsedNotebook]:
+        """Return a notebook with its answers, followed by any project file that it writes with ``%%writefile``."""
         answers = [editions.with_waiver(answer, pristine, cells, document.texts) for answer in pristine.assemble(cells)]
         answers = [later_requirements.with_exemption(answer, cells, document.stamp) for answer in answers]
         answers = [python_versions.with_version(answer, cells, document.python) for answer in answers]
@@ -329,16 +362,18 @@ def _lesson_of(name: str, cells: Sequence[Cell], lessons: Sequence[Pristine]) ->
         Unreadable: No lesson fits, or several fit equally well.
     """
     recognized = [(pristine, pristine.recognized(cells)) for pristine in lessons]
-    best = max(recognized, key=lambda one: one[0].likeness(one[1], name))
-    if best[0].likeness(best[1]) >= EXERCISE_CELL_SCORE:
+    best = max(recognized, key=lambda one: one[0].likeness(one[1], name), default=None)
+    if best and best[0].likeness(best[1]) >= EXERCISE_CELL_SCORE:
         return best
+    # The primer or the tour may define a name such as `worker`, which alone does not make it an answer.
+    if refusal := ungraded.refusal({cell.name for cell in cells}, {cell.source.strip() for cell in cells}):
+        found = [statement for cell in cells for statement in statements.statements(cell.source)]
+        checked = {call.exercise for statement in found for call in statement.course_calls}
+        if not any(one.id in checked for pristine in lessons for one in pristine.lesson.exercises):
+            raise refusal
     scores = [(pristine.answered(cells), pristine.likeness(named, name)) for pristine, named in recognized]
     fitting = [one for one, score in zip(recognized, scores, strict=True) if score == max(scores)]
-    refusal = ungraded.refusal({cell.name for cell in cells}, {cell.source.strip() for cell in cells})
-    # The primer or the tour may define a name such as `worker`, which alone does not make it an answer.
-    if refusal and max(scores)[0] < CHECK_CALL_SCORE:
-        raise refusal
-    if max(scores) == (0, 0):
+    if not any(map(any, scores)):
         raise Unreadable("none of the notebook's cells belongs to a lesson of this course", Defect.OTHER_COURSE)
     if len(fitting) > 1:
         numbers = " and ".join(pristine.lesson.number for pristine, _ in fitting)
@@ -346,9 +381,13 @@ def _lesson_of(name: str, cells: Sequence[Cell], lessons: Sequence[Pristine]) ->
     return fitting[0]
 
 
+def _cell_ids(data: bytes) -> set[str]:
+    return {match[1].decode() for match in CELL_ID.finditer(data)}
+
+
 def _refusal(name: str, data: bytes, error: Unreadable, lessons: Sequence[Pristine]) -> Refusal:
     """Return the record of a refused file, with the lesson that a damaged notebook's title or exercise cells show."""
-    ids = {match[1].decode() for match in CELL_ID.finditer(data)}
+    ids = _cell_ids(data)
     fitting = [one for one in lessons if any(cell.id in ids for cell in one.answers.values())]
     if not fitting and not archives.is_archive(data):
         error = ungraded.refusal(ids) or error

@@ -251,7 +251,7 @@ def owners(names: Sequence[str], outer: str, lessons: Collection[str], roster: R
 
 def person_in(name: str, lessons: Collection[str]) -> str:
     """Remove any lesson name from a file or folder name. Return the rest, or "" if it cannot be a learner's name."""
-    for lesson in lessons:
+    for lesson in (*lessons, ungraded.PACKED_TOUR):
         before, found, after = name.partition(lesson)
         if found:
             after = COPY_NUMBER.sub("", after)

@@ -18,8 +18,9 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.files import write_atomically
 from labsupport.grading import dates
-from labsupport.grading.policy.rules import Assignment, Policy, Rules, lesson_of
-from labsupport.lessons import omissions
+from labsupport.grading.policy.rules import Assignment, Policy, Rules
+from labsupport.lessons import catalogue, omissions
+from labsupport.lessons.catalogue import lesson_of
 
 FILE_NAME = "term.toml"
 TEMPLATE = Path(__file__).with_name("template.toml")
@@ -136,7 +137,7 @@ class PolicyFile:
             if unused := sorted(values.keys() - {*ASSIGNMENT_KEYS, "due", "scale", "points"}):
                 raise self._error(f"{where}.{unused[0]}", "has no effect on marks from a table")
             return Assignment(title or name, name, (), name=name, rules=Rules(**{"scale": defaults.scale, **values}))
-        numbers = sorted(set(map(lesson_of, ids)))
+        numbers = sorted(set(map(lesson_of, ids)), key=lambda number: (catalogue.position(number), number))
         if not ids:
             problem = 'must list lessons or exercises, such as ["12", "17.1"]; for an exam, name its table with marks'
             raise self._error(f"{where}.exercises", problem)
@@ -250,12 +251,14 @@ def _groups(value: Any) -> bool | tuple[tuple[str, ...], ...]:
 def _exercises(value: Any, lessons: Mapping[str, Lesson]) -> tuple[str, ...]:
     """Return the IDs of the exercises in a list of lesson numbers and exercise IDs."""
     ids = []
+    choices = catalogue.by_name(lessons.values())
     for item in value if isinstance(value, list) else [value]:
         number, period, position = str(item).partition(".")
-        number = number.zfill(2)
-        if number not in lessons:
+        number = number.zfill(2) if number.isdecimal() else number
+        name = catalogue.name_of(lesson_of(f"{number}.1")) if period else number
+        if name not in choices:
             raise ValueError(f"names the unknown lesson {number}; if it is one of your own, pass --extra")
-        known = [exercise.id for exercise in lessons[number].exercises]
+        known = [exercise.id for lesson in choices[name] for exercise in lesson.exercises]
         if f"{number}.{position}" in omissions.current().deleted:
             raise ValueError(f"names exercise {item}, which was deleted from its lesson; remove it here too")
         if period and f"{number}.{position}" not in known:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from labsupport.checks.exercise import Lesson
 from labsupport.grading import dates
+from labsupport.lessons.catalogue import TOUR_TITLE, is_stop, lesson_of, name_of
 
 DAY = datetime.timedelta(days=1)
 
@@ -106,7 +107,8 @@ class Assignment(Lesson):
     def of(cls, name: str, lessons: Sequence[Lesson], rules: Rules, is_assigned: bool = True) -> Assignment:
         """Return the assignment that consists of all the exercises in `lessons`."""
         exercises = tuple(exercise for lesson in lessons for exercise in lesson.exercises)
-        title = "; ".join(lesson.title for lesson in lessons)
+        titles = {name_of(one.number): TOUR_TITLE if is_stop(one.number) else one.title for one in lessons}
+        title = "; ".join(titles.values())
         notebook = lessons[0].notebook if name == lessons[0].number else name
         return cls(title, notebook, exercises, name=name, rules=rules, is_assigned=is_assigned)
 
@@ -168,8 +170,3 @@ class Policy:
     def lessons(self) -> set[str]:
         """The numbers of the lessons that belong to an assignment."""
         return {number for assignment in self.assignments for number in assignment.parts}
-
-
-def lesson_of(exercise: str) -> str:
-    """Return the lesson number in an exercise ID."""
-    return exercise.partition(".")[0]

@@ -11,6 +11,7 @@ from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.grading.policy.rules import Assignment, Policy
 from labsupport.grading.reports import canvas
 from labsupport.grading.results import Results
+from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 
 MAX_BINS = 16  # The labels of more bars would run together.
@@ -79,8 +80,12 @@ def plan(policy: Policy) -> tuple[tuple[str, ...], ...]:
 def _work(assignment: Assignment, policy: Policy) -> str:
     """Return an assignment's lessons. Of a lesson that it shares with another assignment, return its exercises."""
     shared = {number for other in policy.assignments if other.name != assignment.name for number in other.parts}
+    stops = {stop.number for stop in catalogue.TOUR}
+    if not stops.issubset(assignment.parts):
+        shared |= stops
     parts = assignment.parts.items()
-    return " ".join(" ".join(sorted(part.ids)) if number in shared else number for number, part in parts)
+    names = [" ".join(sorted(part.ids)) if number in shared else catalogue.name_of(number) for number, part in parts]
+    return " ".join(dict.fromkeys(names))
 
 
 def distribution(results: Results, lesson: Lesson) -> Distribution:

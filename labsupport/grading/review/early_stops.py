@@ -42,7 +42,7 @@ def looks_complete(exercise_id: str, code: str) -> bool:
 
 @functools.cache
 def _starter_and_reference(exercise_id: str) -> tuple[Counter[str], Counter[str]]:
-    for lesson in catalogue.lessons():
+    for lesson in catalogue.assignable():
         for exercise in (one for one in lesson.exercises if one.id == exercise_id):
             return _words(starters.of_lesson(lesson).get(exercise_id, "")), _words(catalogue.solution_of(exercise))
     return Counter(), Counter()

@@ -59,7 +59,7 @@ def numbered(code: str) -> Markup:
 @functools.cache
 def task(exercise_id: str) -> Task:
     """Return the statement and the reference solution of an exercise."""
-    for lesson in catalogue.lessons():
+    for lesson in catalogue.assignable():
         for exercise in (one for one in lesson.exercises if one.id == exercise_id):
             path = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
             notebook = json.loads(conversion.unedited(lesson) or path.read_bytes())

@@ -16,12 +16,14 @@ from labsupport.grading.intake.lms_names import System
 from labsupport.grading.intake.names import Match, NameIndex
 from labsupport.grading.intake.roster import Entry
 from labsupport.grading.intake.submissions import HandIn, Owner, by_key, index_of
-from labsupport.grading.policy.rules import Assignment, Policy, lesson_of
+from labsupport.grading.policy.rules import Assignment, Policy
 from labsupport.grading.reasons import Kind, Reason
 from labsupport.grading.reports.upload import some
 from labsupport.grading.term.class_lists import ClassLists
 from labsupport.grading.term.downloads import Download
 from labsupport.grading.term.submitted import Submission, Submitted, changed
+from labsupport.lessons import catalogue
+from labsupport.lessons.catalogue import lesson_of
 
 # A new lesson becomes an assignment if it has at least this share of the submitters of the term's most common lesson.
 # One learner who works ahead therefore causes no 0 for the others.
@@ -82,6 +84,7 @@ class Filing:
             for export, lesson in collect.assigned_lessons(graded):
                 self._usual[export].add(lesson)
         self._begun = {(one.owner, one.lesson) for one in self.notebooks if one.begun}
+        self._wrong_files = {one.hand_in.id for one in self._refused if one.is_wrong_file}
 
     def lessons_of(self, downloads: Iterable[Download]) -> set[str]:
         """Return the lessons that most learners in these downloads have submitted."""
@@ -114,7 +117,7 @@ class Filing:
             if not lessons:
                 unfiled.append(file)
         folders = []
-        for assignment in sorted([*policy.assignments, *others], key=lambda one: min(one.ids, default="")):
+        for assignment in sorted([*policy.assignments, *others], key=_course_order):
             own = [one for lesson in assignment.parts for one in by_lesson[lesson] if self._counts(one, assignment)]
             if own:
                 folders.append((assignment, self._folders(assignment, own)))
@@ -130,7 +133,8 @@ class Filing:
             for one in self._parsed
             if one.begun and self._is_excluded(one) and (one.hand_in.submitted_as, one.hand_in.work) not in named
         ]
-        warnings = [*self._submitted.warnings, *map(str, self._refused)]
+        replaced = {key for _, own in folders for folder in own.values() for key in folder.replaced}
+        warnings = [*self._submitted.warnings, *(str(one) for one in self._refused if one.hand_in.id not in replaced)]
         warnings += [IGNORED.format(name=one.owner.name, file=one.name, lesson=one.lesson) for one in ignored]
         for assignment, theirs in folders:
             ungrouped = [owner.name for owner, folder in theirs.items() if any(map(_is_default_group, folder.in_place))]
@@ -159,15 +163,36 @@ class Filing:
         hand_in = file.hand_in
         asked = self._asked(hand_in.source)
         allowed = asked if self._downloads[hand_in.source].is_limited else set(self._lessons)
-        named = [number for number, one in self._lessons.items() if one.notebook in f"{hand_in.name} {file.name}"]
-        for lesson in (file.lesson, *named, self._pinned.get(hand_in.id, "")):
+        for lesson in (file.lesson, *self._lessons_in_name(file), self._pinned.get(hand_in.id, "")):
             if lesson in allowed:
                 return {lesson}
         nearby = allowed if len(allowed) == 1 else asked or self._usual[hand_in.export]
         if not nearby and not under_way:
             return self._changes.lessons(hand_in.owner) & allowed
         lacking = {lesson for lesson in nearby or under_way if (hand_in.owner, lesson) not in self._begun}
-        return lacking or nearby or (under_way if len(under_way) == 1 else set())
+        if lacking or nearby or len(under_way) == 1:
+            return lacking or nearby or under_way
+        return {one.lesson for one in self.notebooks if one.owner == hand_in.owner and self._replaces(one, file)}
+
+    def _lessons_in_name(self, file: Refused) -> list[str]:
+        names = f"{file.hand_in.name} {file.name}"
+        return [number for number, one in self._lessons.items() if one.notebook.rpartition("/")[2] in names]
+
+    def _replaces(self, one: Submission, file: Refused) -> bool:
+        """Return whether a submission is the work that its author has sent after a wrong file."""
+        if file.hand_in.id not in self._wrong_files or not isinstance(one, Notebook) or not one.begun:
+            return False
+        if one.lesson != file.lesson and file.lesson in self._lessons_in_name(file):
+            return False
+        if one.hand_in.time and file.hand_in.time:
+            return one.hand_in.time > file.hand_in.time
+        return self._arrival[one.hand_in.id] > self._arrival[file.hand_in.id]
+
+    @functools.cached_property
+    def _arrival(self) -> dict[str, int]:
+        """The position of the first download that has each submission, by submission ID."""
+        positions = {source: position for position, source in enumerate(self._downloads)}
+        return {one.hand_in.id: positions[one.hand_in.source] for one in reversed(self._submitted.submissions)}
 
     def _folders(self, assignment: Assignment, submissions: Sequence[Submission]) -> dict[Owner, Folder]:
         folders: dict[Owner, Folder] = collections.defaultdict(Folder)
@@ -185,10 +210,16 @@ class Filing:
                 folders[one.hand_in.owner].submissions.append(one)
                 if self._is_in_place(one):
                     folders[one.hand_in.owner].in_place.append(one.hand_in)
+        for folder in folders.values():
+            for file in folder.submissions:
+                if isinstance(file, Refused) and any(self._replaces(one, file) for one in folder.submissions):
+                    folder.replaced.add(file.hand_in.id)
         for stray in self._strays:
             for lesson in self._usual[stray.hand_in.export] & assignment.parts.keys():
                 if not folders[stray.owner].submissions:
-                    folders[stray.owner].doubts.append(Reason(Kind.ONLY_STRAY, other=stray.lesson, lesson=lesson))
+                    folders[stray.owner].doubts.append(
+                        Reason(Kind.ONLY_STRAY, other=catalogue.name_of(stray.lesson), lesson=catalogue.name_of(lesson))
+                    )
         authors = {owner.key: owner for owner, folder in folders.items() if folder.submissions}
         for owner in self._listed.values():
             gone = [authors[key] for key in owner.listed[0].may_be if key in authors and authors[key].has_left]
@@ -213,7 +244,8 @@ class Filing:
         file = one.hand_in
         if file.system is not System.CANVAS or file.late or self._is_in_place(one):
             return one
-        return changed(one, needs_time=True) if one.lesson < max(self._usual[file.export]) else one
+        is_earlier = catalogue.position(one.lesson) < max(map(catalogue.position, self._usual[file.export]))
+        return changed(one, needs_time=True) if is_earlier else one
 
     @functools.cached_property
     def _strays(self) -> list[Notebook]:
@@ -280,6 +312,10 @@ class Filing:
     def _index(self) -> NameIndex[Owner]:
         submitters = [one.hand_in.owner for one in self._submitted.submissions if not one.hand_in.is_unmatched]
         return index_of([*self._submitted.expected, *submitters])
+
+
+def _course_order(assignment: Assignment) -> tuple[str, str]:
+    return min(((catalogue.position(lesson_of(one)), one) for one in assignment.ids), default=("", ""))
 
 
 def _names(submissions: Iterable[Submission], expected: Iterable[Owner]) -> dict[Owner, set[str]]:

@@ -11,6 +11,7 @@ from pathlib import Path
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading import collect, dates
+from labsupport.grading.assembly.notebooks import Defect
 from labsupport.grading.gradebook import Carried, Filed, Gradebook
 from labsupport.grading.intake import instructor, mark_tables
 from labsupport.grading.intake.names import Match
@@ -19,7 +20,7 @@ from labsupport.grading.intake.roster import Entry, Roster
 from labsupport.grading.journal import FIRST_FORMAT, PLAN, REPORTED, WARNINGS, Journal
 from labsupport.grading.options import Options, assign
 from labsupport.grading.policy.file import PolicyFile
-from labsupport.grading.policy.rules import Assignment, lesson_of
+from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reports import canvas, moodle, summary
 from labsupport.grading.reports.upload import Deliveries, LmsMark, some
 from labsupport.grading.results import Paper, Results
@@ -30,6 +31,8 @@ from labsupport.grading.term.filing import Filing
 from labsupport.grading.term.ledger import Ledger
 from labsupport.grading.term.selection import ALL, Selection
 from labsupport.grading.verdicts import Verdicts
+from labsupport.lessons import catalogue
+from labsupport.lessons.catalogue import lesson_of
 
 
 class Term:
@@ -80,13 +83,16 @@ class Term:
         options.store_settings(self._file)
         self.policy = self._file.policy(lessons)
         self.chosen = options.exercises(lessons, self.policy)
+        assigned = self.policy.lessons.union(map(lesson_of, self.chosen))
+        # Learners who hand in their whole folder include the tour, so it counts only where it is assigned.
+        self._counted = {key: one for key, one in lessons.items() if key in assigned or not catalogue.is_stop(key)}
         class_list = options.roster or self._path(self.policy.class_list)
         is_same_list = not options.roster and self.policy.class_list == self.ledger.class_list_path
         history = [*self.ledger.class_lists, *(name for one in downloads for name in one.class_lists)]
         previous = self.ledger.class_list
         self.lists = ClassLists(out, class_list, previous if is_same_list else "", [*history, previous])
         self._begin(self.read_changes())
-        names = [*lessons, *(one.name.zfill(2) for one in self.policy.assignments)]
+        names = [*map(catalogue.name_of, lessons), *(one.name.zfill(2) for one in self.policy.assignments)]
         canvas.validate_choices(options.canvas_columns, names, self.lists.current)
 
     def _begin(self, changes: instructor.Adjustments) -> None:
@@ -271,17 +277,44 @@ class Term:
 
     def read(self, files: collect.Files, places: Sequence[str]) -> Filed:
         """Read the submissions on record, complete the policy, and return the work that counts for each mark."""
-        lessons = self._lessons.values()
-        authors = self.changes.sole_authors
-        found = submitted.read(
-            self._downloads, self.lists, files, lessons, authors, self._earlier.carried, self._options.submitter
-        )
+        found = self._read(files, self._counted)
+        is_new = not (self.policy.assignments or self.ledger.assigned or any(self.ledger.rows.values()))
+        if is_new and self._named and not self.chosen:
+            found = self._as_workshop(found, files)
         sources = {one.hand_in.source for one in found.submissions}
         if places and not self._options.remove and not any(one.id in sources for one in self._named):
             do = f"pass a folder, a zip file or notebooks; files in the results folder {self._out} are ignored"
             raise LearnerError(f"No submissions were found in {', '.join(places)}.", do=do)
         self._submitted = found
         return self._filed(found)
+
+    def _read(self, files: collect.Files, lessons: Mapping[str, Lesson]) -> submitted.Submitted:
+        authors = self.changes.sole_authors
+        return submitted.read(
+            self._downloads,
+            self.lists,
+            files,
+            lessons.values(),
+            authors,
+            self._earlier.carried,
+            self._options.submitter,
+        )
+
+    def _as_workshop(self, found: submitted.Submitted, files: collect.Files) -> submitted.Submitted:
+        """Return a new folder's submissions with the tour assigned, if they have no other work. Else return `found`."""
+        refused = [one for one in found.submissions if isinstance(one, collect.Refused)]
+        notebooks = [one for one in found.submissions if isinstance(one, collect.Notebook)]
+        if any(one.begun for one in notebooks) or any(one.lesson for one in refused):
+            if len({one.hand_in.owner for one in refused if one.defect is Defect.UNGRADED}) > 1:
+                self._warnings.append("To grade the tour, run the command again with --assignment tour.")
+            return found
+        with_tour = self._read(files, self._lessons)
+        stops = [one for one in with_tour.submissions if catalogue.is_stop(one.lesson)]
+        is_begun = any(isinstance(one, collect.Notebook) and one.begun for one in stops)
+        if not stops or (notebooks and not is_begun):
+            return found
+        self._counted = dict(self._lessons)
+        return with_tour
 
     def refile(self, changes: instructor.Adjustments, files: collect.Files) -> Filed:
         """Replace the decisions after `read` by ones that name other authors, and file the submissions again."""
@@ -296,7 +329,7 @@ class Term:
         return self._filed(self._submitted) if is_identified else self.read(files, ())
 
     def _filed(self, found: submitted.Submitted) -> Filed:
-        lessons = self._lessons.values()
+        lessons = self._counted.values()
         everything = self._earlier.with_originals(found.submissions)
         self._remove_submissions(everything)
         everything = [self._with_author(one) for one in everything if one.hand_in.id not in self.policy.removed]
@@ -304,7 +337,7 @@ class Term:
             everything = submitted.with_doubts(everything, self._downloads, lessons)
         everything = submitted.with_times(everything, self._downloads, self.lists, self.policy)
         found = dataclasses.replace(found, submissions=everything)
-        filing = Filing(found, self._downloads, self.lists, self._lessons, self.changes, self.ledger.pinned)
+        filing = Filing(found, self._downloads, self.lists, self._counted, self.changes, self.ledger.pinned)
         named = {one.id for one in self._named}
         in_run = [one for one in filing.notebooks if one.hand_in.source in named or not named]
         self.in_focus = self.chosen or {answer.exercise for one in in_run for answer in one.exercises}
@@ -364,7 +397,8 @@ class Term:
 
     def _remove_submissions(self, everything: Sequence[submitted.Submission]) -> None:
         """List the submissions that ``--remove`` names in term.toml, so that a later download cannot restore them."""
-        lessons = {number: {number} for number in self._lessons}
+        named = catalogue.by_name(self._lessons.values())
+        lessons = {name: {one.number for one in own} for name, own in named.items()}
         lessons |= {one.name: set(one.parts) for one in self.policy.assignments}
         for text in self._to_remove:
             found = [one for one in everything if self._is_named(one, text)]
@@ -406,7 +440,7 @@ class Term:
         dropped -= {answer.exercise for _, answer in answers if not answer.is_waived}
         return {
             number: dataclasses.replace(one, exercises=tuple(each for each in one.exercises if each.id not in dropped))
-            for number, one in self._lessons.items()
+            for number, one in self._counted.items()
         }
 
     def _complete_policy(self, filing: Filing, lessons: Mapping[str, Lesson]) -> None:
@@ -418,6 +452,7 @@ class Term:
             new |= filing.lessons_of(self._downloads) - self.policy.lessons
         if not self.chosen:
             new = new & filing.common_lessons() - set(self.ledger.assigned)
+            new |= set(filter(catalogue.is_stop, lessons)) - self.policy.lessons  # See `_as_workshop`.
         exercises = {exercise.id for number in new for exercise in lessons[number].exercises}
         is_first = not self.policy.assignments
         assign(self._file, self._lessons, self.chosen if options.only else exercises)

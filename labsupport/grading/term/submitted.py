@@ -55,7 +55,7 @@ def read(
         carried: The marks of an earlier release, whose learners are matched with the class list too.
         submitter: If given, all files belong to this one learner.
     """
-    names = [lesson.notebook for lesson in lessons]
+    names = [lesson.notebook.rpartition("/")[2] for lesson in lessons]
     found = [one.hand_in for one in carried]
     earlier = {}
     for download in downloads:
@@ -75,7 +75,7 @@ def read(
         records.replace(one, hand_in=identified[one.hand_in.id]) for one in carried if one.hand_in.id in identified
     ]
     for own in by_source.values():
-        notebooks, refused = collect.parse(own, files)
+        notebooks, refused = collect.parse(own, files, [lesson.number for lesson in lessons])
         everything += [*map(_with_id, notebooks), *map(_with_id, refused)]
     return Submitted(everything, expected, warnings)
 
@@ -113,7 +113,7 @@ def with_doubts(
             file = records.replace(file, place=file.place.removeprefix(outer[file.source]))
         contents = (one.lesson, one.digest) if isinstance(one, Notebook) else ()
         batches[batch].append(mixups.Work(file, one.name, *contents))
-    names = [lesson.notebook for lesson in lessons]
+    names = [lesson.notebook.rpartition("/")[2] for lesson in lessons]
     spellings = mixups.across_downloads([work for works in batches.values() for work in works])
     doubts = {batch: spellings | mixups.doubts(works, names) for batch, works in batches.items() if batch}
     found = []

@@ -1,4 +1,4 @@
-"""The tour's seven notebooks and their tasks. They are not in a `lesson.py`, so they count toward no grade."""
+"""The tour's seven notebooks and their tasks. Their points count only where the tour is assigned."""
 
 from functools import partial
 
@@ -8,7 +8,7 @@ from labsupport.lessons.tour.stubs import generated
 HEARTBEATS = Exercise(
     id="T.1",
     title="Which workers are alive?",
-    points=0,
+    points=1,
     takes=("live_workers",),
     checked_by="labsupport.lessons.tour.checks.heartbeats:Detecting",
     requirements=(Requirement(1, "return a list of the workers whose heartbeat is at most `timeout` seconds old"),),
@@ -28,7 +28,7 @@ HEARTBEATS = Exercise(
 RETRY = Exercise(
     id="T.2",
     title="Call with a deadline and a retry",
-    points=0,
+    points=1,
     takes=("greet",),
     checked_by="labsupport.lessons.tour.checks.retry:Retrying",
     requirements=(
@@ -58,7 +58,7 @@ RETRY = Exercise(
 WILDCARD = Exercise(
     id="T.3",
     title="Follow every city",
-    points=0,
+    points=1,
     takes=("follow_printing",),
     checked_by="labsupport.lessons.tour.checks.wildcard:Following",
     requirements=(
@@ -82,7 +82,7 @@ WILDCARD = Exercise(
 REPLICAS = Exercise(
     id="T.4",
     title="Survive the loss of a server",
-    points=0,
+    points=1,
     takes=("put", "get"),
     checked_by="labsupport.lessons.tour.checks.replicas:Replicating",
     requirements=(
@@ -108,7 +108,7 @@ REPLICAS = Exercise(
 CAMPAIGN = Exercise(
     id="T.5",
     title="The campaign",
-    points=0,
+    points=1,
     takes=("campaign",),
     checked_by="labsupport.lessons.tour.checks.campaign:Campaigning",
     requirements=(
@@ -142,7 +142,7 @@ CAMPAIGN = Exercise(
 WORKER = Exercise(
     id="T.6",
     title="A worker that loses no job",
-    points=0,
+    points=1,
     takes=("card_worker",),
     checked_by="labsupport.lessons.tour.checks.worker:Working",
     requirements=(
@@ -166,7 +166,7 @@ WORKER = Exercise(
 ONCE = Exercise(
     id="T.7",
     title="Count a repeated order once",
-    points=0,
+    points=1,
     takes=("save_card", "count_cards"),
     checked_by="labsupport.lessons.tour.checks.once:Counting",
     requirements=(
