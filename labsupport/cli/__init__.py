@@ -40,7 +40,7 @@ def main(argv: Sequence[str]) -> int:
             catalogue.add_instructors_folder(arguments.extra)
         # An isolated kernel has no network, so it cannot install a server at first use.
         if arguments.needs_programs or getattr(arguments, "isolate", False):
-            programs.bring(importlib.import_module("labsupport.services.commands.prefetch").packages())
+            programs.bring(importlib.import_module("labsupport.cli.fetch").packages())
         module, _, function = arguments.does.partition(":")
         work = getattr(importlib.import_module(module), function or "main")
         cancellation.check()
@@ -179,7 +179,7 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     command("pytest", "labsupport.cli.testing:run_pytest", words, passes_on=True)
 
     pack = command("pack", "labsupport.cli.pack", "write the file to submit, and show which answers it contains")
-    pack.add_argument("lesson", metavar="LESSON", help="the lesson's number, or several, as in: pack 00 01")
+    pack.add_argument("lesson", metavar="LESSON", help="tour, a lesson's number, or several, as in: pack 00 01")
     words = "your notebook, project file or project folder (default: search the course's folder)"
     pack.add_argument("files", nargs="*", type=Path, metavar="FILE", help=words)
     pack.add_argument("--out", type=Path, metavar="ZIP", help="the file to write (default: NOTEBOOK_submission.zip)")
@@ -192,7 +192,7 @@ def _offer_learners(command: Callable[..., argparse.ArgumentParser]) -> None:
     command("down", "labsupport.services.commands.up:down", "stop the servers that `up` started")
 
     words = "download what all lessons need, so that you can work offline"
-    command("fetch", "labsupport.services.commands.prefetch", words)
+    command("fetch", "labsupport.cli.fetch", words)
 
     clean = command("clean", "labsupport.environment.clean", "list or remove what the course has downloaded")
     clean.add_argument("--yes", action="store_true", help="remove the downloads; your work is never touched")
@@ -235,8 +235,8 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     )
     words = "write the learners' edition, which has no solved notebooks, to DIR and DIR.zip"
     release.add_argument("--for-learners", type=Path, metavar="DIR", help=words)
-    words = "give out only these lessons, such as 01,02 or 01-04, besides 00 and those already in DIR (default: all)"
-    release.add_argument("--lessons", nargs="+", metavar="NN,NN", help=words)
+    words = "give out only the tour, or also 00 and lessons such as 01,03-05, besides those in DIR (default: all)"
+    release.add_argument("--lessons", nargs="+", metavar="tour|NN,NN", help=words)
     words = "give out the lessons of this term.toml, and label their other exercises as not assigned"
     release.add_argument("--term", type=Path, metavar="FILE", help=words)
     release.add_argument("--check", action="store_true", help="change nothing; exit with 1 if lessons/ is outdated")

@@ -46,7 +46,7 @@ def main(
     `add_pages` is called with the server.
     """
     lessons = (folder or ROOT) / "lessons"
-    if not (lessons / FIRST_LESSON).exists():
+    if page == FIRST_LESSON and not (lessons / FIRST_LESSON).exists():
         raise SetupError(
             f"{lessons / FIRST_LESSON} is missing.",
             cause="it was moved or removed",

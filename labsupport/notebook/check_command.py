@@ -63,6 +63,8 @@ def _select(name: str) -> tuple[Lesson, Sequence[Exercise]]:
     ungraded = {task.id: lesson for lesson in catalogue.UNGRADED for task in lesson.exercises}
     if name in ungraded:
         return ungraded[name], [catalogue.find(name)]
+    if name == catalogue.TOUR_NAME:
+        return catalogue.TOUR[0], [task for stop in catalogue.TOUR for task in stop.exercises]
     if tasks := [task for task in ungraded if task.startswith(f"{number.upper()}.")]:
         raise LearnerError(f"There is no task {name}.", do=f"choose from {', '.join(tasks)}")
     number = number.zfill(2)

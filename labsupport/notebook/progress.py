@@ -144,7 +144,8 @@ def way_back(lessons: Path) -> tuple[str, str]:
     entrance = visit.address if visit else ""
     first = "" if following == route.OPENING_LESSON else entrance
     if stops and not tour["in_lessons"]:
-        return stops.get(tour["continue_at"], first), f"{TourMap(found).caption}."
+        onward = first if found["lessons"] else [*stops.values()][-1]
+        return stops.get(tour["continue_at"], onward), f"{TourMap(found).caption}."
     number, exercise_id = _last_place(file)
     if not number:
         return first, ""
@@ -159,8 +160,11 @@ def map_page(lessons: Path, notebook: str = "") -> str:
     """Return the current map of the folder `lessons` as HTML. `notebook` is the path of the open notebook."""
     found = standing(record.path_in(lessons))
     notebooks = locations.notebooks_in(lessons)
+    here = tour_route.task_in(Path(notebook))
+    if not found["lessons"]:
+        return TourMap(found, notebooks, here).page()
     course = CourseMap(found, notebooks).page()
-    if here := tour_route.task_in(Path(notebook)):
+    if here:
         return f"{TourMap(found, notebooks, here).page()}<details><summary>The lessons</summary>{course}</details>"
     return course
 

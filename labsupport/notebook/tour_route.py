@@ -17,7 +17,7 @@ from labsupport.lessons import catalogue, route
 from labsupport.notebook import record, sittings
 
 END = "end of stop"  # The kind of the entry that a stop's last cell records.
-STOPS = {stop.exercises[0].id: stop for stop in catalogue.TOUR}
+STOPS = catalogue.STOP_OF_TASK
 TASK_OF = {f"{stop.notebook}.ipynb": task for task, stop in STOPS.items()}
 LESSON_NUMBER = re.compile(r"\d\d\b")
 
@@ -26,6 +26,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     """Return ``{"done", "of", "continue_at", "in_lessons", "stops": [{"id", "title", "notebook", "state"}]}``.
 
     "continue_at" is the ID of a stop, or "" after the tour. "in_lessons" is whether the reader has begun the lessons.
+    A further key, "is_assigned", is whether the edition's term includes the tour.
     """
     entries = record.entries("check", "stage", "hint", "prediction", "activity", END, file=file)
     visits = [entry for entry in entries if _stop_of(entry)]
@@ -37,6 +38,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
         "of": len(STOPS),
         "continue_at": _continue_at(visits, passed),
         "in_lessons": _has_begun_lessons(entries),
+        "is_assigned": _is_assigned(route.current() or ()),
         "stops": [
             {
                 "id": task,
@@ -86,13 +88,20 @@ def _continue_at(visits: Sequence[record.Entry], passed: set[str]) -> str:
     return next(stop for stop in order[order.index(latest) :] if stop not in passed & ended)
 
 
+def _is_assigned(term: Sequence[route.Assignment]) -> bool:
+    return any(one.exercises_in(stop) for one in term for stop in catalogue.TOUR)
+
+
 def _has_begun_lessons(entries: Sequence[record.Entry]) -> bool:
     """Return whether the reader has worked in a lesson. Following one of the tour's links for a look does not count.
 
-    A class begins in the lessons, and its tour is optional.
+    A class begins in the lessons, unless its first assignment includes the tour.
     """
+    if not catalogue.given_lessons():
+        return False
+    term = route.current()
     has_toured = False
-    is_reading_lesson = route.current() is not None
+    is_reading_lesson = term is not None and not _is_assigned(term[:1])
     for entry in entries:
         if _stop_of(entry):
             has_toured = True

@@ -195,7 +195,7 @@ def describe(cell: Cell) -> str:
 
 def states(cell: Cell, exercise_id: str) -> bool:
     """Return whether a cell has the heading of an exercise's statement."""
-    heading = re.compile(rf"^#+ Exercise {re.escape(exercise_id)}\b", re.MULTILINE)
+    heading = re.compile(rf"^#+ (?:Exercise|Task) {re.escape(exercise_id)}\b", re.MULTILINE)
     return cell["cell_type"] == "markdown" and bool(heading.search(versions.source_of(cell)))
 
 

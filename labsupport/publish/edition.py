@@ -16,7 +16,17 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import INCIDENT_FOLDER, write_atomically
 from labsupport.lessons import catalogue, omissions, route
-from labsupport.publish import conventions, conversion, glossary, lineage, navigation, structure, term, versions
+from labsupport.publish import (
+    conventions,
+    conversion,
+    glossary,
+    lineage,
+    navigation,
+    structure,
+    term,
+    versions,
+    workshop,
+)
 from labsupport.publish.conversion import UNEDITED
 
 ROOT = locations.COURSE
@@ -54,16 +64,19 @@ PACKAGE_LINK = re.compile(r"\[([^\]]+)\]\(\.\./(labsupport/[^)]*)\)")  # A worki
 
 
 def chosen_lessons(numbers: str | None) -> Sequence[Lesson]:
-    """Return the lessons that a `--lessons` option such as "00,03-05" names, in course order, or all for None."""
+    """Return the lessons that a `--lessons` option such as "tour,03-05" names, in order, or all for None."""
     if numbers is None:
         return catalogue.lessons()
     chosen = []
     for word in numbers.replace(",", " ").split():
+        if "-" not in word:
+            chosen += catalogue.named(word.zfill(2))
+            continue
         ends = [catalogue.lesson(number.zfill(2) if number else word).number for number in word.split("-", 1)]
         chosen += [lesson for lesson in catalogue.lessons() if min(ends) <= lesson.number <= max(ends)]
     if not chosen:
         raise LearnerError("--lessons names no lesson.", do="pass lesson numbers, as in --lessons 00,10")
-    return [lesson for lesson in catalogue.lessons() if lesson in chosen]
+    return [lesson for lesson in catalogue.assignable() if lesson in chosen]
 
 
 def file_of(lesson: Lesson) -> str:
@@ -96,6 +109,8 @@ def given_out(withheld: Collection[str] = (), plan: term.Term | None = None) -> 
     for notebook in map(file_of, absent):
         files.pop(notebook, None)
     _fit_to_class(files, omitted, plan.assignments)
+    if len(absent) == len(catalogue.lessons()):
+        files = workshop.trimmed(files)
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
     for lesson in (*catalogue.lessons(), *catalogue.TOUR):
         if file_of(lesson) in files:
@@ -131,7 +146,11 @@ def _fit_to_class(
     for name, data in files.items():
         if name.endswith(".md"):
             reword = navigation.in_full_course if name.startswith("lessons/") else str
-            text = navigation.readme(data.decode(), visits, assignments) if name == "README.md" else data.decode()
+            text = (
+                navigation.readme(data.decode(), visits, assignments)
+                if name == "README.md" and visits
+                else data.decode()
+            )
             files[name] = navigation.without_links(text, absent, reword).encode()
         elif name in notebooks:
             notebook = json.loads(data)
@@ -168,6 +187,8 @@ def may_hold_answers(path: pathlib.Path, root: pathlib.Path) -> bool:
         SIGN_OF_ANSWERS.search(path.read_bytes()) or conventions.has_markers(path)
     ):
         return True
+    if path.suffix == ".zip" and f"{catalogue.TOUR_NAME}_submission" in path.stem:
+        return True
     return any(
         path.name == lesson.project_file or (path.suffix in (".ipynb", ".zip") and lesson.notebook in path.stem)
         for lesson in lessons
@@ -201,8 +222,8 @@ def read_manifest(folder: pathlib.Path) -> dict[str, str]:
 def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | None = None) -> dict[str, bytes]:
     """Create or renew the learners' edition in `folder` and its zip file, and return its files.
 
-    The edition has `lessons`, the first lesson, and those that it had before. Other files in the folder are kept.
-    By default, its `plan` is the same term as before.
+    The edition has the tour, `lessons` and those that it had before. Any numbered lesson brings the first one with it.
+    Other files in the folder are kept. By default, its `plan` is the same term as before.
 
     Raises:
         LearnerError: The folder or the zip file is something else, or a file that would be replaced has been edited.
@@ -211,7 +232,9 @@ def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | N
     previous = read_manifest(folder)
     if not previous:
         _require_unused(folder)
-    withheld = {file_of(lesson) for lesson in catalogue.lessons()[1:] if lesson not in lessons} - previous.keys()
+    is_workshop = bool(lessons) and all(catalogue.is_stop(one.number) for one in lessons)
+    optional = catalogue.lessons()[0 if is_workshop else 1 :]
+    withheld = {file_of(lesson) for lesson in optional if lesson not in lessons} - previous.keys()
     files = given_out(withheld, plan or term.of_edition(folder))
     if any(name.startswith(OWN_CHECKS) for name in previous) and not any(name.startswith(OWN_CHECKS) for name in files):
         raise LearnerError(

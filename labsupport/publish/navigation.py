@@ -59,10 +59,16 @@ python3 -m labsupport pytest lessons -k {first}    # checks your saved answers t
 python3 -m labsupport pack {first}                 # writes the zip file to submit; name each lesson of the assignment
 ```
 
-Two introductions are optional, and carry no points. [The tour](lessons/{tour}.ipynb) shows the main ideas in seven
-short notebooks, and the [primer](lessons/primer.ipynb) explains threads, generators, callbacks and `asyncio`.
+{introductions}
 
 """
+PRIMER = "[primer](lessons/primer.ipynb) explains threads, generators, callbacks and `asyncio`."
+OPTIONAL_TOUR = (
+    f"Two introductions are optional, and carry no points. [The tour](lessons/{catalogue.TOUR[0].notebook}.ipynb) "
+    f"shows the main ideas in seven\nshort notebooks, and the {PRIMER}"
+)
+ASSIGNED_TOUR = f"In these commands, `tour` takes the place of a lesson's number. The optional\n{PRIMER}"
+HAND_IN = "To hand in your answers, save the notebooks, and run `python3 -m labsupport pack tour` in a terminal."
 
 
 def without_links(markdown: str, lessons: Iterable[Lesson], reword: Callable[[str], str] = str) -> str:
@@ -103,8 +109,8 @@ def markdown_cell(cell_id: str, source: str) -> Cell:
 
 def add_directions(cells: list[Cell], lesson: Lesson, route: Sequence[Visit]) -> None:
     """Make a notebook's cells lead on wherever the route leaves it, and mark where the route returns."""
-    if lesson == catalogue.TOUR[-1]:
-        _end_with(cells, f"**Next:** {_link(route[0], route[0].exercises, '../')}.")
+    if lesson.number == catalogue.TOUR[-1].number:
+        _end_with(cells, f"**Next:** {_link(route[0], route[0].exercises, '../')}." if route else HAND_IN)
     ids = [one.id for one in lesson.exercises]
     for visit, following in itertools.zip_longest(route, route[1:]):
         if visit.lesson.number != lesson.number:
@@ -133,11 +139,21 @@ def readme(text: str, route: Sequence[Visit], term: Sequence[Assignment]) -> str
         names = {exercise: one.name for one in term for exercise in one.exercises_in(visit.lesson)}
         for name, ids in itertools.groupby(visit.exercises, names.get):
             steps.append((name or "none", _link(visit, list(ids), "lessons/")))
+    introductions = OPTIONAL_TOUR
+    for position, assignment in enumerate(term):
+        if stops := [stop for stop in catalogue.TOUR if assignment.exercises_in(stop)]:
+            link = f"[{catalogue.TOUR_TITLE}](lessons/{stops[0].notebook}.ipynb)"
+            if len(stops) < len(catalogue.TOUR):
+                link += f", {_named([stop.exercises[0].id for stop in stops])}"
+            earlier = {one.name for one in term[:position]}
+            row = max((row for row, (name, _) in enumerate(steps, 1) if name in earlier), default=0)
+            steps.insert(row, (assignment.name, link))
+            introductions = ASSIGNED_TOUR
     if term:
         rows = ["| Assignment | Lesson |", "|---|---|", *(f"| {name} | {link} |" for name, link in steps)]
     else:
         rows = [f"- {link}" for _, link in steps]
-    section = README_ROUTE.format(table="\n".join(rows), first=route[0].lesson.number, tour=catalogue.TOUR[0].notebook)
+    section = README_ROUTE.format(table="\n".join(rows), first=route[0].lesson.number, introductions=introductions)
     opening, *sections = re.split(r"(?m)^(?=## )", text)
     kept = [one for one in sections if not one.startswith(("## Start with the tour\n", "## Lessons\n"))]
     return "".join([COURSE_SIZE.sub(", in an edition for your class", opening), section, *kept])

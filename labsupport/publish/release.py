@@ -170,7 +170,7 @@ def _write_edition(
     print(f"wrote {len(files)} files to {folder} and {folder}.zip")
     if selection is not None or term_file:
         included = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]
-        print(f"the edition has lessons {', '.join(included)}")
+        print(f"the edition has lessons {', '.join(included)}" if included else "the edition has only the tour")
     if practice := omissions.read(folder).unassigned:
         print(f"these exercises are labeled as not assigned: {', '.join(sorted(practice))}")
     for name in sorted({path.relative_to(course).as_posix() for course in (ROOT, root) for path in _own_files(course)}):

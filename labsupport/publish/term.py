@@ -42,14 +42,16 @@ def read(path: Path) -> tuple[list[Lesson], Term]:
             f"{path} cannot be read as a term file: {error}", do="pass the term.toml of your results folder"
         ) from None
     work = {item for one in assignments for item in one.work}
-    names = [(one, {one.number, *(exercise.id for exercise in one.exercises)}) for one in catalogue.given_lessons()]
-    if unknown := work.difference(*(own for _, own in names)):
+    choices = catalogue.by_name([*catalogue.TOUR, *catalogue.given_lessons()])
+    ids = {name: {one.id for lesson in own for one in lesson.exercises} for name, own in choices.items()}
+    if unknown := work.difference(ids, *ids.values()):
         raise LearnerError(
             f"{path} assigns {', '.join(sorted(unknown))}, which the course does not have.",
             do="remove that from the file, or pass --extra if it is one of your own lessons",
         )
-    lessons = [lesson for lesson, own in names if own & work]
-    unassigned = frozenset(one.id for each in lessons if each.number not in work for one in each.exercises) - work
+    names = [name for name in choices if name in work or ids[name] & work]
+    lessons = [lesson for name in names for lesson in choices[name]]
+    unassigned = frozenset(one for name in names if name not in work for one in ids[name]) - work
     return lessons, Term(tuple(assignments), unassigned)
 
 

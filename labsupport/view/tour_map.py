@@ -9,6 +9,8 @@ from html import escape
 from labsupport.view.cards import Card
 from labsupport.view.course_map import SIGNS, Fields, address
 
+END_OF_WORKSHOP = {"id": "", "notebook": "", "name": "hand in your answers with python3 -m labsupport pack tour"}
+
 
 class TourMap(Card):
     """A list of the tour's stops, in which a symbol shows the state of each task.
@@ -27,8 +29,8 @@ class TourMap(Card):
         self._folder = folder
         tour = standing["tour"]
         self._stops = [{**stop, "name": f"{number} · {stop['title']}"} for number, stop in enumerate(tour["stops"], 1)]
-        lesson = standing["lessons"][0]
-        route = [*self._stops, {**lesson, "id": "", "name": f"lesson {lesson['lesson']} · {lesson['title']}"}]
+        lessons = [{**one, "id": "", "name": f"lesson {one['lesson']} · {one['title']}"} for one in standing["lessons"]]
+        route = [*self._stops, lessons[0] if lessons else END_OF_WORKSHOP]
         ids = [place["id"] for place in route]
         is_complete = tour["done"] == tour["of"]
         self._next = route[ids.index(here) + 1 if here and not is_complete else ids.index(tour["continue_at"])]

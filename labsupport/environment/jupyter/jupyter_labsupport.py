@@ -11,6 +11,8 @@ import importlib.util
 from pathlib import Path
 from typing import Any
 
+FIRST_NOTEBOOKS = ("00_start_here.ipynb", "tour/1_why_distributed_systems.ipynb")  # A workshop has only the tour.
+
 
 def _jupyter_server_extension_points() -> list[dict[str, str]]:
     return [{"module": __name__}]
@@ -24,6 +26,6 @@ def _load_jupyter_server_extension(server: Any) -> None:
     checkout = Path(package.origin).resolve().parents[1]
     for folder in (root, root.parent, root.parent.parent, root / "distributed-systems", checkout):
         lessons = folder / "lessons"
-        if (lessons / "tour").is_relative_to(root) and (lessons / "00_start_here.ipynb").is_file():
+        if (lessons / "tour").is_relative_to(root) and any((lessons / name).is_file() for name in FIRST_NOTEBOOKS):
             importlib.import_module("labsupport.cli.lab").extend_server(server, lessons)
             return

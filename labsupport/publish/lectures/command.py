@@ -23,6 +23,10 @@ def main(args: argparse.Namespace) -> int:
     """Generate the lectures of ``--lessons``, or those of Part I."""
     if args.lessons:
         lessons = edition.chosen_lessons(",".join(args.lessons))
+        if any(lesson in catalogue.TOUR for lesson in lessons):
+            print(f"The tour needs no slides. Project its notebooks, which `{locations.PROGRAM} lab` opens.")
+        if not (lessons := [lesson for lesson in lessons if lesson not in catalogue.TOUR]):
+            return 0
     else:
         present = [lesson for lesson in catalogue.lessons() if catalogue.solved_notebook(lesson).exists()]
         lessons = [lesson for lesson in present if lesson.number <= LAST_OF_PART_I]

@@ -25,7 +25,9 @@ OLDEST_PYTHON = (3, 11)  # Sphinx needs this version.
 def main(args: argparse.Namespace) -> int:
     """Build the site in the folder `args.out`. An earlier site there is replaced only when the new one is complete."""
     _require_python()
-    lessons = edition.chosen_lessons(args.lessons)
+    # Every site has the tour, which leads on to a lesson.
+    lessons = [one for one in edition.chosen_lessons(args.lessons) if one not in catalogue.TOUR]
+    lessons = lessons or [catalogue.lessons()[0]]
     out = args.out.resolve()
     cache = (args.cache or program_cache.user_cache() / "site").resolve()
     destination.prepare(out)

@@ -23,8 +23,8 @@ def _pins() -> list[Pin]:
     return [*(kind.pin for kind in services.kinds()), thrift.PIN]
 
 
-def packages() -> list[SystemPackage]:
-    """Return the programs that should be installed with apt-get or brew, if the user is permitted to do so."""
+def packages(lesson: str = "") -> list[SystemPackage]:
+    """Return the programs of one lesson, or of all, to install with apt-get or brew if the user is permitted to."""
 
     def has_better_source(pin: Pin) -> bool:
         comes_with_course = bool(pin.wheel) and not pin.fallback_extra
@@ -33,7 +33,7 @@ def packages() -> list[SystemPackage]:
         return comes_with_course or bool(pin.recommended and pin.sources())
 
     packaged = [pin for pin in _pins() if (pin.brew if sys.platform == "darwin" else pin.apt)]
-    return [pin for pin in packaged if not has_better_source(pin)]
+    return [pin for pin in packaged if not has_better_source(pin) and (not lesson or lesson in pin.lessons)]
 
 
 def bring(lesson: str, *, tools: bool = False) -> list[ProgramMissing]:

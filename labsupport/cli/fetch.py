@@ -1,0 +1,24 @@
+"""Implement ``fetch`` for this copy of the course. A workshop's edition needs only the servers of the tour."""
+
+from __future__ import annotations
+
+import argparse
+
+from labsupport.environment.programs import SystemPackage
+from labsupport.lessons import catalogue
+from labsupport.services.commands import prefetch
+
+
+def packages() -> list[SystemPackage]:
+    """Return the programs that this copy needs from apt-get or brew."""
+    return prefetch.packages() if catalogue.given_lessons() else prefetch.packages(catalogue.TOUR_NAME)
+
+
+def main(arguments: argparse.Namespace) -> int:
+    """Install what the notebooks need. Return 1 if a program could not be installed, and otherwise 0."""
+    if catalogue.given_lessons():
+        return prefetch.main(arguments)
+    if prefetch.bring(catalogue.TOUR_NAME):
+        return 1
+    print("Everything that the tour needs is installed.")
+    return 0
