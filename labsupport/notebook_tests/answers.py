@@ -14,6 +14,7 @@ from pathlib import Path
 from labsupport import locations, statements
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise, Lesson
+from labsupport.errors import LearnerError
 from labsupport.grading.assembly import notebooks, projects
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.attempts import Part
@@ -91,6 +92,16 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
     else:
         found.candidates += _in_invalid_cells(cells, exercise, names)
     return found
+
+
+def is_started(folder: Path, lesson: Lesson) -> bool:
+    """Return whether the learner has worked on an exercise of a lesson, without running any answer."""
+    try:
+        return any(
+            not one.may_be_untouched for each in lesson.exercises for one in find(folder, lesson, each).candidates
+        )
+    except LearnerError:
+        return True
 
 
 def _in_file(exercise: Exercise, path: str, may_be_untouched: bool) -> Candidate:

@@ -6,6 +6,8 @@
 | Does not pass, or cannot be read | failed, with the verdict as the message |
 | Is untouched | skipped, or failed if LAB_REQUIRED names the lesson |
 | Could not be judged on this machine | error |
+
+LAB_REQUIRED also leaves out the other lessons, unless LAB_TEST_STARTED is set, as it is in the learners' workflow.
 """
 
 from __future__ import annotations
@@ -27,6 +29,7 @@ from labsupport.notebook_tests.kernel import Result
 from labsupport.publish import conversion, edition
 
 REQUIRED_VARIABLE = "LAB_REQUIRED"
+STARTED_VARIABLE = "LAB_TEST_STARTED"
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -37,17 +40,38 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     try:
         if (folder / catalogue.CHECKS_FOLDER).is_dir():
             catalogue.add_lessons(folder / catalogue.CHECKS_FOLDER)
-        lessons = _required() or [lesson for lesson in catalogue.lessons() if _is_released(lesson, folder)]
+        required = _required()
+        lessons = [lesson for lesson in catalogue.assignable() if lesson in required or _is_released(lesson, folder)]
     except LabError as error:
         raise pytest.Collector.CollectError(str(error)) from None
-    cases = [pytest.param(lesson, exercise, id=exercise.id) for lesson in lessons for exercise in lesson.exercises]
-    metafunc.parametrize(("lesson", "exercise"), cases if _required() else [*_tour_cases(folder), *cases])
+    if required and os.environ.get(STARTED_VARIABLE, "") in ("", "0"):
+        plugins = metafunc.config.pluginmanager
+        if not plugins.has_plugin(name := f"left out of {folder}"):
+            plugins.register(_LeftOut(folder, [lesson for lesson in lessons if lesson not in required]), name)
+        lessons = list(required)
+    cases = [pytest.param(lesson, one, id=_test_id(lesson, one)) for lesson in lessons for one in lesson.exercises]
+    metafunc.parametrize(("lesson", "exercise"), cases)
 
 
-def _tour_cases(folder: Path) -> list[object]:
-    """Return the tour's tasks, with IDs that ``-k tour`` selects. The tour is optional, so a learner may remove it."""
-    present = [lesson for lesson in catalogue.TOUR if (folder / f"{lesson.notebook}.ipynb").exists()]
-    return [pytest.param(lesson, task, id=f"tour-{task.id}") for lesson in present for task in lesson.exercises]
+def _test_id(lesson: Lesson, exercise: Exercise) -> str:
+    """Return an ID that ``-k`` selects by the lesson's name."""
+    return f"{catalogue.TOUR_NAME}-{exercise.id}" if catalogue.is_stop(lesson.number) else exercise.id
+
+
+@dataclasses.dataclass(eq=False)
+class _LeftOut:
+    """A plugin that names the started lessons which were not tested, so that a green run does not vouch for them."""
+
+    folder: Path
+    lessons: Sequence[Lesson]
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        if started := catalogue.by_name(one for one in self.lessons if answers.is_started(self.folder, one)):
+            terminalreporter.write_line(
+                f"Your work in {', '.join(started)} was not tested, because {REQUIRED_VARIABLE} leaves it out. "
+                f"To test it too, set {STARTED_VARIABLE}=1.",
+                yellow=True,
+            )
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -73,8 +97,8 @@ def result(request: pytest.FixtureRequest, lesson: Lesson, exercise: Exercise) -
     return best
 
 
-def test_exercise(result: Result) -> None:
-    if result.outcome is Outcome.NOT_STARTED and not _required():
+def test_exercise(lesson: Lesson, result: Result) -> None:
+    if result.outcome is Outcome.NOT_STARTED and lesson not in _required():
         pytest.skip("not started")
     if result.outcome is not Outcome.PASS:
         pytest.fail(result.text, pytrace=False)
@@ -107,7 +131,9 @@ def _folder_of(module: object) -> Path:
 
 
 def _is_released(lesson: Lesson, folder: Path) -> bool:
-    return (folder / f"{lesson.notebook}.ipynb").exists() or conversion.unedited(lesson) is not None
+    if (folder / f"{lesson.notebook}.ipynb").exists():
+        return True
+    return not catalogue.is_stop(lesson.number) and conversion.unedited(lesson) is not None  # The tour is optional.
 
 
 def _required() -> Sequence[Lesson]:

@@ -1,4 +1,4 @@
-# Checks the answers in the lessons with testbook on every push. docs/teaching.md explains how to use it in a class.
+# Checks the answers in the lessons with testbook on every push.
 name: Autograding Tests
 
 on:
@@ -10,7 +10,7 @@ permissions:
   contents: read
 
 env:
-  # The lessons whose exercises must all pass, such as "00 01". If it is empty, the started exercises are checked.
+  # The lessons whose exercises must all pass, such as "tour" or "00 01". In the others, only the started ones must.
   LAB_REQUIRED: ""
 
 jobs:
@@ -36,3 +36,5 @@ jobs:
       - name: Run the checks
         id: checks
         run: python -m labsupport pytest -v lessons
+        env:
+          LAB_TEST_STARTED: "1"
