@@ -9,6 +9,8 @@
 | A page of the manual | The tests of the manual |
 | Any other file | The tests that name it, and those beside it if it is test data |
 
+The tour is one lesson here, with "tour" as its number.
+
 This is a guide for daily work. Many tests reach the package through a subprocess, so only the tiers are a gate.
 """
 
@@ -23,10 +25,13 @@ from pathlib import Path
 
 from labsupport.errors import LearnerError
 from tests.selection.sources import ROOT, code_of, files_of
+from tests.selection.tiers import lesson_of
 from tests.selection.usage import exercises, resolve
 
 TESTS = ROOT / "tests"
-OF_A_LESSON = re.compile(r"(?:labsupport/lessons/l|solutions/(?:production/)?|lessons/|tests/lessons/claims/)(\d\d)")
+OF_A_LESSON = re.compile(
+    r"(?:labsupport/lessons/l?|solutions/(?:production/)?|lessons/|tests/lessons/claims/)(\d\d|tour)"
+)
 USED_BY_CHECKS = re.compile(
     r"labsupport/(checkers|checks|cluster|copying|lessons|node|observe|processes|services|sim|workloads)/"
     r"|labsupport/grading/sandbox/"
@@ -51,7 +56,6 @@ TESTED_IN = {
     "labsupport/workspace/templates/": "notebook_tests",
     "pytest_labsupport.py": "testing",
     "docs/api": "test_public_api.py",
-    "solutions/tour/": "lessons/test_tour.py",
     "solutions/paper/": "problems",
     "docs/terms/": "publish/test_planning.py",
 }
@@ -122,7 +126,8 @@ class Changes:
 
     def affect_answer(self, answer: Path, is_listed: bool) -> bool:
         """Return whether a stored answer is selected. `is_listed` tells whether the gate judges it in this way."""
-        if answer in self.files or answer.parent.name[:2] in self.checks or (is_listed and self.listed_answers):
+        lesson = lesson_of(f"[{answer.parent.name}]") or answer.parent.name[:2]
+        if answer in self.files or lesson in self.checks or (is_listed and self.listed_answers):
             return True
         source = answer.read_text("utf-8")
         if any(f'/{file.parent.name}/{file.name}"' in source for file in self.files):
@@ -130,7 +135,7 @@ class Changes:
         if "tests" not in source:
             return False
         may_load_the_notebook = "edited_answer" not in source
-        return (may_load_the_notebook and answer.parent.name[:2] in self.lessons) or bool(self.files & files_of(answer))
+        return (may_load_the_notebook and lesson in self.lessons) or bool(self.files & files_of(answer))
 
 
 def changed_files(ref: str, root: Path = ROOT) -> list[str]:
@@ -157,6 +162,8 @@ def changed_files(ref: str, root: Path = ROOT) -> list[str]:
 @functools.cache
 def _uses_lesson(file: Path, number: str) -> bool:
     """Return whether a test file names a lesson's package, notebook, exercise or number."""
+    if number == "tour":
+        return bool(re.search(r"\btour\b|\btour_of\b|\bTOUR\b|\bT\.\d\b", code_of(file)))
     return bool(re.search(rf"\bl?{number}_[a-z*]|[\"'/,]{number}(\.\d)?[\"'/,]", code_of(file)))
 
 

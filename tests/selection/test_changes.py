@@ -19,6 +19,7 @@ ANSWER = "wrong_answers/07.4/merges_by_sum.py"
         ("tests/wrong_answers/07.4/another.py", False, False),
         ("labsupport/lessons/l07_key_value/lesson.py", True, True),
         ("labsupport/lessons/l03_thrift/lesson.py", False, False),
+        ("labsupport/lessons/tour/checks/once.py", False, False),
         ("labsupport/sim/world.py", True, False),
         ("labsupport/grading/term/ledger.py", False, False),
         ("notes.txt", False, False),
@@ -53,6 +54,10 @@ def test_a_module_that_stored_answers_import_selects_them():
         ("labsupport/services/gearman.py", "testing/test_no_installation.py", True),
         ("labsupport/services/gearman.py", "lessons/test_raft.py", False),
         ("labsupport/notebook/check_command.py", "test_projects.py", True),
+        ("solutions/tour/7_one_system.ipynb", "lessons/test_tour.py", True),
+        ("solutions/tour/7_one_system.ipynb", "lessons/test_tour_tasks.py", True),
+        ("labsupport/lessons/tour/checks/once.py", "lessons/test_tour_tasks.py", True),
+        ("labsupport/lessons/tour/checks/once.py", "lessons/test_raft.py", False),
         ("tests/cluster/nodes.py", "cluster/test_run.py", True),
         ("docs/contributing.md", "services/test_guide.py", True),
         ("docs/upgrading.md", "test_manual.py", True),
@@ -81,6 +86,7 @@ def test_every_module_selects_a_test_besides_the_linters():
 def test_the_lesson_of_a_test_comes_from_its_parameters():
     names = ["t[12.1-auto_ack]", "t[998f4f2/05_kafka]", "t[l10_raft]", "t[10]", "t[99.1]", "t"]
     assert [lesson_of(name) for name in names] == ["12", "05", "10", None, None, None]
+    assert lesson_of("t[T.7-2]") == lesson_of("t[6d70f25b/tour/7_one_system]") == "tour"
 
 
 def test_committed_moved_edited_and_new_files_are_all_changes(tmp_path):

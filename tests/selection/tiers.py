@@ -12,6 +12,7 @@ from tests.selection import first_tier
 from tests.selection.sources import ROOT
 
 # This finds the lesson in a test ID such as "test_x[12.1-auto_ack]" or "test_x[998f4f2/05_kafka]".
+TOUR_PARAMETER = re.compile(r"\[(?:\w+/)?(?:T\.\d\b|tour/)")
 LESSON_PARAMETER = re.compile(r"\[(?:\w+/)?l?([0-4]\d)(?:\.\d[]-]|_[a-z])")
 
 
@@ -45,5 +46,7 @@ def has_listed_tests(path: Path, prefixes: tuple[str, ...]) -> bool:
 
 def lesson_of(test_name: str) -> str | None:
     """Return the number of the lesson that a test's first parameter names, or None."""
+    if TOUR_PARAMETER.search(test_name):
+        return "tour"
     match = LESSON_PARAMETER.search(test_name)
     return match[1] if match else None
