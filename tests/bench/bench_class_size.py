@@ -74,7 +74,7 @@ def release_rows(size: int) -> list[dict]:
 
 
 def cost(size: int, archive_format: str = "", root: pathlib.Path = ROOT) -> Cost:
-    """Grade a class of this size with the command in `root`, and verify that every learner gets full marks."""
+    """Grade a class of this size with the command in `root`."""
     solved = json.loads((root / "solutions" / "00_start_here.ipynb").read_text("utf-8"))
     with tempfile.TemporaryDirectory() as name:
         submissions, results = pathlib.Path(name, "submissions"), pathlib.Path(name, "results")
@@ -84,18 +84,25 @@ def cost(size: int, archive_format: str = "", root: pathlib.Path = ROOT) -> Cost
             (submissions / f"learner{number:04}_00_start_here.ipynb").write_text(json.dumps(solved), "utf-8")
         if archive_format:
             submissions = pathlib.Path(shutil.make_archive(str(submissions), archive_format, submissions))
-        # With "-m labsupport", the release would first install its own packages.
-        command = [sys.executable, "-c", GRADE, submissions, "--out", results, "--jobs", "2"]
-        start_s, peak_mb = busy_s(), 0.0
-        grader = OwnedProcess(command, cwd=root, stdout=subprocess.DEVNULL)
-        try:
-            while grader.poll() is None:
-                peak_mb = max(peak_mb, memory_mb(grader.pid))
-                time.sleep(SAMPLE_INTERVAL_S)
-        finally:
-            grader.end()
-        processor_s = busy_s() - start_s
-        learners = json.loads((results / "grades.json").read_text("utf-8"))["learners"]
+        return measured(submissions, results, size, "--jobs", "2", root=root)
+
+
+def measured(
+    submissions: pathlib.Path, results: pathlib.Path, size: int, *flags: str, root: pathlib.Path = ROOT
+) -> Cost:
+    """Grade the solved work of `size` learners, and verify that each gets full marks."""
+    # With "-m labsupport", the release would first install its own packages.
+    command = [sys.executable, "-c", GRADE, submissions, "--out", results, *flags]
+    start_s, peak_mb = busy_s(), 0.0
+    grader = OwnedProcess(command, cwd=root, stdout=subprocess.DEVNULL)
+    try:
+        while grader.poll() is None:
+            peak_mb = max(peak_mb, memory_mb(grader.pid))
+            time.sleep(SAMPLE_INTERVAL_S)
+    finally:
+        grader.end()
+    processor_s = busy_s() - start_s
+    learners = json.loads((results / "grades.json").read_text("utf-8"))["learners"]
     full_marks = sum(lesson["points"] == lesson["of"] for learner in learners for lesson in learner["lessons"])
     if full_marks != size:
         raise LabBug(f"only {full_marks} of {size} solved notebooks got full marks")
