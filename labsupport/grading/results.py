@@ -19,6 +19,7 @@ from labsupport.grading.intake.roster import Entry
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reasons import about, joined
+from labsupport.lessons.catalogue import STOP_OF_TASK
 from labsupport.node.verdict import Outcome, Verdict
 
 # Report files are named after learners. Such a name is cut to this many bytes, not counting the extension.
@@ -196,6 +197,8 @@ class Paper:
 
     def is_undecided(self, mark: Mark) -> bool:
         """Return whether an exercise's mark needs the instructor's decision."""
+        if self.parts and mark.exercise.id in STOP_OF_TASK and not (self.review or self.reopened):
+            return bool(self.open) and any(part.is_undecided(mark) for part in self.parts if mark in part.marks)
         return bool(self.open) and bool(self.review or self.reopened or self.parts or (mark.open and not mark.change))
 
     @functools.cached_property

@@ -9,9 +9,10 @@ from collections.abc import Collection, Mapping
 from labsupport.lessons import catalogue
 
 PAGES_OF_THE_FULL_COURSE = re.compile(
-    r"lessons/(CONCEPTS\.md|examples/(?!shop/|conftest\.py).*)"
+    r"lessons/(CONCEPTS\.md|examples/(?!shop/|README\.md).*)"
     r"|docs/(terms/.*|(teaching|first-week|grading|hosting|writing-an-exercise|contributing)\.md)"
 )
+EXAMPLES = "lessons/examples/README.md"
 KEPT_IF_NAMED = ("lessons/images/", "lessons/idl/")
 LINK = re.compile(r"\[([^\[\]]+)\]\(([^)#]+)[^)]*\)")
 README = """\
@@ -43,6 +44,8 @@ def trimmed(edition: Mapping[str, bytes]) -> dict[str, bytes]:
     files = {name: data for name, data in edition.items() if not PAGES_OF_THE_FULL_COURSE.fullmatch(name)}
     stops = [f"{number}. [{one.title}](lessons/{one.notebook}.ipynb)" for number, one in enumerate(catalogue.TOUR, 1)]
     files["README.md"] = README.format(stops="\n".join(stops)).encode()
+    if EXAMPLES in files:  # Only its last section, on the shop, is about a program that remains.
+        files[EXAMPLES] = b"".join(files[EXAMPLES].rpartition(b"# The shop\n")[1:])
     text = b"".join(data for name, data in files.items() if name.startswith(("lessons/", "docs/")))
     for name in [name for name in files if name.startswith(KEPT_IF_NAMED)]:
         if posixpath.basename(name).encode() not in text:

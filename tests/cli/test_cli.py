@@ -111,9 +111,9 @@ def test_every_command_has_an_importable_handler(name):
         assert callable(getattr(importlib.import_module(module), function or "main"))
 
 
-@pytest.mark.parametrize("name", ["grade", "autograde"])
-def test_commands_that_grade_require_the_system_programs(name):
-    assert commands()[name].get_default("needs_programs")
+@pytest.mark.parametrize(("name", "installs_all"), [("grade", False), ("grade-worker", True), ("autograde", True)])
+def test_only_a_grader_that_awaits_submissions_installs_all_system_programs(name, installs_all):
+    assert commands()[name].get_default("needs_programs") == installs_all
 
 
 def test_commands_that_need_solutions_or_tests_are_hidden_without_those_folders(monkeypatch, tmp_path, capsys):

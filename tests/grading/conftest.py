@@ -89,13 +89,15 @@ def graded_corpus(folder, without=()) -> Class:
 def grade(tmp_path):
     """Return a function that grades a download and then deletes it. Without files, it names no submissions."""
 
-    def run_once(files=None, *flags, policy="", lines=None, listed=""):
+    def run_once(files=None, *flags, policy="", lines=None, listed="", **options):
         if policy:
             (tmp_path / "out").mkdir(exist_ok=True)
             (tmp_path / "out" / "term.toml").write_text(policy)
         changes = "" if lines is None else HEADER + lines
         try:
-            return run(tmp_path, files or {}, *flags, place="" if files else None, changes=changes, listed=listed)
+            return run(
+                tmp_path, files or {}, *flags, place="" if files else None, changes=changes, listed=listed, **options
+            )
         finally:
             shutil.rmtree(tmp_path / "in", ignore_errors=True)
 

@@ -1,4 +1,4 @@
-"""The tour is never taken for a lesson or a learner, and is reported only if it is all that a learner submitted."""
+"""An unassigned tour is never taken for a lesson or a learner, and is reported only in place of a lesson."""
 
 import json
 import zipfile
@@ -69,4 +69,4 @@ def test_pack_leaves_the_tour_out_and_refuses_it_as_a_lesson(tmp_path, monkeypat
     with zipfile.ZipFile("work.zip") as archive:
         assert archive.namelist() == ["12_work_queues.ipynb"]
     assert cli.main(["pack", "12", "lessons/tour/6_work_queues.ipynb"]) == 2
-    assert "part of the tour" in capsys.readouterr().err
+    assert "labsupport pack tour" in capsys.readouterr().err

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
 
+import yaml
+
+from labsupport.publish import edition
 from tests.given import ROOT
 from tests.lessons.edited_solution import full_source
 from tests.manual import PROGRAM, commands
@@ -28,6 +32,14 @@ def run(course: Path, *arguments: str, **variables: str) -> subprocess.Completed
     """Run the suite's Python in a copy of the course, which therefore installs nothing."""
     variables = os.environ | {"PYTHONPATH": str(course), "PYTEST_ADDOPTS": "-v", "COLUMNS": "200"} | variables
     return subprocess.run([sys.executable, *arguments], cwd=course, env=variables, capture_output=True, text=True)
+
+
+def workflow_step(course: Path) -> tuple[list[str], dict[str, str]]:
+    """Return the command with which an edition's workflow checks the answers, and its variables."""
+    workflow = yaml.safe_load((course / edition.WORKFLOW).read_text("utf-8"))
+    [job] = workflow["jobs"].values()
+    [step] = [step for step in job["steps"] if "run" in step and "if" not in step]
+    return shlex.split(step["run"]), workflow["env"] | step["env"]
 
 
 def outcomes(printed: str) -> dict[str, str]:

@@ -4,11 +4,9 @@ tests/packaging/test_installed.py does the same in a working folder.
 """
 
 import re
-import shlex
 import shutil
 
 import pytest
-import yaml
 
 from labsupport.lessons import catalogue
 from labsupport.publish import edition
@@ -22,6 +20,7 @@ from tests.notebook_tests.learner import (
     outcomes,
     run,
     save_right_wrong_and_no_answer,
+    workflow_step,
 )
 from tests.workspace.editions import edit, snapshot, sources
 
@@ -93,14 +92,12 @@ def test_pytest_without_a_path_finds_only_the_exercises_in_the_edition(learners_
     assert done.returncode == 0 and "= 12 skipped in" in done.stdout, done.stdout + done.stderr
 
 
-def test_the_editions_workflow_tests_the_released_lessons_or_requires_the_assigned_ones(learners_edition):
+def test_the_editions_workflow_tests_the_released_lessons_and_requires_the_assigned_ones(learners_edition):
     path = learners_edition / edition.WORKFLOW
 
     def push():
-        workflow = yaml.safe_load(path.read_text("utf-8"))
-        [job] = workflow["jobs"].values()
-        [command] = [step["run"] for step in job["steps"] if "run" in step and "if" not in step]
-        return run(learners_edition, *shlex.split(command)[1:], **workflow["env"])
+        command, variables = workflow_step(learners_edition)
+        return run(learners_edition, *command[1:], **variables)
 
     done = push()
     assert done.returncode == 0, done.stdout + done.stderr
@@ -109,9 +106,15 @@ def test_the_editions_workflow_tests_the_released_lessons_or_requires_the_assign
 
     path.write_text(path.read_text("utf-8").replace('LAB_REQUIRED: ""', 'LAB_REQUIRED: "0"'), "utf-8")
     edition.write(learners_edition, edition.chosen_lessons("05"))  # A later release keeps the instructor's setting.
+    edit(learners_edition / "lessons/04_nats.ipynb", **{"x-04-1": "def subscriber(:"})
     done = push()
-    assert (done.returncode, outcomes(done.stdout)) == (1, {"00.1": "FAILED", "00.2": "FAILED"})
-    assert "Failed: NOT STARTED 00.1" in done.stdout
+    tested = {exercise: outcome for exercise, outcome in outcomes(done.stdout).items() if outcome != "SKIPPED"}
+    assert (done.returncode, tested) == (1, dict.fromkeys(["00.1", "00.2", "04.1"], "FAILED"))
+    assert "Failed: NOT STARTED 00.1" in done.stdout and "was not tested" not in done.stdout
+
+    done = run(learners_edition, *PYTEST, LAB_REQUIRED="tour")
+    assert outcomes(done.stdout) == dict.fromkeys(TOUR_TASKS, "FAILED")
+    assert "Your work in 04 was not tested" in done.stdout
 
     done = run(learners_edition, *PYTEST, LAB_REQUIRED="42")
     assert done.returncode == 2 and "LAB_REQUIRED is '42'. There is no lesson 42." in done.stdout

@@ -25,6 +25,7 @@ from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reasons import Kind, Reason
 
 A = TypeVar("A", Assembled, Attempt)
+SUPPLIED_SHOP = "examples/shop/shop.py"  # Every course folder has it, with the functions that task T.7 replaces.
 IMPORT_STATEMENT = re.compile(r"^[ \t]*(?:from[ \t]+[\w.]+[ \t]+)?import\b[^#\n]*", re.MULTILINE)
 
 
@@ -190,6 +191,7 @@ def _accounted(
             review = Reason(Kind.NOT_ATTACHED, name=printable(answer.checked_file))
         elif answer.missing and not answer.is_waived:
             defining = [path for path, text in unused.items() if projects.defined(text) & set(answer.takes)]
+            defining = [path for path in defining if not path.endswith(SUPPLIED_SHOP)]
             if files := defining or suspects:
                 review = Reason(Kind.UNRECOGNIZED, name=printable(posixpath.basename(min(files))))
         yield dataclasses.replace(answer, review=review) if review and not answer.review else answer

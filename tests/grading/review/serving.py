@@ -79,8 +79,8 @@ def fields(page: str) -> dict[str, str]:
 class Review:
     """One server, without HTTP."""
 
-    def __init__(self, out):
-        self.desk = desk.Desk(out, downloads.MODULES)
+    def __init__(self, out, modules=downloads.MODULES):
+        self.desk = desk.Desk(out, modules)
 
     def page(self, name, **query):
         with self.desk.current():

@@ -1,0 +1,103 @@
+"""The tour is graded like a lesson where it is assigned, and changes no mark elsewhere."""
+
+import functools
+import json
+import random
+from pathlib import Path
+
+import pytest
+
+from labsupport.lessons import catalogue
+from tests import given
+from tests.grading import downloads
+from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNTOUCHED, notebook, zipped
+from tests.grading.review.serving import Review
+from tests.grading.test_ungraded import FILES, without_ids
+from tests.releases.stored import tour_of
+
+MODULES = (*catalogue.STOP_MODULES, *downloads.MODULES)
+SHOP = "lessons/examples/shop/shop.py"
+
+
+@pytest.fixture
+def grade(grade):
+    return functools.partial(grade, modules=MODULES)
+
+
+def tour(states, prefix=""):
+    """Return a notebook for each character: "+" is right, "-" wrong, "." untouched, and " " absent."""
+    files = {}
+    for name, state in zip(FILES, states, strict=False):
+        if state == ".":
+            files[prefix + Path(name).name] = given.path(f"lessons/{name}").read_bytes()
+        elif state != " ":
+            files[prefix + Path(name).name] = notebook(name, "WRONG_ANSWER" if state == "-" else "")
+    return files
+
+
+LAYOUTS = {
+    "renamed pack": lambda name, states: {f"{name}.zip": zipped(tour(states))},
+    "prefixed pack": lambda name, states: {f"{name}_tour_submission.zip": zipped(tour(states))},
+    "pack in a folder": lambda name, states: {f"{name}/tour_submission.zip": zipped(tour(states))},
+    "loose notebooks": lambda name, states: tour(states, f"{name}_"),
+    "Canvas": lambda name, states: tour(states, f"{name}_{ord(name[0])}_9001_"),
+    "Moodle": lambda name, states: tour(states, f"{name}_{ord(name[0])}_assignsubmission_file/"),
+    "clone": lambda name, states: (
+        tour(states, f"{name}/lessons/tour/")
+        | {f"{name}/lessons/{FIRST}": UNTOUCHED, f"{name}/{SHOP}": (given.ROOT / SHOP).read_bytes()}
+    ),
+}
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_a_new_folder_that_receives_only_the_tour_gives_a_point_for_each_solved_task(grade, layout):
+    rng = random.Random(layout)
+    work = {"ada": "+++++++", "bo": "+", "cy": "-" + "".join(rng.choices("+-. ", k=5)) + "."}
+    run = grade({path: data for name in work for path, data in LAYOUTS[layout](name, work[name]).items()})
+    assert (run.status, run.points) == (0, {name: states.count("+") for name, states in work.items()}), run.printed
+    assert run.column("T.1") == {"ada": "1", "bo": "1", "cy": "0"}
+    assert [(one.name, one.points) for one in run.results.lessons] == [("tour", 7)]
+    assert grade().points == run.points
+
+
+def test_each_tasks_best_version_counts_and_a_damaged_notebook_leaves_only_its_own_task_open(grade):
+    run = grade(tour("+-", "ada/") | tour("+", "bo/") | {"bo/last.ipynb": notebook(FILES[6])[:-30]})
+    assert (run.column("T.1"), run.column("T.7")) == ({"ada": "1", "bo": "1"}, {"ada": "0", "bo": ""})
+    assert grade(tour("-+", "ada/") | tour("      +", "bo/")).points == {"ada": 2, "bo": 2}
+
+
+def test_released_notebooks_and_those_that_were_stripped_or_joined_are_recognized(grade):
+    released = {path.name: path.read_bytes() for path in tour_of("6d70f25b")}
+    first, second = (json.loads(notebook(name)) for name in FILES[:2])
+    files = {
+        "ada.zip": zipped(released),
+        "bo.zip": zipped({name: without_ids(data) for name, data in released.items()}),
+        "cy.ipynb": json.dumps(first | {"cells": first["cells"] + second["cells"]}).encode(),
+    }
+    assert grade(files).points == {"ada": 7, "bo": 7, "cy": 2}
+
+
+def test_the_tour_changes_no_mark_of_a_term_until_it_is_assigned(grade):
+    files = tour("++", "ada/") | tour("+", "bo/")
+    for run in (grade(files | {f"ada/{FIRST}": RIGHT, f"bo/{FIRST}": PARTLY}), grade(tour("+++", "ada/"))):
+        assert (run.points, run.column("of")) == ({"ada": 5, "bo": 3}, {"ada": "5", "bo": "5"})
+    run = grade(None, "--assignment", "tour")
+    assert (run.column("lesson tour"), run.column()) == ({"ada": "3", "bo": "1"}, {"ada": "5", "bo": "3"})
+
+
+@pytest.mark.parametrize(("work", "points", "of"), [(["T.1", "T.2"], 1, 2), (["00", "tour"], 7, 12)])
+def test_a_term_assigns_some_tasks_or_the_tour_with_a_lesson(grade, work, points, of):
+    policy = f"[assignments.week]\nexercises = {work}\n"
+    run = grade(tour("+-+", "ada/") | {f"ada/{FIRST}": RIGHT}, "--assignment", "week", policy=policy)
+    assert (run.points, run.column("of")) == ({"ada": points}, {"ada": str(of)})
+
+
+def test_a_decision_in_the_review_reaches_the_export(grade, small_course):
+    listed = "Student,ID,SIS User ID,SIS Login ID,Section,The tour (5)\nada,97,,,,\nbo,98,,,,\n"
+    run = grade({"ada_97_9001_tour_submission.zip": zipped(tour("+-....."))}, listed=listed)
+    review = Review(run.out, MODULES)
+    assert "SayHello" in review.page("exercise", assignment="tour", exercise="T.2")
+    review.decide("ada", {"mark-T.2": "0.5"}, "tour")
+    review.post("export")
+    assert run.canvas("canvas_tour.csv") == {"97": "1.50", "98": "0.00"}
+    assert grade().points == {"ada": 1.5, "bo": 0}
