@@ -30,6 +30,7 @@ from labsupport.grading.reports import canvas
 from labsupport.grading.reports.upload import named, some
 from labsupport.grading.results import Learner, Mark, Paper, Results
 from labsupport.grading.verdicts import Verdicts
+from labsupport.lessons.catalogue import is_stop
 from labsupport.node.verdict import Outcome
 
 NOTHING_SUBMITTED = "nothing was submitted"
@@ -390,7 +391,9 @@ class Gradebook:
         (best, paper), *others = distinct.values()
         self._counted.setdefault((paper.lesson.name, best.hand_in.id), (paper.lesson, best))
         name = best.owner.name
-        if others:
+        if others and is_stop(best.lesson):
+            warnings.append(f"{name}: submitted several versions of the tour, and the best answer to each task counts")
+        elif others:
             names = ", ".join(f"{_version(one)} with {other.points:g}" for one, other in others)
             warnings.append(
                 f"{name}: submitted several notebooks for lesson {best.lesson}, and the best one counts: "

@@ -63,7 +63,8 @@ def test_a_new_folder_that_receives_only_the_tour_gives_a_point_for_each_solved_
 def test_each_tasks_best_version_counts_and_a_damaged_notebook_leaves_only_its_own_task_open(grade):
     run = grade(tour("+-", "ada/") | tour("+", "bo/") | {"bo/last.ipynb": notebook(FILES[6])[:-30]})
     assert (run.column("T.1"), run.column("T.7")) == ({"ada": "1", "bo": "1"}, {"ada": "0", "bo": ""})
-    assert grade(tour("-+", "ada/") | tour("      +", "bo/")).points == {"ada": 2, "bo": 2}
+    run = grade(tour("-+", "ada/") | tour("      +", "bo/"))
+    assert run.points == {"ada": 2, "bo": 2} and run.printed.count("submitted several") == 1
 
 
 def test_released_notebooks_and_those_that_were_stripped_or_joined_are_recognized(grade):
@@ -90,6 +91,13 @@ def test_a_term_assigns_some_tasks_or_the_tour_with_a_lesson(grade, work, points
     policy = f"[assignments.week]\nexercises = {work}\n"
     run = grade(tour("+-+", "ada/") | {f"ada/{FIRST}": RIGHT}, "--assignment", "week", policy=policy)
     assert (run.points, run.column("of")) == ({"ada": points}, {"ada": str(of)})
+
+
+def test_a_late_tour_has_one_penalty_and_one_seed_in_its_feedback(grade):
+    policy = 'time_zone = "UTC"\nlate_percent = 50\n[assignments.tour]\ndue = "2024-03-10"\n'
+    run = grade({"ada.zip": zipped(tour("++++-.."))}, "--submitted", "2024-03-12", policy=policy)
+    page = (run.out / "learners/ada.html").read_text("utf-8")
+    assert run.points == {"ada": 2} and page.count("Submitted late") == 1 and " and seed " not in page
 
 
 def test_a_decision_in_the_review_reaches_the_export(grade, small_course):
