@@ -44,7 +44,7 @@ def main(arguments):
     print(json.dumps([sys.prefix, tiny.VERSION]))
     return 0
 """,
-    "services/commands/prefetch.py": """
+    "cli/fetch.py": """
 from labsupport import environment
 
 def main(arguments):
@@ -165,7 +165,7 @@ class Course:
             else:
                 shutil.copy(source, target)
         for name, text in COMMANDS.items():
-            (root / "labsupport" / name).parent.mkdir(parents=True)
+            (root / "labsupport" / name).parent.mkdir(parents=True, exist_ok=True)
             (root / "labsupport" / name).write_text(text, "utf-8")
         self.declare('[project.optional-dependencies]\nmore = ["more>=1"]\n')
         (root / "labsupport" / "environment" / "everything.txt").write_text("tiny==1\nmore==1\n", "utf-8")

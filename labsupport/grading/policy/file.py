@@ -121,7 +121,8 @@ class PolicyFile:
             "optional": exercises,
             "due": due,
         }
-        implied = {"exercises": [name]} if name in lessons else {}
+        is_tour = name == catalogue.TOUR_NAME and "marks" not in table  # A table of marks may have that name too.
+        implied = {"exercises": [name]} if name in lessons or is_tour else {}
         values = self._converted(f"{where}.", implied | table, {**SHARED_KEYS, **ASSIGNMENT_KEYS, **keys})
         ids = values.pop("exercises", ())
         title = values.pop("title", "")

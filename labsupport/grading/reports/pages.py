@@ -94,7 +94,9 @@ def class_page(results: Results, names: Sequence[str], folder: Path) -> str:
         return "./" + urllib.parse.quote(os.fsencode(os.path.relpath(os.path.realpath(path), base)))
 
     def files_of(papers: Iterable[Paper]) -> list[HandIn]:
-        return list({file.id: file for paper in papers for file in paper.files}.values())
+        files = {file.id: file for paper in papers for file in paper.files}
+        # Each notebook in an archive has an ID of its own.
+        return list({(file.path or file.id, file.member): file for file in files.values()}.values())
 
     links = [f"{FOLDER}/{urllib.parse.quote(name)}.html" for name in names]
     template = environment().get_template("class.html")
