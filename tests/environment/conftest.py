@@ -44,7 +44,8 @@ def main(arguments):
     print(json.dumps([sys.prefix, tiny.VERSION]))
     return 0
 """,
-    "cli/fetch.py": """
+    "cli/fetch.py": "from labsupport.services.commands.prefetch import main\n",
+    "services/commands/prefetch.py": """
 from labsupport import environment
 
 def main(arguments):

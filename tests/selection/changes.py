@@ -162,8 +162,8 @@ def changed_files(ref: str, root: Path = ROOT) -> list[str]:
 @functools.cache
 def _uses_lesson(file: Path, number: str) -> bool:
     """Return whether a test file names a lesson's package, notebook, exercise or number."""
-    if number == "tour":
-        return bool(re.search(r"\btour\b|\btour_of\b|\bTOUR\b|\bT\.\d\b", code_of(file)))
+    if number == "tour":  # Widely used helpers mention it, so only the test file itself counts.
+        return bool(re.search(r"\btour\b|\btour_of\b|\bTOUR|\bT\.\d\b", file.read_text("utf-8")))
     return bool(re.search(rf"\bl?{number}_[a-z*]|[\"'/,]{number}(\.\d)?[\"'/,]", code_of(file)))
 
 
