@@ -17,6 +17,7 @@ import redis
 from labsupport.checks.ledger import HANDSHAKE, NO_EXPIRY, preload_client
 from labsupport.checks.run import situation
 from labsupport.checks.stage import SERVERS_S
+from labsupport.lessons.tour.cards import items_of
 from labsupport.lessons.tour.checks.store import StoreStage, connect
 from labsupport.observe.child import Child, ChildEnded
 
@@ -40,24 +41,6 @@ def save(given: Any, tell: Any, url: str, orders: dict[str, str]) -> None:
 
 def count(given: Any, tell: Any, url: str) -> str:
     return repr(given.count_cards(connect(url)))
-
-
-def items_of(store: Any, key: bytes) -> list[object]:
-    """Return the items that a key of any type holds."""
-    match store.type(key):
-        case b"string":
-            return [store.get(key)]
-        case b"list":
-            return store.lrange(key, 0, -1)
-        case b"hash":
-            return list(store.hgetall(key).items())
-        case b"set":
-            return list(store.smembers(key))
-        case b"zset":
-            return store.zrange(key, 0, -1)
-        case b"stream":
-            return store.xrange(key)
-    return []
 
 
 class Counting(StoreStage):
