@@ -16,8 +16,8 @@ LEFT = 190
 RIGHT = 800
 STRIP = 28
 MIN_PLOT = 56
-MARK_ROW = 12
-MARK_ROWS = 2
+MARK_ROW = 11
+MARK_ROWS = 3
 LETTER_WIDTH = 6.2
 
 Sample = tuple[float, Mapping[str, float]]

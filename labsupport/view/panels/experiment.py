@@ -155,8 +155,9 @@ class Performance:
 
     def _follow(self, knob: Any, experiment: Experiment) -> None:
         def turned(change: Any) -> None:
-            value = f"{change.new:g}" if is_number(change.new) else change.new
-            experiment.attend(f"{getattr(knob, 'description', '')} {value}", knob)
+            old, new = (f"{value:g}" if is_number(value) else value for value in (change.old, change.new))
+            if new != old:  # A slider reports a rounding error when it appears.
+                experiment.attend(f"{getattr(knob, 'description', '')} {new}", knob)
 
         def clicked(button: Any) -> None:
             experiment.attend(button.description)

@@ -13,7 +13,7 @@ from labsupport.view.panels.cluster_map import BETWEEN, LINK
 
 BOX_HEIGHT = 80  # Heights are in pixels, and widths in percent, so that the map fills any window.
 ROW_HEIGHT = 102
-MAX_LABELED_COLUMNS = 3  # With more columns, the gaps are too narrow for the messages' text.
+MAX_LABELED_COLUMNS = 4  # With more columns, the gaps are too narrow for the messages' text.
 MAX_LINE_LENGTH = 200
 MIN_COLUMN_PIXELS = 140
 
@@ -63,7 +63,7 @@ class SystemMap:
         self._places = places
         self._clickable = clickable
         self._columns = 1 + max(column for column, _ in places.values())
-        self._width = 22.0 if self._columns <= MAX_LABELED_COLUMNS else min(17.0, 82 / self._columns)
+        self._width = 22.0 if self._columns < MAX_LABELED_COLUMNS else min(17.0, 82 / self._columns)
         self._step = (100 - self._width) / max(1, self._columns - 1)
 
     def html(self, boxes: Sequence[Box], wires: Sequence[Wire], dots: Sequence[Dot | None]) -> str:
@@ -114,7 +114,9 @@ class SystemMap:
         if wire.is_cut is not None and self._clickable:
             control = _button("Heal" if wire.is_cut else "Cut", LINK, BETWEEN.join(wire.ends))
             return f'<span class="lab-switch" style="{style}">{control}</span>'
-        label = escape(wire.label) if self._columns <= MAX_LABELED_COLUMNS and x1 != x2 else ""
+        is_cramped = self._columns == MAX_LABELED_COLUMNS
+        text = wire.label.partition(" ")[0] if is_cramped else cut(wire.label, MAX_LINE_LENGTH)
+        label = escape(text) if self._columns <= MAX_LABELED_COLUMNS and x1 != x2 else ""
         return f'<span class="lab-message" style="{style};max-width:{abs(x2 - x1):.1f}%" title="{label}">{label}</span>'
 
     def _box(self, box: Box) -> str:

@@ -53,6 +53,7 @@ class SystemTarget(Target):
         super().__init__(system)
         self.parts: dict[str, Part] = {}
         self._places: dict[str, tuple[int, float]] = {}
+        self._labeled: set[str] = set()  # A request in these boxes would be mistaken for their reading.
         self._seen = Traffic()
         self._dots: list[tuple[float, Dot]] = []
         self._polled_at = self._troubled_at = time.monotonic()
@@ -166,7 +167,8 @@ class SystemTarget(Target):
         for box in boxes:
             if isinstance(readings.get(box.name), str) and not box.error:
                 box.lines = readings[box.name].splitlines()
-            elif not box.lines and box.state == "running":
+                self._labeled.add(box.name)
+            elif not box.lines and box.state == "running" and box.name not in self._labeled:
                 box.lines = [seen.text for seen, ends in requests if box.name in ends and seen.text][-1:]
             elif box.kind == "client" and box.lines and box.lines[-1].startswith("✗"):
                 box.lines = box.lines[-1:]  # A single line is wrapped, so that all of the error can be read.
@@ -218,7 +220,10 @@ class SystemTarget(Target):
             both = (latest[ends], latest.get(ends[::-1]))
             recent = [seen for seen in both if seen and not seen.is_reply and seen.at > since]
             wires.setdefault(frozenset(ends), Wire(ends, max(recent).text if recent else "", None))
-        return list(wires.values())
+        # A client of the notebook connects for each call, so it has left the servers that it no longer talks to.
+        active = {name for wire in wires.values() if wire.label for name in wire.ends}
+        clients = active.intersection(part.name for part in self._of(ClientPart))
+        return [wire for wire in wires.values() if wire.label or clients.isdisjoint(wire.ends)]
 
     def picture(self, boxes: Sequence[Box], clickable: bool) -> str:
         """Return the map as HTML."""

@@ -133,7 +133,7 @@ def test_a_lease_that_is_shorter_than_a_report_gives_two_leaders(play):
     player.do("Restart", leader)
     expect(player.box(leader)).to_contain_text("waiting")
     player.expect_met(0)
-    player.turn("Lease", 0.5)
+    player.turn("Lease", 0.6)
     player.expect_met(1)
     until(lambda: "lost the lease" in player.real(f"reporters['{other}'].output"), "the leader to notice")
 
@@ -153,7 +153,7 @@ def test_the_moment_of_the_acknowledgement_decides_between_a_loss_and_a_duplicat
     until(lambda: crash_at("printing", "lost"), "a loss")
     player.expect_met(1)
     player.view.locator(".widget-toggle-button", has_text="last").click()
-    expect(latest_line).to_contain_text("printing")
+    expect(player.box("printer")).to_contain_text("not yet acknowledged")
     until(lambda: crash_at("stored", "duplicates"), "a duplicate")
     player.expect_met(2)
     cards = player.real("[int(card) for card in store.lrange('printed', 0, -1)]")
