@@ -109,3 +109,12 @@ def test_a_decision_in_the_review_reaches_the_export(grade, small_course):
     review.post("export")
     assert run.canvas("canvas_tour.csv") == {"97": "1.50", "98": "0.00"}
     assert grade().points == {"ada": 1.5, "bo": 0}
+
+
+@pytest.mark.parametrize("layout", ["renamed pack", "clone"])
+@pytest.mark.parametrize("in_lesson", [["cy"], ["cy", "di", "ed"]])
+def test_grading_the_tour_is_advised_only_if_most_learners_answered_nothing_else(grade, tmp_path, layout, in_lesson):
+    files = LAYOUTS[layout]("ada", "++") | LAYOUTS[layout]("bo", "+") | {f"{name}/{FIRST}": RIGHT for name in in_lesson}
+    assert ("--assignment tour" in grade(files).printed) == (len(in_lesson) == 1)
+    advised = downloads.run(tmp_path / "new", files, "--assignment", "tour", modules=MODULES)
+    assert (advised.points["ada"], advised.column("of")["ada"]) == (2, "7")

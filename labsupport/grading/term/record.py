@@ -11,7 +11,6 @@ from pathlib import Path
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading import collect, dates
-from labsupport.grading.assembly.notebooks import Defect
 from labsupport.grading.gradebook import Carried, Filed, Gradebook
 from labsupport.grading.intake import instructor, mark_tables
 from labsupport.grading.intake.names import Match
@@ -302,16 +301,18 @@ class Term:
 
     def _as_workshop(self, found: submitted.Submitted, files: collect.Files) -> submitted.Submitted:
         """Return a new folder's submissions with the tour assigned, if they have no other work. Else return `found`."""
-        refused = [one for one in found.submissions if isinstance(one, collect.Refused)]
-        notebooks = [one for one in found.submissions if isinstance(one, collect.Notebook)]
-        if any(one.begun for one in notebooks) or any(one.lesson for one in refused):
-            if len({one.hand_in.owner for one in refused if one.defect is Defect.UNGRADED}) > 1:
-                self._warnings.append("To grade the tour, run the command again with --assignment tour.")
+        in_lessons = {one.hand_in.owner for one in found.submissions if _has_work(one)}
+        if 2 * len(in_lessons) >= len({one.hand_in.owner for one in found.submissions}):
             return found
         with_tour = self._read(files, self._lessons)
         stops = [one for one in with_tour.submissions if catalogue.is_stop(one.lesson)]
-        is_begun = any(isinstance(one, collect.Notebook) and one.begun for one in stops)
-        if not stops or (notebooks and not is_begun):
+        only_in_tour = {one.hand_in.owner for one in stops if _has_work(one)} - in_lessons
+        if in_lessons and len(only_in_tour) > len(in_lessons):
+            # This run assigns the lesson, so the same folder would give the others 0 for it.
+            self._warnings.append(
+                "Most learners answered only the tour. To grade that alone, use --assignment tour and a new --out."
+            )
+        if in_lessons or not stops or (not only_in_tour and any(one.lesson for one in found.submissions)):
             return found
         self._counted = dict(self._lessons)
         return with_tour
@@ -589,3 +590,8 @@ class Term:
             self._journal.put(PLAN, plan)
         if self._journal.get(REPORTED, int) != len(self.ledger.history):
             self._journal.put(REPORTED, len(self.ledger.history))
+
+
+def _has_work(one: submitted.Submission) -> bool:
+    """Return whether a submission is a started notebook, or a damaged one of a known lesson."""
+    return bool(one.begun if isinstance(one, collect.Notebook) else one.lesson)
