@@ -118,3 +118,10 @@ def test_grading_the_tour_is_advised_only_if_most_learners_answered_nothing_else
     assert ("--assignment tour" in grade(files).printed) == (len(in_lesson) == 1)
     advised = downloads.run(tmp_path / "new", files, "--assignment", "tour", modules=MODULES)
     assert (advised.points["ada"], advised.column("of")["ada"]) == (2, "7")
+
+
+def test_the_instructor_is_told_which_file_to_move_and_which_notebook_a_button_discards(grade, small_course):
+    run = grade({"ada.zip": zipped(tour("+-")), "tour_submission.zip": zipped(tour("+."))})
+    assert "no learner is named in the path of tour_submission.zip;" in run.printed
+    page = Review(run.out, MODULES).page("mark", learner="ada", assignment="tour")
+    assert all(f"<small>{name}" in page for name in tour("+-"))

@@ -112,7 +112,7 @@ def _unnamed(works: Sequence[Work], with_names: Collection[str]) -> str:
     unnamed = [work for work in works if work.hand_in.is_unnamed]
     among_others = any(work.hand_in.export in with_names for work in unnamed)
     if among_others or any(len({work.digest for work in same} - {""}) > 1 for same in _by_lesson(unnamed)):
-        files = _some({work.name for work in unnamed})
+        files = _some({work.hand_in.name for work in unnamed})
         return f"no learner is named in the path of {files}; move each file into a folder with its author's name"
     return ""
 

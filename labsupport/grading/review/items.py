@@ -99,6 +99,10 @@ class Item:
         folder = self._desk.folders.get(self.assignment.name, {}).get(self.owner)
         return [one for one in (folder.submissions if folder else ()) if isinstance(one, Notebook)]
 
+    def notebook_in(self, file: HandIn) -> str:
+        """Return which notebook of an archive an entry of `files` stands for, or "" if it is no archive."""
+        return next((one.name for one in self._notebooks if one.hand_in.id == file.id and one.name != file.name), "")
+
     def written_answers(self) -> list[tuple[str, dict[str, HandIn]]]:
         """Return each question in prose, with the learner's different answers and the first file that has each.
 
