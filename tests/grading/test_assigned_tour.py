@@ -125,3 +125,11 @@ def test_the_instructor_is_told_which_file_to_move_and_which_notebook_a_button_d
     assert "no learner is named in the path of tour_submission.zip;" in run.printed
     page = Review(run.out, MODULES).page("mark", learner="ada", assignment="tour")
     assert all(f"<small>{name}" in page for name in tour("+-"))
+
+
+def test_feedback_names_the_task_that_came_late(grade):
+    policy = 'time_zone = "UTC"\nlate_percent = 50\n[assignments.tour]\ndue = "2024-03-10"\n'
+    grade({"ada.zip": zipped(tour("+."))}, "--submitted", "2024-03-09", policy=policy)
+    run = grade({"ada.zip": zipped(tour("++"))}, "--submitted", "2024-03-12")
+    assert run.points == {"ada": 1.5} and "task T.2 late" in str(run.rows("moodle_tour.csv"))
+    assert "Task T.2: Submitted late" in (run.out / "learners/ada.html").read_text("utf-8")

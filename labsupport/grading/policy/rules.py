@@ -103,6 +103,12 @@ class Assignment(Lesson):
     rules: Rules = Rules()
     is_assigned: bool = True
 
+    @property
+    def part_name(self) -> str:
+        """What feedback calls one of an assignment's `parts`, such as "lesson 04" or "task T.3"."""
+        number = min(self.parts)
+        return f"task {min(self.ids)}" if is_stop(number) else f"lesson {number}"
+
     @classmethod
     def of(cls, name: str, lessons: Sequence[Lesson], rules: Rules, is_assigned: bool = True) -> Assignment:
         """Return the assignment that consists of all the exercises in `lessons`."""

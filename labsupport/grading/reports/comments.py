@@ -63,7 +63,7 @@ def of(paper: Paper) -> Comment:
     for part in paper.parts if is_uneven else (paper,):
         figures += map(_figure, part.marks)
         if part.late:
-            lesson = f"lesson {min(part.lesson.parts)} " if is_uneven else ""
+            lesson = f"{part.lesson.part_name} " if is_uneven else ""
             figures.append(f"{lesson}late, −{part.late_percent:g}%" if part.late_percent else f"{lesson}late")
     if added := round(sum(one.change.points for one in (paper, *paper.parts)), 2):
         figures.append(f"adjusted by {_signed(added)}")
