@@ -11,12 +11,12 @@ from labsupport.services.commands import prefetch
 
 def packages() -> list[SystemPackage]:
     """Return the programs that this copy needs from apt-get or brew."""
-    return prefetch.packages() if catalogue.given_lessons() else prefetch.packages(catalogue.TOUR_NAME)
+    return prefetch.packages(catalogue.TOUR_NAME) if catalogue.is_workshop() else prefetch.packages()
 
 
 def main(arguments: argparse.Namespace) -> int:
     """Install what the notebooks need. Return 1 if a program could not be installed, and otherwise 0."""
-    if catalogue.given_lessons():
+    if not catalogue.is_workshop():
         return prefetch.main(arguments)
     if prefetch.bring(catalogue.TOUR_NAME):
         return 1

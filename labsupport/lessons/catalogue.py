@@ -171,6 +171,11 @@ def named(name: str) -> list[Lesson]:
     return choices[name]
 
 
+def is_workshop() -> bool:
+    """Return whether this copy of the course has only the tour. A complete copy imports no lesson to find out."""
+    return bool(omissions.current().lessons) and not given_lessons()
+
+
 def given_lessons() -> list[Lesson]:
     """Return the lessons whose notebooks the learner has received."""
     withheld = omissions.current().lessons

@@ -16,6 +16,7 @@ from typing import Any
 from labsupport import services
 from labsupport.environment import diagnosis
 from labsupport.errors import LabError
+from labsupport.lessons import catalogue
 from labsupport.services import thrift
 from labsupport.services.install.pins import FoundProgram, Pin
 from labsupport.services.lifecycle.base import Service
@@ -92,8 +93,12 @@ class SystemReport:
 
 def report(start: bool = True) -> Iterator[SystemReport]:
     """Yield a report for each system. If `start` is True, test each one by starting and stopping it."""
+    is_workshop = catalogue.is_workshop()
     for kind in services.kinds():
-        yield _examine(kind.pin, kind.to_come(), kind.find_program, kind if start else None)
+        if not is_workshop or catalogue.TOUR_NAME in kind.pin.lessons:
+            yield _examine(kind.pin, kind.to_come(), kind.find_program, kind if start else None)
+    if is_workshop:
+        return
     compiler = "the compiler" if thrift.PIN.needs_download() else ""
     # Thrift is a library and a compiler, with no server to start.
     yield _examine(thrift.PIN, compiler, thrift.PIN.find, None)

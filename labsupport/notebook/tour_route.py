@@ -97,7 +97,7 @@ def _has_begun_lessons(entries: Sequence[record.Entry]) -> bool:
 
     A class begins in the lessons, unless its first assignment includes the tour.
     """
-    if not catalogue.given_lessons():
+    if catalogue.is_workshop():
         return False
     term = route.current()
     has_toured = False

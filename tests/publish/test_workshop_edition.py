@@ -18,6 +18,8 @@ def test_a_workshop_has_no_lesson_or_dead_link_and_can_grow_into_a_course(tmp_pa
 
     learner = tmp_path / "learner"
     edition.pack(learner, files)
+    done = run(learner, "-c", "from labsupport import doctor; print(*(row[0] for row in doctor(start=False).rows))")
+    assert sorted(done.stdout.split()) == ["NATS", "RabbitMQ", "Redis"], done.stderr
     first = learner / edition.file_of(catalogue.TOUR[0])
     edit(first, **{"x-T-1": "mine = 1"})
     assert links.dead(edition.write(tmp_path / "course", edition.chosen_lessons("04"))) == []
