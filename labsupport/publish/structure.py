@@ -34,7 +34,7 @@ def omissions_of(solutions: Path) -> Omissions:
             deleted |= deleted_exercises(lessons[name], cells, path)
         elif name in tour:
             if not _complete_exercises(tour[name], cells, path):
-                raise LearnerError(f"{path} has lost its task.", do="restore it; the tour's tasks are never graded")
+                raise LearnerError(f"{path} has lost its task.", do="restore it, and leave it out of term.toml")
         elif name != catalogue.PRIMER.notebook and any("check" in tags_of(cell) for cell in cells):
             raise LearnerError(
                 f"{path} has exercises, but no lesson has that name.",
