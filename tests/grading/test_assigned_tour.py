@@ -109,3 +109,27 @@ def test_a_decision_in_the_review_reaches_the_export(grade, small_course):
     review.post("export")
     assert run.canvas("canvas_tour.csv") == {"97": "1.50", "98": "0.00"}
     assert grade().points == {"ada": 1.5, "bo": 0}
+
+
+@pytest.mark.parametrize("layout", ["renamed pack", "clone"])
+@pytest.mark.parametrize("in_lesson", [["cy"], ["cy", "di", "ed"]])
+def test_grading_the_tour_is_advised_only_if_most_learners_answered_nothing_else(grade, tmp_path, layout, in_lesson):
+    files = LAYOUTS[layout]("ada", "++") | LAYOUTS[layout]("bo", "+") | {f"{name}/{FIRST}": RIGHT for name in in_lesson}
+    assert ("--assignment tour" in grade(files).printed) == (len(in_lesson) == 1)
+    advised = downloads.run(tmp_path / "new", files, "--assignment", "tour", modules=MODULES)
+    assert (advised.points["ada"], advised.column("of")["ada"]) == (2, "7")
+
+
+def test_the_instructor_is_told_which_file_to_move_and_which_notebook_a_button_discards(grade, small_course):
+    run = grade({"ada.zip": zipped(tour("+-")), "tour_submission.zip": zipped(tour("+."))})
+    assert "no learner is named in the path of tour_submission.zip;" in run.printed
+    page = Review(run.out, MODULES).page("mark", learner="ada", assignment="tour")
+    assert all(f"<small>{name}" in page for name in tour("+-"))
+
+
+def test_feedback_names_the_task_that_came_late(grade):
+    policy = 'time_zone = "UTC"\nlate_percent = 50\n[assignments.tour]\ndue = "2024-03-10"\n'
+    grade({"ada.zip": zipped(tour("+."))}, "--submitted", "2024-03-09", policy=policy)
+    run = grade({"ada.zip": zipped(tour("++"))}, "--submitted", "2024-03-12")
+    assert run.points == {"ada": 1.5} and "task T.2 late" in str(run.rows("moodle_tour.csv"))
+    assert "Task T.2: Submitted late" in (run.out / "learners/ada.html").read_text("utf-8")
