@@ -138,7 +138,7 @@ def performance_twin(performance: Performance) -> Bundle:
     from_server = itertools.dropwhile(lambda box: box.kind != "server", boxes)
     victim = next((box for box in from_server if box.kind == "process"), (boxes or panel.rows())[-1]).name
     acts = {
-        "": "This is a recording. In the notebook, you turn the knobs and choose what to kill.",
+        "": "All parts are running.",
         "kill": f"We kill {victim}.",
         "restart": f"We restart {victim}.",
     }

@@ -135,7 +135,7 @@ class Performance:
                 raise LearnerError(f"{knob!r} is not a widget.", do="pass each knob, as in panel.play(slider, button)")
             self._follow(knob, experiment)
         row = ipywidgets.HBox(knobs, layout={"flex_flow": "row wrap", "grid_gap": "0 12px"})
-        column = ipywidgets.VBox([row, panel.widget])
+        column = ipywidgets.VBox([row, panel.widget]).add_class("lab-experiment")
         self._view = column.get_view_spec()
         for widget in (row, row.layout, column, column.layout, panel.widget):
             self._undo.callback(widget.close)

@@ -126,6 +126,19 @@ function listenForActions(page, sendAction) {
   page.addEventListener("focusout", () => removeEventListener("keydown", onKey, true));
 }
 
+// A click in an experiment selects its cell, so the Shift+Enter with which the reader moves on would run it again, and
+// erase their result. From within the experiment, that key only selects the next cell.
+function moveOnFromExperiment(event) {
+  if (event.key !== "Enter" || !event.shiftKey) return;
+  const next = event.target.closest?.(".lab-experiment")?.closest(".jp-Cell")?.nextElementSibling;
+  if (!next?.matches(".jp-Cell")) return;
+  event.preventDefault();
+  event.stopImmediatePropagation();
+  next.focus();
+}
+// anywidget loads this module once for each view, and the page needs only one listener.
+addEventListener("keydown", (globalThis.labMoveOn ??= moveOnFromExperiment), true);
+
 // Display `html` in `page`. If the view has the keyboard focus and the value of its data-focus attribute changes, move
 // the focus to the first button in the element with that attribute, or else to the element itself.
 function updatePage(page, html) {

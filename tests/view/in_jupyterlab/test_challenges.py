@@ -45,10 +45,13 @@ def play(open_notebook, screenshot):
 
 def test_more_workers_empty_the_list_and_the_keyboard_controls_them(play):
     player = play(1, "cleanup")
-    player.run("cleanup")
+    player.do("Kill", "worker-1")
+    player.page.keyboard.press("Shift+Enter")  # This moves on, without resetting the experiment.
+    expect(player.page.locator(".jp-Cell.jp-mod-active")).to_contain_text("clean_up")
+    player.page.keyboard.press("Shift+Enter")
     expect(player.view).to_have_count(0)
     [live] = [cell for cell in player.notebook.saved().cells if "panel.play" in cell.source]
-    assert any("worker-1" in output.data.get("text/html", "") for output in live.outputs)
+    assert any("✗ killed" in output.data.get("text/html", "") for output in live.outputs)
 
     player.run("live")
     for name in ("worker-2", "worker-3"):
@@ -73,6 +76,7 @@ def test_more_workers_empty_the_list_and_the_keyboard_controls_them(play):
     until(lambda: player.reading("waiting").text_content() == player.real("str(store.llen('orders'))"), "the length")
 
 
+@pytest.mark.long
 def test_a_slow_network_makes_the_server_greet_a_customer_twice(play):
     player = play(2)
     expect(player.box("client")).to_contain_text("Hello, customer")
@@ -86,6 +90,7 @@ def test_a_slow_network_makes_the_server_greet_a_customer_twice(play):
     assert re.search(r"(greeting customer \d+\n)(.*\n)*\1", player.real("shop.output"))
 
 
+@pytest.mark.long
 def test_a_killed_subscriber_skips_a_card_and_a_paused_one_does_not(play):
     player = play(3)
     auditor = "auditor"
@@ -110,6 +115,7 @@ def test_a_killed_subscriber_skips_a_card_and_a_paused_one_does_not(play):
     expect(player.box(auditor)).to_contain_text("got [1, 2, 4]")
 
 
+@pytest.mark.long
 def test_a_reader_that_switches_to_an_isolated_replica_goes_back_in_time(play):
     player = play(4)
     expect(player.box("redis-2")).to_contain_text(re.compile(r"version \d"))
@@ -123,6 +129,7 @@ def test_a_reader_that_switches_to_an_isolated_replica_goes_back_in_time(play):
     expect(player.reading("last version read")).to_have_text(str(player.real(stale)))
 
 
+@pytest.mark.long
 def test_a_lease_that_is_shorter_than_a_report_gives_two_leaders(play):
     player = play(5)
     leader = until(lambda: player.real("store.get('leader') or ''"), "a leader")
@@ -138,6 +145,7 @@ def test_a_lease_that_is_shorter_than_a_report_gives_two_leaders(play):
     until(lambda: "lost the lease" in player.real(f"reporters['{other}'].output"), "the leader to notice")
 
 
+@pytest.mark.long
 def test_the_moment_of_the_acknowledgement_decides_between_a_loss_and_a_duplicate(play):
     player = play(6)
     latest_line = player.box("printer").locator(".lab-box-output div").last
