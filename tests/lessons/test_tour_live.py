@@ -33,6 +33,7 @@ def meddle(panel, seed, count):
 
 
 def restart_everything(panel):
+    panel.notes.clear()
     panel.order("restart everything")
     until(lambda: "restart everything: done" in panel.notes, "the restart")
 
