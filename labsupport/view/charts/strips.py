@@ -31,7 +31,7 @@ def drawing(
     now_s: float,
     said: str,
 ) -> str:
-    """Return the strips as SVG. The names of a group share a scale, and one that is missing from a sample leaves a gap."""
+    """Return the strips as SVG. A group shares a scale, and a name that is missing from a sample leaves a gap."""
     start_s = max(0.0, now_s - WINDOW_S)
     span_s = max(MIN_WINDOW_S, now_s - start_s)
 
