@@ -558,7 +558,11 @@ def test_a_node_that_gets_no_cpu_time_is_unknown(tmp_path, monkeypatch):
 )
 def test_a_node_that_exits_its_process_fails(tmp_path, line):
     verdict = verdict_on(tmp_path, f"def on_ask(self, message, sender, ctx):\n    {line}\n")
-    assert verdict.outcome is Outcome.FAIL and "was waiting for on_ask of n1 to return" in verdict.summary
+    assert verdict.outcome is Outcome.FAIL
+    if "sys.exit" in line:  # An exception's traceback names the handler, so the summary need not.
+        assert verdict.summary == "your code raised SystemExit: 3" and "on_ask" in "\n".join(verdict.evidence)
+    else:
+        assert "was waiting for on_ask of n1 to return" in verdict.summary
 
 
 HOSTILE = [

@@ -408,7 +408,7 @@ def test_the_manuals_worker_loses_its_job(tmp_path):
     with started_kernel(tmp_path, lab_variables(tmp_path)) as kernel:
         assert [kernel.run(cell) for cell in cells[:3]] == [Output()] * 3
         assert kernel.run("process.expect('total: 5')") == Output()  # The next cell stops the process.
-        assert [kernel.run(cell) for cell in cells[3:]] == [Output()] * 2
+        assert [kernel.run(cell) for cell in cells[3:]] == [Output()] * 3
         output = kernel.run("print([(run.is_request, run.result) for run in crashes.faults], process.output)")
     assert output.stdout.strip() == "[(False, None), (True, None)] total: 5"
 
