@@ -220,11 +220,12 @@ def _zipped(files: Mapping[str, bytes]) -> bytes:
 def _report(lessons: Sequence[Lesson], archive: Mapping[HandIn, FileContents]) -> bool:
     """Print what the grader finds for one lesson or the tour. Return whether there is an answer and no problem."""
     problems = [f"{one.name}: {one.why}" for contents in archive.values() for one in contents.refused]
+    linked = list(linking.link(archive))
     has_answer = False
     if len(lessons) > 1:
         print("\nIn the tour, the grader finds:")
     for lesson in lessons:
-        works = [work for work in linking.link(archive) if work.parsed.lesson == lesson.number]
+        works = [work for work in linked if work.parsed.lesson == lesson.number]
         begun = [work for work in works if work.is_begun]
         has_answer |= bool(begun)
         for exercise in () if works else lesson.exercises:

@@ -21,6 +21,7 @@ from labsupport.observe.wiretap.lenient import running_servers
 from labsupport.services.network.proxy import proxied_ports
 
 MAX_OPEN_CALLS = 500
+CLOSINGS = ("channel.close", "connection.close")
 HOUSEKEEPING = (
     "basic.cancel",
     "basic.consume",
@@ -28,8 +29,7 @@ HOUSEKEEPING = (
     "confirm.select",
     "exchange.declare",
     "queue.declare",
-    "channel.close",
-    "connection.close",
+    *CLOSINGS,
 )
 
 Direction = tuple[str, str]  # The names of a sender and a receiver.

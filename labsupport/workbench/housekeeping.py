@@ -5,10 +5,8 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Sequence
 
-from labsupport.observe.traffic import HOUSEKEEPING
+from labsupport.observe.traffic import CLOSINGS, HOUSEKEEPING
 from labsupport.observe.wiretap import Caption, WireEvent
-
-CLOSINGS = ("channel.close", "connection.close")
 
 
 def without_housekeeping(messages: Sequence[WireEvent]) -> list[WireEvent]:

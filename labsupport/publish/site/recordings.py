@@ -31,12 +31,12 @@ from labsupport.errors import LabError, SetupError, disk_errors_explained
 from labsupport.files import INCIDENT_FOLDER, locked, write_atomically
 from labsupport.lessons import catalogue
 from labsupport.processes import orphans
+from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.publish import release
 from labsupport.publish.site import redaction
 
 CACHE_FORMAT = 1  # Increase this when the outputs of earlier builds can no longer be used.
 CELL_TIMEOUT_S = 900
-WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 TWINS_SETUP = "__import__('importlib').import_module('labsupport.publish.site.twins').install({number!r})"
 # The check cells are left out, but the cells that wait for a passed check must run.
 SOLUTIONS_HAVE_PASSED = "__import__('labsupport').has_passed = lambda exercise_id, stage=None: True"

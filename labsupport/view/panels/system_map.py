@@ -10,6 +10,7 @@ from typing import NamedTuple
 from labsupport.node.text import cut, masked
 from labsupport.view.looks import GREY
 from labsupport.view.panels.cluster_map import BETWEEN, LINK
+from labsupport.view.panels.panel_targets import Direction
 
 BOX_HEIGHT = 80  # Heights are in pixels, and widths in percent, so that the map fills any window.
 ROW_HEIGHT = 102
@@ -17,7 +18,6 @@ MAX_LABELED_COLUMNS = 4  # With more columns, the gaps are too narrow for the me
 MAX_LINE_LENGTH = 200
 MIN_COLUMN_PIXELS = 140
 
-Direction = tuple[str, str]
 Point = tuple[float, float]
 
 
