@@ -6,7 +6,7 @@ import contextlib
 import inspect
 import os
 import socket
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any
 
 import psutil
@@ -22,18 +22,25 @@ from labsupport.workbench.client_names import client_name, members
 def bypasses(pid: int) -> dict[int, Server]:
     """Return the server of each connection of a process that bypasses the tap, by the connection's own port."""
     servers = running_servers()
+    return {each.laddr.port: servers[each.raddr.port] for each in direct_connections(pid, servers)}
+
+
+def direct_connections(pid: int, ports: Collection[int]) -> list[Any]:
+    """Return psutil's records of a process's open connections to these ports, without those of the relays."""
+    if not ports:
+        return []
     relayed = relayed_descriptors()
     try:
         connections = psutil.Process(pid).net_connections("tcp4")
     except psutil.Error:  # The process has just exited.
-        return {}
+        return []
     connecting = connecting_ports() if pid == os.getpid() else set()
     relayed = relayed | relayed_descriptors() if pid == os.getpid() else set()  # A relay may have connected meanwhile.
-    return {
-        each.laddr.port: servers[each.raddr.port]
+    return [
+        each
         for each in connections
-        if each.status == "ESTABLISHED" and each.fd not in relayed and each.raddr.port in servers.keys() - connecting
-    }
+        if each.status == "ESTABLISHED" and each.fd not in relayed and each.raddr.port in set(ports) - connecting
+    ]
 
 
 class OlderConnections:

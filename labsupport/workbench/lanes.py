@@ -61,9 +61,10 @@ class LaneRouter(Router):
         if name is None:
             return construct({})
         lane = self._free_lane(name, scheme)
-        client = construct(
-            self._tap.routes(lane, [each for each in running_servers().values() if each.scheme == scheme])
-        )
+        routes = self._tap.routes(lane, [each for each in running_servers().values() if each.scheme == scheme])
+        client = construct(routes)
+        if scheme == "postgresql" and client.info.port not in (*routes, *routes.values()):
+            self.has_other_ports = True
         if hasattr(client, "closed"):
             _users[lane, scheme] = client
         else:

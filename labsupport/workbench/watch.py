@@ -25,7 +25,7 @@ from labsupport.services.lifecycle.base import running_services
 from labsupport.services.network.proxy import CLIENT
 from labsupport.services.network.relay import TcpLink
 from labsupport.view.workbench import MessageDiagram
-from labsupport.workbench import lanes
+from labsupport.workbench import lanes, postgres_bypasses
 from labsupport.workbench.bypasses import OlderConnections, bypasses
 from labsupport.workbench.client_names import variables
 from labsupport.workbench.grpc_watch import GrpcWatch
@@ -45,7 +45,8 @@ def watch_messages() -> Watch:
     The diagram includes the processes that `spawn` has started, and gRPC calls. A note names what it cannot show, such
     as a connection from a cell that was not watched. To watch only some lines, or outside a notebook, use `with`.
 
-    Thrift, `grpc.aio`, Kafka's `AdminClient` and programs that you start with `subprocess` are not drawn. Handshakes,
+    Thrift, Kafka's `AdminClient` and programs that you start with `subprocess` are not drawn. `grpc.aio` gets only a
+    note, as does a PostgreSQL client that connects in C without passing its address to `psycopg.connect`. Handshakes,
     heartbeats, and RabbitMQ's successful declarations and closings appear only under *Step through the run*. The cell
     reaches the servers through a proxy in the kernel, so do not measure latency in it.
 
@@ -89,6 +90,7 @@ class Watch:
         self._started: list[Process] = []
         words = set(re.findall(r"\w+", "".join(linecache.getlines(caller.f_code.co_filename))))
         self._older = OlderConnections(self._namespace, words)
+        self._postgres = postgres_bypasses.PostgresBypasses(each.pid for each in self._earlier if each.running)
         self._grpc = GrpcWatch()
         self._began = time.monotonic()
         schemes = {server.scheme for server in running_servers().values()}
@@ -100,6 +102,7 @@ class Watch:
         tap.proxies = {proxy for proxy in tap.proxies.copy() if not proxy.closed}
         tap.shown = Messages()
         with contextlib.ExitStack() as hooks:
+            hooks.enter_context(self._postgres.observing())
             hooks.enter_context(rerouting(self._router, schemes, self._namespace))
             hooks.enter_context(self._grpc.observing())
             hooks.enter_context(self._older.observing())
@@ -206,10 +209,16 @@ class Watch:
             for link, reason in self._tap.undecoded.copy().items():
                 if _carried_bytes(link) != self._carried.get(link):
                     yield f"{reason}, so its later messages are not shown."
-        for title in self._older.used_servers():
+        yield from self._grpc.notes
+        postgres = postgres_bypasses.TITLE
+        older = self._older.used_servers()
+        is_postgres_used = self._postgres.has_used_older(is_named=postgres in older)
+        for title in [each for each in older if each != postgres] + [postgres] * is_postgres_used:
             yield f"An earlier cell's connection to {title} is not shown. To see its messages, connect in this cell."
+        yield from self._postgres.notes(children, is_silent=not (self.messages or is_postgres_used))
         for child in children:
-            for title in sorted(server.title for server in bypasses(child.pid).values()) if child.running else ():
+            titles = {server.title for server in bypasses(child.pid).values()} if child.running else set()
+            for title in sorted(titles - {postgres}):
                 yield f"{child.name}'s connection to {title} is not shown. Spawn it after the server has started."
         if self._router.has_other_ports:
             yield "A connection is not shown, because it does not lead directly to a broker or store of the lesson."

@@ -13,6 +13,7 @@ import redis
 
 from labsupport import Kafka, PostgreSQL, Proxy, Redis, spawn, watch_messages
 from labsupport.observe.wiretap.lenient import LenientTap, Messages, running_servers
+from labsupport.processes import platforms
 from tests.kernels import lab_variables, started_kernel
 
 
@@ -228,10 +229,9 @@ def test_postgresqls_client_is_seen_although_it_connects_in_c(tmp_path):
             for line, count in [("pass", 0), ("older.execute('SELECT 1')", 1)]:
                 cell = tmp_path / f"cell_{count}.py"
                 cell.write_text(f"with watch_messages() as watch: {line}")
-                assert (
-                    len(runpy.run_path(str(cell), {"older": older, "watch_messages": watch_messages})["watch"].notes)
-                    == count
-                )
+                notes = runpy.run_path(str(cell), {"older": older, "watch_messages": watch_messages})["watch"].notes
+                assert sum("An earlier cell's" in note for note in notes) == count
+                assert len(notes) == (1 if platforms.PORTABLE else count)  # Only Linux can confirm silence.
     assert "SELECT 41 + 1" in str(watch.messages)
     assert psycopg.connect is original
 

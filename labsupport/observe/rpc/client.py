@@ -45,7 +45,7 @@ def _client_hooks() -> list[Hook]:
     classes = [each for each in getattr(module, "__dict__", {}).values() if isinstance(each, type)]
     hooks: list[Hook] = [(module, "_handle_event", _handle_event)]
     for kind in METHODS:
-        found = [
+        found: list[Hook] = [
             (each, name, _invoke)
             for each in classes
             if issubclass(each, kind)

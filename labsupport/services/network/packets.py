@@ -23,6 +23,8 @@ TCP_INFO = 11
 SO_MEMINFO = 55
 MAX_TTL = 255
 TCPI_UNACKED = struct.Struct("24xI")  # This selects one field of `struct tcp_info`.
+TCPI_DATA_SEGS_IN = struct.Struct("152xI")
+TCPI_DATA_SEGS_OUT = struct.Struct("156xI")
 SK_MEMINFO_DROPS = struct.Struct("32xI")  # This selects one of the counters of SO_MEMINFO.
 
 
@@ -44,6 +46,11 @@ def count_dropped(sock: socket.socket) -> int:
 def count_unacknowledged(sock: socket.socket) -> int:
     """Return the number of segments that a connected socket has sent, and that its peer has yet to acknowledge."""
     return _read(sock, socket.IPPROTO_TCP, TCP_INFO, TCPI_UNACKED)
+
+
+def count_data_segments(sock: socket.socket) -> int:
+    """Return the number of segments with data that a connected socket has sent and received."""
+    return sum(_read(sock, socket.IPPROTO_TCP, TCP_INFO, field) for field in (TCPI_DATA_SEGS_IN, TCPI_DATA_SEGS_OUT))
 
 
 def _read(sock: socket.socket, level: int, option: int, field: struct.Struct) -> int:
