@@ -51,8 +51,8 @@ class MessageDiagram(WorkbenchCard):
         return [event for event in self.record.events if _is_drawn(event)] if self.record else []
 
     def _absence(self) -> str:
-        """Return the reason why the diagram has no arrow, or "" if it has one."""
-        if self.messages():
+        """Return the reason why the diagram has no arrow, or "" if it has one or the notes give the reason."""
+        if self.messages() or self.notes:
             return ""
         return ONLY_ROUTINE if self.record and any(event.peer for event in self.record.events) else NO_MESSAGES
 
