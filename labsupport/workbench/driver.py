@@ -19,9 +19,9 @@ import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from labsupport.copying.own_modules import nested_code
 from labsupport.observe.child import Tell, clock, fork_server, reports
 from labsupport.observe.child.main import prepare, read_request
+from labsupport.observe.late_imports import once_imported
 from labsupport.observe.rerouting import Router, rerouting
 
 READY = "ready"
@@ -69,10 +69,7 @@ def main(report: int) -> None:
     module = sys.modules["__main__"] = sys.modules["__mp_main__"] = types.ModuleType("__main__")
     module.__spec__ = importlib.machinery.ModuleSpec(MAIN_NAME, None)
     function, arguments, options = _load(module, data, hooks, **request.args["routing"])
-    functions = filter(inspect.isfunction, [innermost(function), *vars(module).values()])
-    names = (name for each in functions for code in nested_code(each.__code__) for name in code.co_names)
-    if "grpc" in sys.modules or any("grpc" in name for name in names):
-        hooks.enter_context(_reporting_grpc(tell))
+    hooks.enter_context(once_imported("grpc", lambda _: _reporting_grpc(tell)))
     if tracer:
         tracer.start()
     tell(READY)

@@ -1,6 +1,7 @@
 """A watch names the gRPC traffic that it cannot observe, and a changed grpcio costs only gRPC's lanes."""
 
 import asyncio
+import gc
 import sys
 import types
 
@@ -22,7 +23,6 @@ PRIVATE_NAMES = {
     _server: "_add_insecure_port _process_event_and_continue _find_method_handler _HandlerCallDetails _receive_message "
     "_serialize_response _status _abort _reject_rpc _Context _completion_code _abortion_code _CANCELLED",
     _common: "decode CYGRPC_STATUS_CODE_TO_STATUS_CODE",
-    cygrpc: "execute_batch",
 }
 
 
@@ -77,7 +77,7 @@ def test_without_a_private_name_only_grpcs_lanes_are_lost(url, monkeypatch, requ
     assert payers == ["ann", "bob"]
     assert [message.partition(": ")[2] for message in watch.messages] == ["SET key 1", "OK"]
     assert watch.notes == [NOTES["unsupported"]]
-    if name and module is not cygrpc:  # The remaining hooks tell that gRPC was not used.
+    if name:  # The remaining hooks tell that gRPC was not used.
         assert unrelated.notes == []
 
 
@@ -112,9 +112,7 @@ def test_an_aio_client_is_named_only_while_it_calls(request):
 
 def test_a_spawned_aio_server_is_named_only_while_it_is_called():
     async def bank():
-        from grpc.aio import server
-
-        empty = server()
+        empty = __import__("grpc").aio.server()  # Nothing reveals this import before it happens.
         port = empty.add_insecure_port("127.0.0.1:0")
         await empty.start()
         print(f"port {port}.")
@@ -128,3 +126,36 @@ def test_a_spawned_aio_server_is_named_only_while_it_is_called():
                     with pytest.raises(grpc.RpcError, match="UNIMPLEMENTED"):
                         pay_on(channel)("ann")
             assert watch.notes == [NOTES["aio"]] * bool(calls)
+
+
+def test_without_its_hook_aio_is_named_only_if_there_is_a_channel(monkeypatch, tmp_path):
+    async def notes():
+        with watch_messages() as unrelated:
+            pass
+        with watch_messages() as opening:
+            channel = grpc.aio.insecure_channel(f"unix:{tmp_path}/bank")  # A channel connects only at its first call.
+        with watch_messages() as later:
+            await channel.close()
+        return unrelated.notes, opening.notes, later.notes
+
+    hide(monkeypatch, cygrpc, "execute_batch")
+    monkeypatch.setattr(gc, "get_referrers", lambda *classes, find=gc.get_referrers: newer(find(*classes)))
+    leftovers = gc.get_objects()
+    known = set(map(id, leftovers))
+
+    def newer(objects):
+        """Leave out the channels of other tests."""
+        return [each for each in objects if id(each) not in known]
+
+    assert asyncio.run(notes()) == ([], [NOTES["aio"]], [NOTES["aio"]])
+
+
+def test_an_error_in_the_programs_metadata_is_not_swallowed(request):
+    bank, port = start_bank(lambda payer, context: "paid")
+    request.addfinalizer(lambda: bank.stop(None).wait())
+    headers = {"user": "ann"}
+    with grpc.insecure_channel(f"127.0.0.1:{port}") as channel, watch_messages() as watch:
+        assert pay_on(channel)("ann", metadata=headers.items()) == "paid"
+        with pytest.raises(KeyError, match="token"):
+            pay_on(channel)("ann", metadata=((key, headers[key]) for key in ["token"]))
+    assert watch.notes == []

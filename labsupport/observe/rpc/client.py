@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import itertools
 import re
 import secrets
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import grpc
@@ -108,19 +109,19 @@ class _Call(CallEnd):
 
 def _invoke(original: Callable[..., Any], method: Any, *arguments: Any, **options: Any) -> Any:
     metadata = (arguments[METADATA_POSITION] if len(arguments) > METADATA_POSITION else options.get("metadata")) or ()
-    if not isinstance(metadata, Iterable):  # gRPC reports this mistake.
-        return original(method, *arguments, **options)
     reports = _reports.copy()
     call = _Call(lambda step: [report(step) for report in reports], method)
     observed = copy.copy(method)  # Concurrent calls share the method, and each needs its own serializers.
     observed._request_serializer = call.serialize
     observed._response_deserializer = call.deserialize
     tag = (CALL_ID_KEY, call.id)
+    # Reading any other metadata may raise an error of the program's own, so that is left to gRPC.
+    tagged = (*metadata, tag) if isinstance(metadata, tuple | list) else itertools.chain(metadata, [tag])
     positional = list(arguments)
     if len(positional) > METADATA_POSITION:
-        positional[METADATA_POSITION] = (*metadata, tag)
+        positional[METADATA_POSITION] = tagged
     else:
-        options["metadata"] = (*metadata, tag)
+        options["metadata"] = tagged
     timeout_s = positional[1] if len(positional) > 1 else options.get("timeout")
     if isinstance(timeout_s, int | float) and timeout_s <= 0:
         call.note("unsent", grpc.StatusCode.DEADLINE_EXCEEDED.name)

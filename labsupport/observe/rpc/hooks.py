@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import gc
 import importlib
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
+
+import grpc
 
 from labsupport.observe.patching import wrapping
 from labsupport.observe.rpc.observations import ALWAYS, Observation, Report, Step
@@ -38,18 +41,36 @@ def hooking(hooks: Sequence[Hook], report: Report) -> Iterator[None]:
 
 @contextlib.contextmanager
 def noticing(functions: Sequence[tuple[object, str]], step: Step, report: Report) -> Iterator[None]:
-    """Report `step` whenever one of these functions is called. If none exists, report that any call may be missed."""
+    """Report `step` whenever one of these functions is called. If none exists, any channel or server counts."""
 
     def notice(original: Function, *arguments: Any, **options: Any) -> Any:
         report(Observation(time.monotonic(), step))
         return original(*arguments, **options)
 
     present = [(owner, name) for owner, name in functions if hasattr(owner, name)]
-    if not present:
-        report(Observation(ALWAYS, "unsupported"))
     with contextlib.ExitStack() as undo:
+        if not present:
+            undo.enter_context(_noticing_endpoints(step, report))
         for owner, name in present:
             undo.enter_context(wrapping(owner, name, notice))
+        yield
+
+
+@contextlib.contextmanager
+def _noticing_endpoints(step: Step, report: Report) -> Iterator[None]:
+    """Report `step` if the process has or creates a channel or a server. This needs only public names."""
+
+    def notice(original: Function, *arguments: Any, **options: Any) -> None:
+        report(Observation(ALWAYS, step))
+        original(*arguments, **options)
+
+    api: Any = grpc.aio if step == "aio" else grpc
+    classes = [*api.Channel.__subclasses__(), *api.Server.__subclasses__()]
+    if any(type(each) in classes for each in gc.get_referrers(*classes)):
+        report(Observation(ALWAYS, step))
+    with contextlib.ExitStack() as undo:
+        for each in classes:
+            undo.enter_context(wrapping(each, "__init__", notice))
         yield
 
 
