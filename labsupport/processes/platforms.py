@@ -110,7 +110,7 @@ def is_stopped(pid: int) -> bool:
     return False
 
 
-def connections_to(ports: set[int]) -> dict[tuple[int, int], bool]:
+def connections_to(ports: set[int] | range) -> dict[tuple[int, int], bool]:
     """Return whether each recent TCP connection to these ports has closed, by its client's and its server's port.
 
     Only Linux shows every process's connections to an ordinary user. Elsewhere the result is empty.

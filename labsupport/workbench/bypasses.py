@@ -32,7 +32,7 @@ def direct_connections(pid: int, ports: Collection[int]) -> list[Any]:
     relayed = relayed_descriptors()
     try:
         connections = psutil.Process(pid).net_connections("tcp4")
-    except psutil.Error:  # The process has just exited.
+    except (psutil.Error, OSError):  # The process has just exited, or a sandbox hides the connections.
         return []
     connecting = connecting_ports() if pid == os.getpid() else set()
     relayed = relayed | relayed_descriptors() if pid == os.getpid() else set()  # A relay may have connected meanwhile.
@@ -67,10 +67,10 @@ class OlderConnections:
                 hooks.enter_context(wrapping(socket.socket, name, self._transfer))
             yield
 
-    def used_servers(self) -> list[str]:
-        """Return the names of the servers with which the cell has exchanged messages on these connections."""
+    def used_servers(self, measured: Collection[str] = ()) -> list[str]:
+        """Return the servers that the cell has used on these connections, without guessing for the `measured` ones."""
         kept = {title for word, identity, title in self._named if id(self._namespace.get(word)) == identity}
-        return sorted(self._used | kept)
+        return sorted(self._used | kept.difference(measured))
 
     def _transfer(
         self, original: Callable[..., Any], connection: socket.socket, *arguments: Any, **options: Any

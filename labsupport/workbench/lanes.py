@@ -27,6 +27,7 @@ MAX_NAMESAKES = 8  # Further connections share the last lane.
 
 # This holds the client that last used a lane to reach a server. It may stay connected after its cell has ended.
 _users: weakref.WeakValueDictionary[tuple[str, object], Any] = weakref.WeakValueDictionary()
+tapped_ports: set[int] = set()  # The clients that connect in C have been led to these ports.
 
 
 class LaneRouter(Router):
@@ -62,9 +63,8 @@ class LaneRouter(Router):
             return construct({})
         lane = self._free_lane(name, scheme)
         routes = self._tap.routes(lane, [each for each in running_servers().values() if each.scheme == scheme])
+        tapped_ports.update(routes.values())
         client = construct(routes)
-        if scheme == "postgresql" and client.info.port not in (*routes, *routes.values()):
-            self.has_other_ports = True
         if hasattr(client, "closed"):
             _users[lane, scheme] = client
         else:

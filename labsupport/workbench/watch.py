@@ -211,16 +211,16 @@ class Watch:
                     yield f"{reason}, so its later messages are not shown."
         yield from self._grpc.notes
         postgres = postgres_bypasses.TITLE
-        older = self._older.used_servers()
-        is_postgres_used = self._postgres.has_used_older(is_named=postgres in older)
-        for title in [each for each in older if each != postgres] + [postgres] * is_postgres_used:
+        older = self._older.used_servers(measured=[postgres] * self._postgres.can_count)
+        older += [postgres] * self._postgres.has_used_older
+        for title in older:
             yield f"An earlier cell's connection to {title} is not shown. To see its messages, connect in this cell."
-        yield from self._postgres.notes(children, is_silent=not (self.messages or is_postgres_used))
+        yield from self._postgres.notes(children, is_silent=not (self.messages or postgres in older))
         for child in children:
             titles = {server.title for server in bypasses(child.pid).values()} if child.running else set()
             for title in sorted(titles - {postgres}):
                 yield f"{child.name}'s connection to {title} is not shown. Spawn it after the server has started."
-        if self._router.has_other_ports:
+        if self._router.has_other_ports or self._postgres.has_other_ports:
             yield "A connection is not shown, because it does not lead directly to a broker or store of the lesson."
         servers = running_servers()
         for service in running_services():

@@ -80,21 +80,41 @@ def test_a_server_may_start_and_stop_within_the_watch(is_drawn):
     assert (bool(watch.messages), bool(watch.notes)) == (is_drawn, not is_drawn)
 
 
-def test_replacing_an_older_connection_gets_no_note(postgres):
+@pytest.mark.parametrize("is_used", [True, False])
+@pytest.mark.parametrize("is_replaced", [True, False])
+def test_an_older_connection_that_closes_is_named_only_if_used(postgres, is_used, is_replaced):
     import psycopg
 
     connection = psycopg.connect(postgres.url)
     with watch_messages() as watch:
+        if is_used:
+            connection.pgconn.exec_(b"SELECT 1")  # Like psycopg2, this passes no hook.
         connection.close()
-        with psycopg.connect(postgres.url) as connection:
-            connection.execute("SELECT 1")
-    assert watch.notes == []
+        if is_replaced:
+            psycopg.connect(postgres.url).close()
+    assert len(watch.notes) == is_used
+    assert ("No messages" in repr(watch)) != is_used
+
+
+def test_a_server_that_the_course_does_not_know_is_named(postgres, monkeypatch):
+    import psycopg
+
+    monkeypatch.setattr("labsupport.observe.wiretap.lenient.running_services", list)
+    with psycopg.connect(postgres.url) as connection:
+        for count in (1, 0):
+            with watch_messages() as watch:
+                for _ in range(count):
+                    connection.execute("SELECT 1")
+            assert sum("does not lead directly" in note for note in watch.notes) == count
 
 
 def test_a_system_that_cannot_look_says_so(postgres, monkeypatch):
     import psycopg
 
     monkeypatch.setattr(platforms, "PORTABLE", True)
+    with watch_messages() as watch:
+        psycopg.pq.PGconn.connect(postgres.url.encode()).finish()
+    assert "can go unnoticed" in watch.notes[0]
     with watch_messages() as watch, psycopg.Connection.connect(postgres.url) as connection:
         connection.execute("SELECT 1")
-    assert "can go unnoticed" in watch.notes[0]
+    assert "is not shown" in watch.notes[0]
