@@ -19,9 +19,9 @@ import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from labsupport.copying.own_modules import nested_code
 from labsupport.observe.child import Tell, clock, fork_server, reports
 from labsupport.observe.child.main import prepare, read_request
+from labsupport.observe.late_imports import once_imported
 from labsupport.observe.rerouting import Router, rerouting
 
 READY = "ready"
@@ -69,10 +69,7 @@ def main(report: int) -> None:
     module = sys.modules["__main__"] = sys.modules["__mp_main__"] = types.ModuleType("__main__")
     module.__spec__ = importlib.machinery.ModuleSpec(MAIN_NAME, None)
     function, arguments, options = _load(module, data, hooks, **request.args["routing"])
-    inner = innermost(function)
-    codes = nested_code(inner.__code__) if inspect.isfunction(inner) else ()
-    if "grpc" in sys.modules or any("grpc" in code.co_names for code in codes):
-        hooks.enter_context(_reporting_grpc(tell))
+    hooks.enter_context(once_imported("grpc", lambda _: _reporting_grpc(tell)))
     if tracer:
         tracer.start()
     tell(READY)
@@ -154,6 +151,7 @@ def _report_async_sleeps(tell: Tell) -> None:
 
 @contextlib.contextmanager
 def _reporting_grpc(tell: Tell) -> Iterator[None]:
+    from labsupport.observe.rpc.aio import reporting_aio
     from labsupport.observe.rpc.client import reporting_clients
     from labsupport.observe.rpc.server import reporting_servers
 
@@ -163,5 +161,5 @@ def _reporting_grpc(tell: Tell) -> Iterator[None]:
         if next(allowance, 0):
             tell(GRPC_STEP, fields=list(observation))
 
-    with reporting_servers(report), reporting_clients(report):
+    with reporting_servers(report), reporting_clients(report), reporting_aio(report):
         yield
