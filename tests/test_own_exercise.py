@@ -24,7 +24,7 @@ from tests.grading.review.serving import request, served
 from tests.workspace.clones import commit, git
 from tests.workspace.editions import sources
 
-PAGE = (ROOT / "docs" / "writing-an-exercise.md").read_text("utf-8")
+PAGE = (ROOT / "docs" / "writing-an-exercise.md").read_text("utf-8").partition("\n## Full checks\n")[2]
 LESSON, CHECK, SETUP, SOLUTION, CALL, SCRIPTED_CHECK, FUNCTION_CHECK, STAGED_LESSON, SHIPPER, BROKER_CHECK = re.findall(
     r"```python\n(.*?)\n```", PAGE, re.S
 )

@@ -65,7 +65,7 @@ class Exercise:
 
     id: str
     title: str
-    points: int
+    points: float
     takes: tuple[str, ...]
     checked_by: str
     misconceptions: Mapping[str, str] = dataclasses.field(default_factory=dict)
@@ -265,5 +265,5 @@ class Lesson:
         return self.notebook.partition("_")[0]
 
     @property
-    def points(self) -> int:
+    def points(self) -> float:
         return sum(exercise.points for exercise in self.exercises)

@@ -35,7 +35,8 @@ def main(argv: Sequence[str]) -> int:
     try:
         if getattr(arguments, "needs_packages", True):
             environment.enter(argv)
-        if getattr(arguments, "extra", None):
+        # `release` adds the folder itself, because it may first have to make lessons of its notebooks.
+        if getattr(arguments, "extra", None) and arguments.does != "labsupport.cli.release":
             catalogue = importlib.import_module("labsupport.lessons.catalogue")
             catalogue.add_instructors_folder(arguments.extra)
         # An isolated kernel has no network, so it cannot install a server at first use.

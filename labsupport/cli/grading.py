@@ -80,7 +80,7 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
 
 def add_extra_option(parser: argparse._ActionsContainer) -> None:
     """Add the option that names an instructor's folder of lessons."""
-    words = "also use an instructor's own lessons in this folder, with their checks in lessons/lab_checks/"
+    words = "also use an instructor's own lessons in this folder, whose notebooks are in its solutions/"
     parser.add_argument("--extra", type=Path, metavar="FOLDER", help=words)
 
 

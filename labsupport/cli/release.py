@@ -6,10 +6,11 @@ import argparse
 import dataclasses
 import datetime
 import functools
+import sys
 
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
-from labsupport.publish import handout, release
+from labsupport.publish import conflicts, edits, handout, questions, release
 from labsupport.publish.term import Term
 
 
@@ -19,7 +20,24 @@ def main(arguments: argparse.Namespace) -> int:
         raise LearnerError("--solutions adds solutions to a learners' edition.", do="add --for-learners DIR")
     if arguments.despite_late_work and not arguments.solutions:
         raise LearnerError("--despite-late-work has no effect on its own.", do="name an assignment with --solutions")
-    return release.main(arguments, functools.partial(_with_solutions, arguments))
+    if arguments.extra:
+        root = arguments.extra.resolve()
+        conflicts.require_resolved(root)
+        files = questions.outdated(root)
+        if files and arguments.check:
+            for path in files:
+                command = f"python3 -m labsupport release --extra {root}"
+                print(f"{path.relative_to(root)} is outdated: run {command}", file=sys.stderr)
+            return 1
+        with questions.written(files):
+            catalogue.add_instructors_folder(arguments.extra)
+            if files:
+                edits.files_with_work(release.outdated(), root)  # This raises if the notebooks cannot follow.
+    status = release.main(arguments, functools.partial(_with_solutions, arguments))
+    if arguments.for_learners or not arguments.extra:
+        for warning in questions.misplaced(catalogue.SOLUTIONS):
+            print(warning)
+    return status
 
 
 def _with_solutions(arguments: argparse.Namespace, plan: Term) -> Term:

@@ -37,6 +37,7 @@ NEW_PATH_OF = {
     "sim.properties": "sim.core",
     "spacetime": "node.spacetime",
     "trace": "node.trace",
+    "grading.assembly.slicing": "slicing",
     "grading.release": "publish.release",
     "services.base": "services.lifecycle.base",
     "services.cluster_state": "services.lifecycle.cluster_state",

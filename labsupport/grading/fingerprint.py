@@ -8,12 +8,14 @@ from pathlib import Path
 
 from labsupport import build
 from labsupport.lessons import catalogue
+from labsupport.questions import question, reading
 
 
 def fingerprint(modules: Sequence[str]) -> str:
     """Return a hash of 12 hexadecimal digits over all course files that can affect a verdict.
 
-    The notebooks are left out, because the code to judge is sent to the worker, and opening a notebook can change it.
+    Notebooks without test cells are left out, because the code to judge is sent to the worker, and opening a notebook
+    can change it.
 
     Args:
         modules: The modules that hold the lessons, which may lie outside the package.
@@ -25,4 +27,7 @@ def fingerprint(modules: Sequence[str]) -> str:
             files[module] = Path(spec.origin)
     if checks := catalogue.extra_checks():
         files |= {path.relative_to(checks).as_posix(): path for path in checks.rglob("*.py")}
+        for path in checks.glob(f"*/{question.FILE_NAME}"):
+            solved = reading.solved_notebook(path.parent)  # Only this file has the hidden tests.
+            files[path.relative_to(checks).as_posix()] = solved if solved.is_file() else path
     return build.digest(files)

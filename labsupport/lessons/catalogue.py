@@ -5,6 +5,7 @@ An instructor's folder has the same layout as the course, except that its checks
     solutions/NN_name.ipynb
     lessons/NN_name.ipynb
     lessons/lab_checks/lNN_name/lesson.py
+    lessons/lab_checks/lNN_name/questions.json    (if the notebook has test cells; see `labsupport.questions`)
 
 Each notebook of the tour, called a *stop*, is a `Lesson` of its own, with a number such as "tour/3". Commands and terms
 name all seven at once, as "tour". `lessons` has only the numbered lessons, and `assignable` has the stops too.
@@ -27,11 +28,11 @@ from labsupport.errors import LearnerError
 from labsupport.lessons import omissions
 from labsupport.lessons.primer.tasks import PRIMER
 from labsupport.lessons.tour.tasks import TOUR
+from labsupport.questions import question, reading
+from labsupport.questions.reading import BEGIN, END
 
 SOLUTIONS = locations.COURSE / "solutions"  # The learners' edition and the wheel lack this folder.
 HANDOUT_FILE = "labsupport/lessons/handout.json"  # An edition has this file once its instructor hands out solutions.
-BEGIN = "### BEGIN SOLUTION"
-END = "### END SOLUTION"
 STUB = "#:"
 UNGRADED = (PRIMER, *TOUR)  # These notebooks are optional, unless a term assigns the tour.
 TOUR_NAME = "tour"
@@ -63,7 +64,8 @@ def add_lessons(checks: Path) -> None:
     if not names:
         raise LearnerError(
             f"{checks} contains no lesson.",
-            do=f"create lessons/{CHECKS_FOLDER}/lNN_name/lesson.py, as docs/writing-an-exercise.md describes",
+            do="save a notebook such as solutions/50_quorums.ipynb in your folder, and run `release --extra` on that "
+            "folder; see docs/writing-an-exercise.md",
         )
     previous = extra_checks()
     _use(checks)
@@ -82,7 +84,7 @@ def add_instructors_folder(folder: Path) -> None:
     """
     checks = folder / "lessons" / CHECKS_FOLDER
     if not folder.is_dir():
-        raise LearnerError(f"There is no folder {folder}.", do=f"pass the folder that contains lessons/{CHECKS_FOLDER}")
+        raise LearnerError(f"There is no folder {folder}.", do="pass the folder that contains your solutions/")
     if not checks.is_dir():
         for parent in folder.resolve().parents[:3]:
             if (parent / "lessons" / CHECKS_FOLDER).is_dir():
@@ -112,7 +114,7 @@ def lesson_modules() -> tuple[str, ...]:
 @functools.cache
 def complete_lessons() -> tuple[Lesson, ...]:
     """Return all lessons as their modules define them, including the exercises that an instructor has left out."""
-    return tuple(importlib.import_module(name).LESSON for name in lesson_modules())
+    return tuple(map(defined_in, lesson_modules()))
 
 
 @functools.cache
@@ -123,7 +125,15 @@ def lessons() -> tuple[Lesson, ...]:
 
 def defined_in(module: str) -> Lesson:
     """Import and return the lesson of a module, or of a key of `STOP_MODULES`."""
-    return STOP_MODULES.get(module) or importlib.import_module(module).LESSON
+    lesson = STOP_MODULES.get(module) or importlib.import_module(module).LESSON
+    folder = _own_folder(lesson.notebook)
+    return question.released(folder).added_to(lesson) if folder else lesson
+
+
+def _own_folder(notebook: str) -> Path | None:
+    """Return the folder in lab_checks/ of an instructor's notebook, or None for one of the course's."""
+    checks = extra_checks()
+    return checks / f"l{notebook}" if checks and (checks / f"l{notebook}").is_dir() else None
 
 
 def assignable() -> tuple[Lesson, ...]:
@@ -239,15 +249,37 @@ def label(lesson: Lesson) -> str:
 
 def notebook_folder(lesson: Lesson) -> Path:
     """Return the folder that holds the learners' version of a lesson's notebook."""
-    checks = extra_checks()
-    if checks and (checks / f"l{lesson.notebook}").is_dir():
-        return checks.parent
-    return locations.COURSE / "lessons"
+    folder = _own_folder(lesson.notebook)
+    return folder.parents[1] if folder else locations.COURSE / "lessons"
 
 
 def solved_notebook(lesson: Lesson) -> Path:
     """Return the path of a lesson's solved notebook. Learners do not have that file."""
     return notebook_folder(lesson).parent / "solutions" / f"{lesson.notebook}.ipynb"
+
+
+def solved_text(path: Path, version: str | None = None) -> str:
+    """Return the text of a solved notebook, or of an earlier `version`, with its questions as tagged exercises.
+
+    Raises:
+        LearnerError: The notebook's questions are invalid, or are not the released ones.
+    """
+    text = path.read_text("utf-8") if version is None else version
+    folder = _own_folder(path.stem)
+    if folder is None:
+        return text
+    solved = reading.read(text, folder)
+    now, then = (
+        {one.id: (one.points, one.needs, one.has_servers, one.has_hidden) for one in each.questions}
+        for each in (solved.public, question.released(folder))
+    )
+    if version is None and now != then:
+        changed = ", ".join(one for one in now | then if now.get(one) != then.get(one))
+        raise LearnerError(
+            f"Question {changed} was added, changed or deleted after the last release.",
+            do=f"run `{locations.PROGRAM} release --extra {folder.parents[2]}`",
+        )
+    return solved.text
 
 
 def handed_out(edition: Path) -> dict[str, dict[str, str]]:
@@ -271,15 +303,15 @@ def solution_of(exercise: Exercise) -> str:
     lesson = next((one for one in (*lessons(), *UNGRADED) if exercise in one.exercises), None)
     if lesson is None or not solved_notebook(lesson).is_file():
         return _handed_out_code(exercise, "solution")
-    cells = json.loads(solved_notebook(lesson).read_text("utf-8"))["cells"]
+    cells = json.loads(solved_text(solved_notebook(lesson)))["cells"]
     source = ""
     for cell in cells:
         tags = cell["metadata"].get("tags", [])
         if "instructor-only" in tags:
             continue
-        if "exercise" in tags:
+        if "exercise" in tags and (exercise.id in tags or not isinstance(exercise, question.Question)):
             source = "".join(cell["source"])
-        elif "check" in tags and "".join(cell["source"]).strip() == exercise.call:
+        elif "check" in tags and question.call_in("".join(cell["source"])) == exercise.call:
             return "\n".join(line for line in source.split("\n") if not line.strip().startswith((BEGIN, END, STUB)))
     return ""
 
@@ -360,7 +392,7 @@ def _validate(checks: Path, names: list[str]) -> None:
                     f"In {path}, `takes` of exercise {exercise.id} is a string instead of a tuple.",
                     do=f'write takes=("{exercise.takes}",), with the comma',
                 )
-        ids = [exercise.id for exercise in found.exercises]
+        ids = [exercise.id for exercise in defined_in(_module_name(name)).exercises]
         if len(set(ids)) < len(ids) or not all(one.startswith(f"{number}.") for one in ids):
             raise LearnerError(
                 f"{path} has the exercise IDs {', '.join(ids)}.", do=f"number the exercises {number}.1, {number}.2, ..."

@@ -52,7 +52,9 @@ class Attempt:
     @property
     def arguments(self) -> str:
         """The positional arguments of `check`, `replay` or `search_seeds`, as Python source."""
-        return ", ".join([f'"{self.exercise.id}"', *(self.exercise.takes if self.path is None else [repr(self.path)])])
+        if self.path is None:
+            return self.exercise.call.removeprefix("check(").removesuffix(")")
+        return f'"{self.exercise.id}", {self.path!r}'
 
     @property
     def call(self) -> str:

@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from html import escape
 from typing import Any
 
+from labsupport import statements
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.in_process import InProcessAnswer
@@ -41,6 +42,8 @@ from labsupport.processes import capacity
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.publish import starters
+from labsupport.questions.driver import Work
+from labsupport.questions.question import Question
 from labsupport.view.cards import ProductionCard, VerdictCard
 from labsupport.view.climb import Climb
 from labsupport.view.course_map import CourseMap
@@ -73,6 +76,13 @@ def _find(exercise_id: str) -> Exercise:
 
 def _require_objects(exercise: Exercise, objects: Sequence[Any]) -> None:
     """Raise LearnerError unless `objects` are as many functions or classes as the exercise takes."""
+    if isinstance(exercise, Question):
+        if objects or ipython_shell() is None:
+            raise LearnerError(
+                f"Question {exercise.id} takes its answer from the cells that you have run.",
+                do=f"run its test cell or {exercise.call} in the notebook, or pass a Python file to `check_file`",
+            )
+        return
     if len(objects) != len(exercise.takes):
         raise LearnerError(
             f"Exercise {exercise.id} takes {len(exercise.takes)} object(s), not {len(objects)}.",
@@ -123,6 +133,24 @@ def check(
     exercise = _find(exercise_id)
     _require_objects(exercise, objects)
     return run_attempt(Attempt(exercise, None, seed, stage), objects)
+
+
+def check_test_cell(exercise_id: str, tests: str) -> VerdictCard:
+    """Check a question for the cell magic ``%%check``. It runs the graded tests, even if the cell has others."""
+    card = check(exercise_id)
+    question = _find(exercise_id)
+    if isinstance(question, Question) and statements.form(tests) != statements.form(question.script.tests):
+        note = "Your instructor's tests ran instead of these edited ones. Put yours in a cell without `%%check`."
+        card.remarks = [*card.remarks, ("note", note)]
+    return card
+
+
+def _answer_in_history(question: Question) -> tuple[Answer, Code]:
+    """Return the answer that the cells give which this kernel has run, and the code of its exercise cell."""
+    shell = ipython_shell()
+    cells = shell.history_manager.input_hist_raw
+    own = {f"<{index}>": cells[index] for index in Work(cells).cells_of(question.takes)}
+    return question.answer(cells), Code(own, shell.user_ns, question.takes)
 
 
 def check_file(
@@ -208,11 +236,13 @@ def _require_simulator(exercise: Exercise, verb: str) -> None:
 def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
     """Judge an answer, continue with the search or the production cases if it has passed, and report the result."""
     exercise = attempt.exercise
-    if attempt.path is None:
+    if attempt.path is None and isinstance(exercise, Question):
+        answer, code = _answer_in_history(exercise)
+    elif attempt.path is None:
         answer = Answer.of(exercise.takes, objects)
         code = Code.of_objects(objects)
     else:
-        answer = AnswerFile(attempt.path).answer(exercise.takes)
+        answer = AnswerFile(attempt.path).answer(exercise.needs if isinstance(exercise, Question) else exercise.takes)
         code = Code.of_files(answer)
 
     def judged(only: Sequence[str] | None, search: Search | None = None) -> Verdict:

@@ -22,6 +22,7 @@ from labsupport.grading.pack import learners_pristine
 from labsupport.node.verdict import Outcome
 from labsupport.notebook.record import Entry
 from labsupport.publish import starters
+from labsupport.questions.question import Question
 
 CELL_TIMEOUT_S = 300
 # A further attempt may include every cell that the learner has added, such as a consumer that runs until it is stopped.
@@ -111,6 +112,8 @@ def _in_file(exercise: Exercise, path: str, may_be_untouched: bool) -> Candidate
 def _in_notebook(answer: Assembled, exercise: Exercise) -> list[Candidate]:
     first = Candidate(exercise.call, answer.parts, answer.files, may_be_untouched=not answer.is_begun)
     further = dataclasses.replace(first, cell_timeout_s=FURTHER_CELL_TIMEOUT_S)
+    if isinstance(exercise, Question):  # Its check runs the cells again, and reports one that never ends.
+        first = further
     return [first, *(dataclasses.replace(further, cells=one.parts, files=one.files) for one in answer.alternatives)]
 
 

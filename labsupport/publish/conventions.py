@@ -17,13 +17,20 @@ from typing import Any, NamedTuple
 from labsupport.lessons.catalogue import BEGIN, END
 from labsupport.publish.versions import source_of
 
-AS_A_CHECK = "make each test a case of an exercise's check, which learners can read; see docs/writing-an-exercise.md"
+AS_A_QUESTION = (
+    "move the question into a notebook of your own, such as our-course/solutions/50_quiz.ipynb, and release that "
+    "with --extra our-course; see docs/writing-an-exercise.md"
+)
+HIDE_THE_TESTS = (
+    "write plain asserts between the lines ### BEGIN HIDDEN TESTS and ### END HIDDEN TESTS, in a test cell of a "
+    "notebook of your own; see docs/writing-an-exercise.md"
+)
 MARK_THE_SOLUTION = f"put the solution between the lines {BEGIN} and {END}, in one cell"
 # This says what to do about a leftover marker of each kind of region.
 REMEDIES = {
     "SOLUTION": MARK_THE_SOLUTION,
     "MARK SCHEME": "use the lines === BEGIN MARK SCHEME === and === END MARK SCHEME ===, in one Markdown cell",
-    "HIDDEN TESTS": AS_A_CHECK,
+    "HIDDEN TESTS": HIDE_THE_TESTS,
 }
 # nbgrader finds its markers anywhere in a line. Otter's have a line of their own, or end one.
 TESTS = re.compile(
@@ -55,7 +62,7 @@ def to_tests(source: str) -> Objection | None:
     if found := TESTS.search(source):
         marker = found[0].strip()
         return Objection(
-            f"has “{marker}”, but the course neither hides such tests nor gives points for them", AS_A_CHECK
+            f"has “{marker}”, but the course neither hides such tests nor gives points for them", HIDE_THE_TESTS
         )
     return None
 
@@ -70,8 +77,8 @@ def to_solved_cell(cell: Mapping[str, Any]) -> Objection | None:
         return objection
     if nbgrader.get("points") and "check" not in tags:
         is_manual = nbgrader.get("solution") or nbgrader.get("task")
-        do = "set them to 0, and award them with “Add points” in the review" if is_manual else AS_A_CHECK
-        return Objection("has points in nbgrader's metadata, which the course does not count", do)
+        do = "set them to 0, and award them with “Add points” in the review" if is_manual else AS_A_QUESTION
+        return Objection("has points in nbgrader's metadata, which the course's own lessons do not count", do)
     is_starter = "exercise" in tags and nbgrader.get("grade_id") == cell.get("id")  # It is already converted.
     if is_code and nbgrader.get("solution") and BEGIN not in source and not is_starter:
         return Objection("is an answer in nbgrader's metadata, but does not mark its solution", MARK_THE_SOLUTION)

@@ -14,6 +14,7 @@ tests* (https://nbgrader.readthedocs.io/en/stable/contributor_guide/metadata.htm
 omitted.
 
 In a Markdown or raw cell, nbgrader's mark scheme is removed too, and a solution makes the cell a written answer.
+In an instructor's own notebook, `questions.reading` has already tagged the questions and removed their hidden tests.
 `conventions` refuses the other ways in which nbgrader and Otter withhold text or award points.
 """
 
@@ -34,6 +35,8 @@ from labsupport.errors import LabBug, LabError, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
 from labsupport.publish import conventions, versions
+from labsupport.questions.question import call_in
+from labsupport.questions.reading import WRITTEN_ANSWER
 
 UNEDITED = "labsupport/publish/unedited"  # The learners' edition has a second copy of each notebook in this folder.
 HANDED_OUT = "solution-"  # This starts the ID of a cell that `release --solutions` adds.
@@ -51,7 +54,6 @@ MARKER = re.compile(r"(?:BEGIN|END) SOLUTION|(?i:^\W*(?:begin|end)[ _]+solution\
 LINK_INTO_LESSONS = re.compile(r"(\]\((?:\.\./)?)\.\./lessons/")
 CODE_STUB = 'raise NotImplementedError("your code here")'
 TEXT_STUB = "*Write your answer here.*"
-WRITTEN_ANSWER = "written-answer"  # A text cell gets this tag when its solution is removed.
 DAMAGED = (ValueError, LookupError, TypeError, AttributeError)  # Reading a damaged notebook raises one of these.
 KEPT_METADATA = ("tags", "jp-MarkdownHeadingCollapsed")
 NOTEBOOK_METADATA = {
@@ -74,21 +76,21 @@ def unedited(lesson: Lesson) -> bytes | None:
     if copy.is_file():
         return copy.read_bytes()
     if solved.is_file():
-        with _errors_naming(solved):
-            return json.dumps(converted(solved.read_text("utf-8"))).encode()
+        with errors_naming(solved):
+            return json.dumps(converted(catalogue.solved_text(solved))).encode()
     return given.read_bytes() if locations.PACKAGE in given.parents and given.is_file() else None
 
 
 def generate(solved: Path) -> str:
     """Return the text of the learners' notebook for the file `solved`, or raise a `LearnerError` that names it."""
-    with _errors_naming(solved):
-        return learners_text(solved.read_text("utf-8"))
+    with errors_naming(solved):
+        return learners_text(catalogue.solved_text(solved))
 
 
 def shared_cells(solved: Path) -> list[Cell]:
     """Return the cells of the file `solved` that learners get, still with their solutions."""
-    with _errors_naming(solved):
-        return list(filter(is_for_learners, cells_of(solved.read_text("utf-8"))))
+    with errors_naming(solved):
+        return list(filter(is_for_learners, cells_of(catalogue.solved_text(solved))))
 
 
 def cells_of(notebook: str) -> list[Cell]:
@@ -98,7 +100,8 @@ def cells_of(notebook: str) -> list[Cell]:
 
 
 @contextlib.contextmanager
-def _errors_naming(solved: Path) -> Iterator[None]:
+def errors_naming(solved: Path) -> Iterator[None]:
+    """Turn an error in reading a solved notebook into a `LearnerError` that names the file."""
     try:
         yield
     except LabError as error:
@@ -121,7 +124,7 @@ def learners_text(solved: str) -> str:
     import nbformat  # This import is slow, and the grading processes load this module without needing it.
 
     notebook = nbformat.from_dict(converted(solved))
-    _require_supported(cells_of(solved))
+    require_supported(cells_of(solved))
     try:
         nbformat.validate(notebook)
     except nbformat.ValidationError as error:
@@ -131,7 +134,8 @@ def learners_text(solved: str) -> str:
     return nbformat.v4.writes(notebook, indent=1) + "\n"  # `nbformat.writes` would validate it again.
 
 
-def _require_supported(cells: list[Cell]) -> None:
+def require_supported(cells: list[Cell]) -> None:
+    """Raise `LearnerError` if a solved cell has a marker or points that the conversion would ignore."""
     for cell in filter(is_for_learners, cells):
         if objection := conventions.to_solved_cell(cell) or conventions.to_leftovers(learners_source(cell)):
             raise LearnerError(f"{describe(cell)} {objection.problem}.", do=objection.do)
@@ -250,7 +254,7 @@ def _nbgrader(cell_id: str, tags: list[str], source: str) -> dict[str, Any]:
     if "exercise" in tags:
         return {"deletable": False, "nbgrader": graded | {"grade": False, "solution": True, "locked": False}}
     if "check" in tags:
-        exercise_id = source.split('"')[1]  # The cell is a call such as check("12.1", worker).
+        exercise_id = call_in(source).split('"')[1]  # The cell stands for a call such as check("12.1", worker).
         points = catalogue.find(exercise_id).points
         graded |= {"grade": True, "solution": False, "locked": True, "points": points}
         return {"deletable": False, "editable": False, "nbgrader": graded}

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from labsupport.errors import LabError, LearnerError
 from labsupport.files import write_atomically
+from labsupport.lessons import catalogue
 from labsupport.publish import conversion, structure
 from labsupport.publish.conversion import Cell, describe, tags_of
 from labsupport.publish.versions import cell_digest, source_of
@@ -113,7 +114,8 @@ def _generated_versions(last: str, solved: Path) -> Iterator[list[Cell]]:
     commits = _git(solved.parent, "rev-list", "--all", f"--max-count={MAX_COMMITS}", "--", solved.name).split()
     for commit in ("", "HEAD", *commits):  # The empty name is Git's index, which has the result of a merge.
         with contextlib.suppress(*UNREADABLE):
-            yield conversion.converted(_git(solved.parent, "show", f"{commit}:./{solved.name}"))["cells"]
+            version = _git(solved.parent, "show", f"{commit}:./{solved.name}")
+            yield conversion.converted(catalogue.solved_text(solved, version))["cells"]
 
 
 def _digests(cells: Sequence[Cell]) -> dict[str, str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import dataclasses
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -13,6 +14,7 @@ from labsupport.checks.run import load_check
 from labsupport.errors import LabError, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.publish import conventions, conversion
+from labsupport.questions.question import MAGIC, Question
 
 
 def notebooks(checks: Path) -> dict[Path, str]:
@@ -28,7 +30,7 @@ def notebooks(checks: Path) -> dict[Path, str]:
             continue
         path = catalogue.solved_notebook(lesson)
         try:
-            solved = path.read_text("utf-8")
+            solved = catalogue.solved_text(path)
             cells = nbformat.v4.reads(solved).cells
         except (OSError, ValueError, AttributeError) as error:
             raise LearnerError(
@@ -103,13 +105,18 @@ def _require_exercise_cells(lesson: Lesson, cells: list[nbformat.NotebookNode], 
 
     Each exercise needs an exercise cell with a marked solution, followed by a check cell.
     """
+    questions = {one.id for one in lesson.exercises if isinstance(one, Question)}
+    lesson = dataclasses.replace(lesson, exercises=tuple(one for one in lesson.exercises if one.id not in questions))
     found = []
+    is_shared = False  # The latest exercise cell belongs to a question, but a full check may use it too.
     for cell in cells:
         tags = cell.metadata.get("tags", [])
-        if "check" in tags:
-            found.append(cell.source.strip())
+        if "check" in tags and not MAGIC.match(cell.source):
+            found += ["exercise", cell.source.strip()] if is_shared else [cell.source.strip()]
+            is_shared = False
         elif "exercise" in tags:
-            found.append("exercise")
+            is_shared = not questions.isdisjoint(tags)
+            found += [] if is_shared else ["exercise"]
             if catalogue.BEGIN not in cell.source:
                 raise LearnerError(
                     f"An exercise cell of {path} does not mark its solution, so learners would receive it.",

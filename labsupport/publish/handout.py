@@ -17,6 +17,7 @@ from labsupport.lessons import catalogue
 from labsupport.publish import conversion, navigation
 from labsupport.publish.term import Term
 from labsupport.publish.versions import source_of
+from labsupport.questions.question import call_in
 from labsupport.view.help_folds import HARDENED, MINIMAL
 
 NONE = "none"
@@ -147,11 +148,13 @@ def _with_solutions(data: bytes, exercises: Sequence[Exercise], record: Mapping[
     calls = {one.call: one.id for one in exercises}
     below: dict[int, list[str]] = {}
     position = 0
+    tagged: dict[str, int] = {}  # A question's tests need not follow its exercise cell directly.
     for index, cell in enumerate(cells):
         if "exercise" in conversion.tags_of(cell):
             position = index + 1
-        elif "check" in conversion.tags_of(cell) and (call := source_of(cell).strip()) in calls:
-            below.setdefault(position, []).append(calls[call])
+            tagged |= dict.fromkeys(conversion.tags_of(cell), position)
+        elif "check" in conversion.tags_of(cell) and (call := call_in(source_of(cell))) in calls:
+            below.setdefault(tagged.get(calls[call], position), []).append(calls[call])
     for position, ids in reversed(below.items()):
         code = record[ids[0]]
         folds = [_fold(f"Compare with the reference solution to {', '.join(ids)}", code["solution"])]

@@ -12,6 +12,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.lessons import catalogue
 from labsupport.lessons.route import Assignment, Visit
 from labsupport.publish.versions import source_of
+from labsupport.questions.question import call_in
 
 Cell = dict[str, Any]
 
@@ -198,7 +199,7 @@ def _end_with(cells: list[Cell], line: str) -> None:
 
 def _end_of_section(cells: Sequence[Cell], check: str) -> int:
     """Return the index after the cells that discuss an exercise, given the source of its check cell."""
-    after = [source_of(cell).strip() for cell in cells].index(check) + 1
+    after = [call_in(source_of(cell)) for cell in cells].index(check) + 1
     for index, cell in enumerate(cells[after:], after):
         if cell["cell_type"] == "markdown" and source_of(cell).startswith(SECTION_STARTS):
             return index

@@ -11,7 +11,7 @@ from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.omissions import Omissions
-from labsupport.publish import conversion
+from labsupport.publish import conventions, conversion
 from labsupport.publish.conversion import Cell, describe, tags_of
 from labsupport.publish.versions import source_of
 
@@ -94,6 +94,8 @@ def _complete_exercises(lesson: Lesson, cells: Sequence[Cell], path: Path) -> li
             exercise = calls.get(source_of(cell).strip())
             if exercise is None or exercise in found:
                 do = f"if it is a copy, remove its tag `check`; otherwise write only one of {', '.join(calls)}"
+                if "check(" not in source_of(cell):
+                    raise refusal(cell, "is a test cell, which this lesson cannot grade", conventions.AS_A_QUESTION)
                 raise refusal(cell, "is a changed or repeated check cell", do)
             named = set(filter(statements.EXERCISE_ID.fullmatch, tags_of(unchecked[-1]))) if unchecked else set()
             if unchecked and (exercise.id in named or not named):

@@ -14,8 +14,8 @@ from collections.abc import Iterator
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
-from labsupport.grading.assembly.slicing import Program
 from labsupport.lessons import catalogue
+from labsupport.slicing import Program
 from labsupport.statements import used
 from tests.judging import Judge, answer_files, is_right, misconception, side_by_side, stored_answer
 

@@ -12,9 +12,9 @@ from grading_course import RIGHT
 from labsupport import statements
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.notebooks import read
-from labsupport.grading.assembly.slicing import Program
 from labsupport.lessons import catalogue
 from labsupport.publish import release
+from labsupport.slicing import Program
 
 PRISTINE = Pristine.of(grading_course.LESSON, grading_course.FOLDER)
 

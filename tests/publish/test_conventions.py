@@ -81,7 +81,7 @@ def test_an_unclosed_region_is_refused_whichever_letter_is_mistyped(kind, region
     ("kind", "source", "metadata", "advice"),
     [
         ("code", "Secret", {"nbgrader": {"solution": True}}, "BEGIN SOLUTION"),
-        ("code", "assert f()", {"nbgrader": {"grade": True, "points": 2}}, "exercise's check"),
+        ("code", "assert f()", {"nbgrader": {"grade": True, "points": 2}}, "a notebook of your own"),
         ("markdown", "Secret", {"nbgrader": {"grade": True, "solution": True, "points": 2}}, "Add points"),
         ("code", MARK_SCHEME.replace("=", "#"), {}, "Markdown cell"),
     ],

@@ -10,8 +10,8 @@ import json
 
 from labsupport.grading.assembly import similarity
 from labsupport.grading.assembly.notebooks import read
-from labsupport.grading.assembly.slicing import Position, Program
 from labsupport.publish import release
+from labsupport.slicing import Position, Program
 from labsupport.statements import used
 from tests.releases.stored import all_notebooks
 

@@ -21,6 +21,7 @@ from labsupport.grading.assembly.notebooks import Cell, parse, read
 from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
 from labsupport.publish import conversion, starters
+from labsupport.questions.question import SETUP_CELL, Question, call_in
 
 # To identify a submitted notebook, the grader scores how well it matches each lesson. The score rises by this much for
 # each exercise cell or check cell that the notebook shares with the lesson.
@@ -108,12 +109,17 @@ class Pristine:
             LearnerError: An exercise that counts lacks one of these cells.
         """
         lesson = omissions.current().applied_to(lesson)
-        answers, checks = {}, {}
+        answers: dict[str, Cell] = {}
+        checks = {}
         latest = None
         for cell in cells:
             latest = cell if "exercise" in cell.tags else latest
             if "check" in cell.tags:
-                exercise = next((one for one in lesson.exercises if one.call == cell.source.strip()), None)
+                exercise = next((one for one in lesson.exercises if one.call == call_in(cell.source)), None)
+                if isinstance(exercise, Question):  # Several test cells may share an exercise cell.
+                    answers.update((exercise.id, one) for one in cells if {"exercise", exercise.id} <= one.tags)
+                    checks[exercise.id] = cell
+                    continue
                 if exercise and latest:
                     answers[exercise.id] = latest
                     checks[exercise.id] = cell
@@ -175,6 +181,7 @@ class Pristine:
         The IDs of exercise and check cells count most, other cell IDs count less, and the file name counts least.
         """
         marked = {cell.id for cell in (*self.answers.values(), *self.checks.values())}
+        marked.add(SETUP_CELL.format(number=self.lesson.number))  # The lesson may have only written answers.
         present = {name for cell in cells for name in (cell.grade_id, cell.id) if name}
         named = self.lesson.notebook in name
         return 2 * len(present & self.names) + EXERCISE_CELL_SCORE * len(present & marked) + named
@@ -196,7 +203,7 @@ class Pristine:
     def references(self) -> dict[str, Assembled]:
         """The reference solutions by exercise ID. This is empty in the learners' edition, which has no solutions."""
         path = catalogue.solved_notebook(self.lesson)
-        solved = self.assemble(read(path.read_bytes())[0]) if path.is_file() else []
+        solved = self.assemble(read(catalogue.solved_text(path).encode())[0]) if path.is_file() else []
         return {answer.exercise: answer for answer in solved if answer.parts}
 
     def assemble(self, cells: Sequence[Cell]) -> list[Assembled]:
@@ -206,7 +213,7 @@ class Pristine:
         answers = [
             dataclasses.replace(
                 self._answer(exercise, submission),
-                saved_pass=(exercise.id, "pass") in saved,
+                saved_pass=(exercise.id, "pass") in saved and not _has_hidden_tests(exercise),
                 takes=tuple(exercise.takes),
                 checked_file=submission.checked_file(exercise),
             )
@@ -260,6 +267,8 @@ class Pristine:
 
     def _is_answered_elsewhere(self, exercise: Exercise, submission: Submission) -> bool:
         """Return whether cells that the learner added or changed provide the answer."""
+        if isinstance(exercise, Question):
+            return bool(submission.answering(exercise, self.answers[exercise.id].id))
         own = [cell for cell in submission.cells[submission.submitted.start :] if not submission.is_unchanged(cell)]
         found = [statement for cell in own for statement in statements.statements(cell.source)]
         touched = {name for statement in found for name in statement.binds | statement.changes}
@@ -269,6 +278,10 @@ class Pristine:
             one.arguments and (one.arguments != exercise.takes or submission.may_import(exercise, one.position))
             for one in submission.checkpoints(exercise)
         )
+
+
+def _has_hidden_tests(exercise: Exercise) -> bool:
+    return isinstance(exercise, Question) and exercise.has_hidden
 
 
 def _unanswered(exercise: Exercise, name: str, copies: Sequence[Cell], submission: Submission) -> Assembled:

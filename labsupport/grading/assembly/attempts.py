@@ -18,8 +18,10 @@ from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise
 from labsupport.copying.own_modules import EVERYWHERE
 from labsupport.grading.assembly.notebooks import Cell
-from labsupport.grading.assembly.slicing import Position, Program
 from labsupport.publish import starters
+from labsupport.questions.question import MAGIC, Question
+from labsupport.questions.reading import WRITTEN_ANSWER
+from labsupport.slicing import Position, Program
 
 CHECK_COMMAND = re.compile(r"^!.{0,40}labsupport check ([\d.]+) (\S+\.py)", re.MULTILINE)
 NODE_CODE = re.compile(r"\bon_\w|\.rpc\b")
@@ -70,6 +72,9 @@ class Submission:
 
     def __init__(self, cells: Sequence[Cell], given: Sequence[Cell]) -> None:
         fallbacks = [cell for cell in given if not {"exercise", "check"} & cell.tags]
+        # Nothing in a question's test cell counts, whatever the learner has done to it.
+        tests = {cell.id for cell in given if MAGIC.match(cell.source)}
+        cells = [dataclasses.replace(cell, source="") if cell.name in tests else cell for cell in cells]
         self.cells = [*fallbacks, *cells]
         self.submitted = range(len(fallbacks), len(self.cells))
         self._given = {cell.id: cell for cell in given}
@@ -104,6 +109,17 @@ class Submission:
             if not self.is_unchanged(self.cells[index])
             and statements.bound(self.cells[index].source) & set(exercise.takes)
         ]
+
+    def answering(self, question: Question, cell_name: str) -> list[int]:
+        """Return the indexes of the cells that may answer a question. Other questions may ask for the same names."""
+        found = [index for index in self.copies(cell_name) if self._is_written(self.cells[index])]
+        rivals = {
+            cell.id for cell in self._given.values() if "exercise" in cell.tags or WRITTEN_ANSWER in cell.tags
+        } - {cell_name}
+        for index in self.defining(question):
+            if index not in found and self.cells[index].name not in rivals:
+                found.append(index)
+        return found
 
     def checkpoints(self, exercise: Exercise) -> list[Checkpoint]:
         """Return the notebook's calls of `check` for an exercise."""
@@ -150,6 +166,9 @@ class Submission:
             cell_name: The name of the exercise's own cell.
         """
         written = [index for index in self.copies(cell_name) if self._is_written(self.cells[index])]
+        if isinstance(exercise, Question):
+            yield from (self._attempt_at(exercise, index) for index in self.answering(exercise, cell_name))
+            return
         checkpoints = self.checkpoints(exercise)
         # Cells can be run in any order, so the state after the last cell that defines the answer can be an attempt too.
         # The learner may have run an answer below the last check cell and then rerun that check cell, or may have
@@ -166,6 +185,20 @@ class Submission:
         for checkpoint in checkpoints:
             if checkpoint.position.cell >= len(self.cells) or not self._failed_in(checkpoint.position.cell, exercise):
                 yield self._attempt(exercise, checkpoint, written, with_added_cells=True)
+
+    def _attempt_at(self, question: Question, index: int) -> Attempt:
+        """Return the attempt at a question that one cell makes. The positions of the test cells play no part."""
+        at = Position(index + 1)
+        source = self.cells[index].source
+        if statements.is_valid(source):
+            pieces = self.program.slice(question.needs, at, also=self.program.in_cell(index, at))
+        else:
+            pieces = [(index, source)]
+        parts = tuple(Part(self._display_name(cell), text) for cell, text in pieces)
+        files = answer_files.written(self.cells[cell].source for cell in self.submitted if cell <= index)
+        return Attempt(
+            parts, files, "\n\n".join(text.strip("\n") for cell, text in pieces if self._is_own(cell, [index]))
+        )
 
     def _is_written(self, cell: Cell) -> bool:
         return not cell.skipped and not self.is_stub(cell)

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from labsupport import formats
 from labsupport.errors import LearnerError
+from labsupport.questions.reading import WRITTEN_ANSWER
 
 # A submitted file may have this many bytes. The limit is high, because saved images can make a notebook very large.
 MAX_FILE_BYTES = 100_000_000
@@ -99,7 +100,7 @@ class Document(NamedTuple):
 
     Attributes:
         texts: The ID and the source of each Markdown cell.
-        prose: Its Markdown and raw cells, with their text as the source.
+        prose: Its Markdown and raw cells, with their text as the source, and the code that the instructor marks.
     """
 
     cells: list[Cell]
@@ -169,7 +170,7 @@ def parse(data: bytes) -> Document:
     prose = tuple(
         Cell(_text(cell.get("id")), "", _tags(cell), _lines(cell.get("source")))
         for cell in map(_dictionary, cells)
-        if cell.get("cell_type") in ("markdown", "raw")
+        if cell.get("cell_type") in ("markdown", "raw") or WRITTEN_ANSWER in _tags(cell)
     )
     return Document(found, odd, stamp, python[0] if python else "", texts, prose)
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from labsupport.grading.assembly.notebooks import Cell
-from labsupport.publish.conversion import HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER
+from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER
 
 MAX_LENGTH = 20_000
 CUT = "\n[The rest is in the submitted file.]"
@@ -48,7 +48,7 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
 
 
 def _prompt(cell: Cell) -> str:
-    return cell.source.partition(TEXT_STUB)[0]
+    return "" if CODE_STUB in cell.source else cell.source.partition(TEXT_STUB)[0]
 
 
 def _question(given: Sequence[Cell], index: int) -> str:

@@ -35,6 +35,7 @@ from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
 from labsupport.observe.child.process import MAX_REPORT_BYTES, IsolatedLaunch
 from labsupport.processes import garbage
+from labsupport.questions.question import CELLS, Question
 
 DEFINE = "labsupport.grading.assembly.kernel:define"  # Only the sandbox imports this driver, which loads IPython.
 # To save time, the grader first runs the cells of all of a notebook's exercises in one process. If that takes longer
@@ -116,7 +117,11 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         exercise's objects, its cells run again in a separate process. Each check starts in an empty sandbox.
         """
         with Sandbox(self.zygote) as sandbox:
-            plain = {exercise: code.parts for exercise, code in order.exercises.items() if not code.files}
+            plain = {
+                exercise: code.parts
+                for exercise, code in order.exercises.items()
+                if not (code.files or isinstance(self._exercises[exercise], Question))
+            }
             defined = self._together(sandbox, plain, min(TOGETHER_S, order.cell_s)) if plain else {}
             judgments = {
                 exercise: self._judgment(sandbox, order, exercise, defined.get(exercise, b""))
@@ -215,9 +220,9 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
 def _may_depend_on_seed(verdict: Verdict, answer: Answer) -> bool:
     """Return whether an answer was rejected although its cells loaded.
 
-    Only some seeds may reach an endless loop, or a branch that raises NotImplementedError.
+    Only some seeds may reach an endless loop, or a branch that raises NotImplementedError. A question has no seed.
     """
-    return verdict.outcome in (Outcome.FAIL, Outcome.NOT_STARTED) and bool(answer.data)
+    return verdict.outcome in (Outcome.FAIL, Outcome.NOT_STARTED) and bool(answer.data) and answer.kind != CELLS
 
 
 def _define(answer: Answer, run: Run, cells: Cells, path: Sequence[str], cell_s: float) -> None:
@@ -225,6 +230,9 @@ def _define(answer: Answer, run: Run, cells: Cells, path: Sequence[str], cell_s:
 
     The objects stay pickled in this process, because only the sandbox may load untrusted pickles.
     """
+    if isinstance(run.exercise, Question):  # Its check runs the cells, in one process with the tests.
+        answer.kind = CELLS
+        answer.data = run.exercise.answer(cell.source for cell in cells).data
     if answer.data:
         return
     what = f"your cells to define {' and '.join(answer.takes)}"

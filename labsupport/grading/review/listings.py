@@ -17,6 +17,7 @@ from pygments.lexers.python import PythonLexer
 from labsupport.grading.assembly.attempts import Part
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion
+from labsupport.questions.question import call_in
 
 MAX_HIGHLIGHTED = 30_000  # Longer code is shown plain, because the lexer is slow.
 MAX_HANGING_INDENT = 24
@@ -79,7 +80,7 @@ def _statement(notebook: Sequence[dict[str, Any]], exercise_id: str, call: str) 
             with_hints = source if f'hint("{exercise_id}")' in source else with_hints
         elif "exercise" in cell["metadata"].get("tags", ()):
             before_cell = latest
-        elif source.strip() == call:
+        elif call_in(source) == call:
             break
     return with_hints or before_cell
 

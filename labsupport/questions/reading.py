@@ -1,0 +1,339 @@
+"""Find the questions in an instructor's solved notebook, and give their cells the tags and IDs of any exercise.
+
+A test cell has a tag such as ``points-2``, or points in nbgrader's metadata, or asserts something about an answer.
+Beside a lesson.py of the instructor's, only the tag makes a new question, so that such a lesson keeps its marks.
+"""
+
+from __future__ import annotations
+
+import ast
+import collections
+import dataclasses
+import hashlib
+import json
+import math
+import re
+import textwrap
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from labsupport import statements
+from labsupport.errors import LearnerError
+from labsupport.questions import steps
+from labsupport.questions.question import LESSON_MODULE, SETUP_CELL, Question, Released, Script, released
+
+BEGIN = "### BEGIN SOLUTION"
+END = "### END SOLUTION"
+WRITTEN_ANSWER = "written-answer"  # The review shows a cell with this tag, and no check marks it.
+SERVERS = ("Redis", "Nats", "RabbitMQ")
+POINTS = re.compile(r"points?[-:=_ ]*(\d*\.?\d+)|(\d*\.?\d+)[-_ ]*points?", re.IGNORECASE)
+LIKE_POINTS = re.compile(r"(?<![a-z])(?:points?|pts?|marks?)(?![a-z])", re.IGNORECASE)
+ASSERTION = re.compile(r"^[^#\n]*(?:\bassert|\bAssertionError\b|\braises\()", re.MULTILINE)
+HIDDEN = re.compile(
+    r"^([ \t]*)#+ *BEGIN HIDDEN TESTS[ #]*\n(?:(?!.*BEGIN HIDDEN TESTS).*\n)*?[ \t]*#+ *END HIDDEN TESTS[ #]*$", re.M
+)
+HIDDEN_NOTE = "# More tests, which you cannot see, run here when your notebook is graded."
+
+Cell = dict[str, Any]
+
+
+@dataclasses.dataclass
+class Solved:
+    """What a solved notebook contains.
+
+    Attributes:
+        text: The notebook with tagged exercise cells and check cells. It has the solutions, but no hidden tests.
+        public: The questions as learners get them.
+        graded: Each question's script with its hidden tests, by ID.
+        notes: A line for each cell that its author may wrongly expect to earn points.
+    """
+
+    text: str
+    public: Released
+    graded: dict[str, Script]
+    notes: list[str]
+
+
+def solved_notebook(folder: Path) -> Path:
+    """Return the path of the solved notebook, given the lesson's folder in lab_checks/."""
+    return folder.parents[2] / "solutions" / f"{folder.name[1:]}.ipynb"
+
+
+def read(text: str, folder: Path) -> Solved:
+    """Read the text of a solved notebook. `folder` is the lesson's in lab_checks/, and need not exist yet.
+
+    Raises:
+        LearnerError: A test cell cannot become a question.
+    """
+    notebook = json.loads(text)
+    cells = [cell for cell in notebook["cells"] if "instructor-only" not in _tags(cell)]
+    reader = _Reader(cells, folder)
+    title = re.search(r"^# +(?:\d+ · )?(.+)", "\n".join(_source(one) for one in cells if not _is_code(one)), re.M)
+    name = title[1].strip() if title else folder.name.partition("_")[2].replace("_", " ").capitalize()
+    questions = reader.convert()
+    public = Released(name, questions, reader.ids)
+    return Solved(json.dumps(notebook | {"cells": cells}), public, reader.graded, reader.notes)
+
+
+def is_answer(cell: Cell) -> bool:
+    """Return whether learners must fill in a cell."""
+    return BEGIN in _source(cell) or bool(_nbgrader(cell).get("solution"))
+
+
+def unchecked_tests(cells: Sequence[Cell]) -> list[Cell]:
+    """Return the cells that look like the tests of a question, in a notebook that cannot have one."""
+    found = []
+    names: set[str] = set()
+    for cell in filter(_is_code, cells):
+        if is_answer(cell) and "exercise" not in _tags(cell):
+            names |= statements.bound(_source(cell))
+        is_test = names and ASSERTION.search(_source(cell)) and names & set(re.findall(r"\w+", _source(cell)))
+        if is_test or any(map(POINTS.fullmatch, _tags(cell))):
+            found.append(cell)
+    return found
+
+
+class _Reader:
+    """Converts the cells of one notebook in place."""
+
+    def __init__(self, cells: list[Cell], folder: Path) -> None:
+        self.cells = cells
+        self.folder = folder
+        self.number = folder.name[1:].partition("_")[0]
+        self.earlier = released(folder)
+        self.ids = dict(self.earlier.ids)
+        self.graded: dict[str, Script] = {}
+        self.notes: list[str] = []
+        module = folder / "lesson.py"
+        generated = statements.form(LESSON_MODULE.format(notebook=folder.name[1:]))
+        self.has_own_module = module.is_file() and statements.form(module.read_text("utf-8")) != generated
+        self.is_nbgraders = any(_nbgrader(cell).get("grade") for cell in cells)
+        _give_ids(cells, prefers_nbgraders=not self.has_own_module or bool(self.ids))
+        self.code = [cell for cell in cells if _is_code(cell) and not is_full_check(cell)]
+        self.sources = list(map(_source, self.code))
+        self.visible = list(map(_without_hidden, self.sources))
+        self.answers = [index for index, cell in enumerate(self.code) if is_answer(cell)]
+        self.tests: list[int] = []
+
+    def convert(self) -> list[Question]:
+        found = [one for index in range(len(self.code)) if (one := self._question_at(index))]
+        self._assign_ids([question for question, _, _ in found])
+        questions = []
+        for index, (question, graded, answer) in zip(self.tests, found, strict=True):
+            question = dataclasses.replace(question, id=self.ids[question.cell])
+            questions.append(question)
+            self.graded[question.id] = graded
+            _add_tags(answer, "exercise", question.id)
+            cell = self.code[index]
+            _add_tags(cell, "check")
+            cell["id"] = f"check-{question.id.replace('.', '-')}"
+            cell["source"] = f"%%check {question.id}\n{question.script.tests}"
+        self._note_names_from_tests()
+        for cell in self.cells:
+            self._convert_other(cell)
+        if questions or not self.has_own_module:
+            position = next((index for index, cell in enumerate(self.cells) if _is_code(cell)), len(self.cells))
+            has_title = position and _source(self.cells[0]).startswith("# ")
+            self.cells.insert(1 if has_title else 0, self._setup_cell(questions))
+        return questions
+
+    def _setup_cell(self, questions: Sequence[Question]) -> Cell:
+        """Return the cell that defines ``%%check``. Its list shows the grader that a notebook predates a question."""
+        purpose = f" It enables the tests of {', '.join(one.id for one in questions)}." if questions else ""
+        source = f"# Run this cell first, and again after a restart.{purpose}\nimport labsupport"
+        return {"cell_type": "code", "id": SETUP_CELL.format(number=self.number), "metadata": {}, "source": source}
+
+    def _question_at(self, index: int) -> tuple[Question, Script, Cell] | None:
+        """Return a test cell's question without an ID, its graded script and its exercise cell, or else None."""
+        cell = self.code[index]
+        source = self.sources[index]
+        is_known = cell["id"] in self.ids
+        may_be_new = is_known or not self.has_own_module
+        points = _tagged_points(cell, is_strict=may_be_new)
+        if index in self.answers:
+            if points is not None:
+                raise _refusal(cell, "has both a solution and points", "put the asserts and the tag in a cell below it")
+            return None
+        if points is None and may_be_new and _nbgrader(cell).get("grade"):
+            points = _nbgrader(cell).get("points", 0)
+        is_marked = points is not None or "check" in _tags(cell)
+        if points == 0 or not (is_marked or ASSERTION.search(source)):
+            return None
+        is_counted = is_marked or is_known or (may_be_new and not self.is_nbgraders)
+        if is_counted:
+            for one in (*self.answers, index):
+                _require_python(self.code[one], self.sources[one])
+        answers = [one for one in self.answers if one < index]
+        graded, own = steps.plan(source, self.sources[:index], answers, self.tests)
+        if own < 0 and is_marked:
+            do = f"test a function, class or variable that a cell above defines, with its solution after {BEGIN}"
+            raise _refusal(cell, "has tests, but they use no answer", do)
+        if own < 0 or not (is_marked or _asserts_at_once(source) or _uncalled_tests(source)):
+            return None
+        if not is_counted:
+            if not _nbgrader(cell).get("points"):
+                self.notes.append(f"{_named(cell)} is not graded; to grade it, give it a tag such as points-1")
+            return None
+        points = 1 if points is None else points
+        _require_gradable(cell, graded, points)
+        script, _ = steps.plan(self.visible[index], self.visible[:index], answers, self.tests)
+        asked = [step.names for step in graded.steps if not step.source]
+        self.tests.append(index)
+        question = Question(
+            id="",
+            title=_title(script.tests) or ", ".join(asked[-1]),
+            points=int(points) if points == int(points) else points,
+            takes=tuple(asked[-1]),
+            cell=cell["id"],
+            script=script,
+            needs=tuple(sorted(set().union(*asked))),
+            has_servers=bool(graded.servers or script.servers),
+            has_hidden=script.tests != source,
+            folder=self.folder,
+        )
+        return question, graded, self.code[own]
+
+    def _assign_ids(self, questions: Sequence[Question]) -> None:
+        """Give each new question the next free number. A pasted cell has a new ID, and is known by its content."""
+        gone = [one for one in self.earlier.questions if one.cell not in {each.cell for each in questions}]
+        for needs_same_tests in (True, False):
+            for question in (one for one in questions if one.cell not in self.ids):
+                alike = [one for one in gone if one.takes == question.takes]
+                if same := [one for one in alike if one.script.tests == question.script.tests or not needs_same_tests]:
+                    gone.remove(same[0])
+                    self.ids[question.cell] = self.ids.pop(same[0].cell)
+        checks = " ".join(_source(cell) for cell in self.cells if is_full_check(cell))
+        for question in (one for one in questions if one.cell not in self.ids):
+            taken = re.findall(r"\d\.(\d+)", " ".join([checks, *self.ids.values()]))
+            self.ids[question.cell] = f"{self.number}.{max(map(int, taken), default=0) + 1}"
+
+    def _note_names_from_tests(self) -> None:
+        of_tests: set[str] = set()
+        of_others: set[str] = set()
+        for index, source in enumerate(self.sources if self.tests else ()):
+            if index not in self.tests and (names := statements.used(source) & (of_tests - of_others)):
+                self.notes.append(
+                    f"{_named(self.code[index])} uses `{min(names)}` from a test cell, which learners run in another "
+                    "process; define it in an ordinary cell"
+                )
+            (of_tests if index in self.tests else of_others).update(statements.bound(source))
+
+    def _convert_other(self, cell: Cell) -> None:
+        """Withhold what nbgrader withholds from a cell that is no test, and note what will not be graded."""
+        if "check" in _tags(cell):
+            return
+        source = _source(cell)
+        name = _named(cell)
+        nbgrader = _nbgrader(cell)
+        is_untested = _is_code(cell) and is_answer(cell) and "exercise" not in _tags(cell)
+        points = nbgrader.pop("points", 0) or _tagged_points(cell, is_strict=False)
+        if points and _is_code(cell) and not is_answer(cell):
+            self.notes.append(f"{name} is not graded; to grade it beside lesson.py, give it the tag points-{points}")
+        elif points:
+            self.notes.append(f"{name} is for you to mark; award its {points} point(s) with “Add points” in the review")
+        elif is_untested:
+            self.notes.append(f"{name} earns no points, because no test uses a name that it defines")
+        if is_untested:
+            _add_tags(cell, WRITTEN_ANSWER)
+        if _is_code(cell) and HIDDEN.search(source):
+            self.notes.append(f"{name} is not a graded test cell, so its hidden tests are removed and never run")
+            cell["source"] = source = _without_hidden(source).replace(HIDDEN_NOTE, "")
+        if _is_code(cell) and is_answer(cell) and BEGIN not in source:
+            cell["source"] = f"{BEGIN}\n{source}\n{END}"  # As in nbgrader, the whole cell is the solution.
+
+
+def _give_ids(cells: Sequence[Cell], prefers_nbgraders: bool) -> None:
+    """Give each cell an ID that survives edits. An older notebook has none until JupyterLab adds random ones."""
+    seen = collections.Counter[str]()
+    for cell in cells:
+        grade_id = re.sub(r"[^a-zA-Z0-9_-]", "-", str(_nbgrader(cell).get("grade_id", "")))[:60]
+        if cell.get("id") and not (grade_id and prefers_nbgraders and not {"exercise", "check"} & set(_tags(cell))):
+            continue
+        name = grade_id or hashlib.sha256(_source(cell).partition("\n")[0].encode()).hexdigest()[:8]
+        seen[name] += 1
+        cell["id"] = name if seen[name] == 1 else f"{name}-{seen[name]}"
+
+
+def _tagged_points(cell: Cell, is_strict: bool) -> float | None:
+    """Return the points in a cell's tags. If `is_strict`, refuse a tag that seems meant to give some."""
+    tags = [tag for tag in _tags(cell) if POINTS.fullmatch(tag) or (is_strict and LIKE_POINTS.search(tag))]
+    if not tags:
+        return None
+    found = POINTS.fullmatch(tags[0])
+    if len(tags) > 1 or not found:
+        raise _refusal(cell, f"is tagged {', '.join(tags)}", "give it one tag such as points-2 or points-0.5")
+    return float(found[1] or found[2])
+
+
+def _require_python(cell: Cell, source: str) -> None:
+    try:
+        ast.parse(statements.as_python(source))
+    except SyntaxError as error:
+        raise _refusal(cell, f"has a syntax error in line {error.lineno}: {error.msg}", "correct it") from None
+
+
+def _require_gradable(cell: Cell, script: Script, points: object) -> None:
+    if not isinstance(points, int | float) or not 0 < points < math.inf:
+        raise _refusal(cell, f"has {points!r} points", "give it a positive number of points")
+    if others := [name for name in script.servers if name not in SERVERS]:
+        do = f"use {', '.join(SERVERS)}, or write a full check; see docs/writing-an-exercise.md"
+        raise _refusal(cell, f"needs {others[0]}, which a test cell cannot have", do)
+    if uncalled := _uncalled_tests(script.tests):
+        raise _refusal(cell, f"never calls `{uncalled[0]}`", "call that function at the end of the cell")
+
+
+def _uncalled_tests(source: str) -> list[str]:
+    names = re.findall(r"^(?:async )?def (test_\w*)", source, re.MULTILINE)
+    return [name for name in names if re.findall(r"\w+", source).count(name) == 1]
+
+
+def _asserts_at_once(source: str) -> bool:
+    """Return whether a cell does more than define helpers, which may contain assertions too."""
+    definitions = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom, ast.Assign)
+    return not all(isinstance(node, definitions) for node in ast.parse(statements.as_python(source)).body)
+
+
+def _without_hidden(source: str) -> str:
+    # An indented region may be the whole body of a loop.
+    return HIDDEN.sub(lambda region: f"{region[1]}pass  {HIDDEN_NOTE}" if region[1] else HIDDEN_NOTE, source)
+
+
+def _title(tests: str) -> str:
+    """Return the first line of a test cell's docstring, or ""."""
+    found = re.match(r'\s*"""\s*(.+?)\.?(?:"""|$)', tests, re.MULTILINE)
+    return textwrap.shorten(found[1], 80, placeholder=" …") if found else ""
+
+
+def _refusal(cell: Cell, problem: str, do: str) -> LearnerError:
+    return LearnerError(f"{_named(cell)} {problem}.", do=do)
+
+
+def _named(cell: Cell) -> str:
+    line = next((line for line in _source(cell).splitlines() if re.search(r"\w", line) and "BEGIN" not in line), "")
+    return f"the cell “{textwrap.shorten(line, 60, placeholder=' …')}”"
+
+
+def is_full_check(cell: Cell) -> bool:
+    """Return whether a cell is the check cell of an exercise that a lesson.py describes."""
+    return "check" in _tags(cell) and bool(re.search(r"^\s*check\([\"']\d+\.", _source(cell), re.MULTILINE))
+
+
+def _is_code(cell: Cell) -> bool:
+    return cell["cell_type"] == "code"
+
+
+def _source(cell: Cell) -> str:
+    return "".join(cell["source"])
+
+
+def _tags(cell: Cell) -> list[str]:
+    return cell["metadata"].get("tags", [])
+
+
+def _add_tags(cell: Cell, *tags: str) -> None:
+    cell["metadata"]["tags"] = list(dict.fromkeys([*_tags(cell), *tags]))
+
+
+def _nbgrader(cell: Cell) -> dict[str, Any]:
+    return cell["metadata"].get("nbgrader", {})
