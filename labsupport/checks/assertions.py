@@ -10,16 +10,13 @@ from __future__ import annotations
 import ast
 import contextlib
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from importlib.machinery import SourceFileLoader
 from types import CodeType, SimpleNamespace
 from typing import Any
 
-from labsupport.sim.scripted import BrokenInvariant
-
 MAX_LINES = 20
 MAX_LINE_LENGTH = 300
-HELPERS = "@assertions"  # Rewritten code knows this module by a name that no variable can have.
 VERBOSITY_ADVICE = re.compile(r"(, u|^U)se '?-vv?'? to (show|get more diff)$")  # A check has no such option.
 # Without memory addresses, the same mistake always gets the same verdict.
 ADDRESS = re.compile(r"<function (?:\S+\.)?(\S+) at 0x[0-9a-f]+>|<built-in method (\w+) of [^>]*>| at 0x[0-9a-f]+(?=>)")
@@ -27,14 +24,8 @@ ADDRESS = re.compile(r"<function (?:\S+\.)?(\S+) at 0x[0-9a-f]+>|<built-in metho
 METHOD_LOOKUP = re.compile(r"^ \+( +)where (\w+) = (?:<|namespace\().*\.\2$(?:\n \+\1 .*)*", re.MULTILINE)
 
 
-class FailedAssertion(BrokenInvariant, AssertionError):
+class FailedAssertion(AssertionError):
     """An instructor's assertion that did not hold. Its text has the statement, and then pytest's explanation."""
-
-    def __init__(self, statement: str, explanation: str) -> None:
-        explanation = METHOD_LOOKUP.sub("", ADDRESS.sub(r"\1\2", explanation))
-        lines = [f"the test `{statement}` failed", *filter(str.strip, explanation.splitlines())]
-        shown = [line if len(line) <= MAX_LINE_LENGTH else f"{line[:MAX_LINE_LENGTH]}..." for line in lines]
-        super().__init__("\n".join(shown[:MAX_LINES]))
 
 
 class RewritingLoader(SourceFileLoader):
@@ -46,30 +37,41 @@ class RewritingLoader(SourceFileLoader):
 
 
 def rewritten(source: str, filename: str) -> ast.Module:
-    """Parse `source`, and make its ``assert`` statements raise `FailedAssertion`. Line numbers stay the same."""
+    """Parse `source`, and make ``assert`` and ``raise AssertionError(...)`` raise `FailedAssertion`, in place."""
     tree = ast.parse(source, filename)
-    statements = {
-        (node.lineno, node.col_offset): f"assert {ast.unparse(node.test)}"
+    headlines = {
+        (node.lineno, node.col_offset): f"the test `assert {ast.unparse(node.test)}` failed"
         for node in ast.walk(tree)
         if isinstance(node, ast.Assert)
     }
-    if not statements:
-        return tree
-    from _pytest.assertion.rewrite import rewrite_asserts  # This import is slow.
+    if headlines:
+        from _pytest.assertion.rewrite import rewrite_asserts  # This import is slow.
 
-    rewrite_asserts(tree, source.encode(), filename)
-    helpers = ast.Name(HELPERS, ast.Load())
+        rewrite_asserts(tree, source.encode(), filename)
     for node in ast.walk(tree):
         match node:
-            case ast.Import(names=[ast.alias(asname="@pytest_ar")]):
-                node.names.append(ast.alias(__name__, HELPERS))
-            case ast.Attribute(value=ast.Name("@pytest_ar"), attr="_call_reprcompare"):
-                node.value = helpers
-                node.attr = _explain_comparison.__name__
-            case ast.Raise(exc=ast.Call() as call) if (node.lineno, node.col_offset) in statements:
-                call.func = ast.Attribute(helpers, FailedAssertion.__name__, ast.Load())
-                call.args.insert(0, ast.Constant(statements[node.lineno, node.col_offset]))
-    return ast.fix_missing_locations(tree)
+            case ast.Call(func=ast.Attribute(value=ast.Name("@pytest_ar"), attr="_call_reprcompare")):
+                node.func = _reference(_explain_comparison, node)
+            case ast.Raise(exc=ast.Call(func=ast.Name("AssertionError")) as call):
+                headline = headlines.get((node.lineno, node.col_offset), "a test failed")
+                call.func = _reference(_failure, node)
+                call.args.insert(0, ast.copy_location(ast.Constant(headline), node))
+    return tree
+
+
+def _reference(function: Callable[..., object], place: ast.AST) -> ast.expr:
+    """Return an expression with which rewritten code finds a function of this module."""
+    expression = ast.parse(f"__import__({__name__!r}, fromlist=['*']).{function.__name__}", mode="eval").body
+    for node in ast.walk(expression):
+        ast.copy_location(node, place)
+    return expression
+
+
+def _failure(headline: str, *messages: object) -> FailedAssertion:
+    explanation = METHOD_LOOKUP.sub("", ADDRESS.sub(r"\1\2", " ".join(map(str, messages))))
+    lines = [headline, *filter(str.strip, explanation.splitlines())][:MAX_LINES]
+    shown = [line if len(line) <= MAX_LINE_LENGTH else f"{line[:MAX_LINE_LENGTH]}..." for line in lines]
+    return FailedAssertion("\n".join(shown))
 
 
 def _explain_comparison(
