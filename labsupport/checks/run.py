@@ -15,6 +15,7 @@ from contextlib import AbstractContextManager
 from typing import Any, NoReturn, TypeVar
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.assertions import FailedAssertion
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.search import Search
 from labsupport.copying.packing import CannotCopy
@@ -396,6 +397,9 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
     except Exception as bug:
         if isinstance(bug, OSError) and bug.errno in RESOURCE_ERRORS:
             return _lacks_resource(bug)
+        # An assertion that fails before any of the learner's code has started is about the check's own setup.
+        if isinstance(bug, FailedAssertion) and answer.children:
+            return Decided(Outcome.FAIL, str(bug))
         # First look for a crashed child process. If the learner's server has crashed, the exception probably comes from
         # the client library that was calling it, and is not a bug in the check. A process of an earlier test case, or
         # of another lane, explains nothing.
@@ -464,6 +468,8 @@ def _ended(ended: ChildEnded) -> Decided:
     failure = ended.child.failure
     if failure and failure.kind == CannotCopy.__name__:
         return Decided(Outcome.UNKNOWN, failure.message)
+    if failure and failure.kind == FailedAssertion.__name__:
+        return Decided(Outcome.FAIL, failure.message)
     if failure:
         lines = failure.lines
         is_brief = len(lines[-1]) <= MAX_ERROR_CHARACTERS and "\n" not in lines[-1]

@@ -91,6 +91,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, ClassVar, NoReturn, TypeVar
 
 from labsupport.checks.answer import Answer
+from labsupport.checks.assertions import FailedAssertion
 from labsupport.checks.inputs import Inputs
 from labsupport.checks.lanes import play_lanes
 from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, proved
@@ -219,9 +220,17 @@ class Stage:
                     setup(stage)
                 stage.before_each()
                 stage._goals.clear()
-                getattr(stage, name)()
+                stage._play_case(name)
                 stage._end_if_undecoded()
                 run.record_goals(title, all(stage._goals.values()))
+
+    def _play_case(self, name: str) -> None:
+        try:
+            getattr(self, name)()
+        except FailedAssertion as failed:
+            if not self.answer.children:
+                raise
+            self.must(False, misconception="", sentence=str(failed))
 
     def __enter__(self: Self) -> Self:
         if self.needs_servers:

@@ -39,6 +39,7 @@ from typing import Any, ClassVar, NoReturn
 
 from labsupport.checkers.finding import Finding
 from labsupport.checks.answer import Answer
+from labsupport.checks.assertions import FailedAssertion
 from labsupport.checks.in_process import InProcessSession
 from labsupport.checks.node_judge import Apart, BaseSession, Raised, RemoteNode, Session
 from labsupport.checks.run import (
@@ -311,6 +312,10 @@ class Trial:
                 # A run does not end by itself if the offending node has crashed within the same handler.
                 if self._found is not None:
                     raise self._found
+            except FailedAssertion as failed:
+                if not hasattr(self, "world"):
+                    raise RuntimeError(f"before any simulation, {failed}") from failed
+                self._reject_broken(BrokenInvariant(str(failed)))
             except BrokenInvariant as broken:
                 self._reject_broken(broken)
             except Violated as violated:
@@ -622,6 +627,8 @@ class Trial:
         if isinstance(error, LabError):
             explanation = LabError(violated.sentence, cause=error.cause, do=error.do)
             self._reject("", str(explanation), "", "", last, about=about)
+        if isinstance(error, FailedAssertion):
+            self._reject("", str(error), "", "", last, about=about)
         if isinstance(error, Raised):
             name = self.proved_before()
             self._reject(
