@@ -2,4 +2,5 @@
 
 from labsupport.notebook_tests.exercises import pytest_collection_modifyitems  # noqa: F401
 
-collect_ignore = ["examples"]  # `pytest lessons/examples` tests the example programs.
+# These examples run only if you name them, as in `pytest lessons/examples`.
+collect_ignore = ["examples", "tour/test_with_testbook.py"]

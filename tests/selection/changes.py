@@ -53,6 +53,7 @@ TESTED_IN = {
     "lessons/examples/two_terminals/": "view/in_jupyterlab/test_instructions.py",
     "lessons/conftest.py": "notebook_tests",
     "lessons/test_exercises.py": "notebook_tests",
+    "lessons/tour/test_with_testbook.py": "notebook_tests",
     "labsupport/workspace/templates/": "notebook_tests",
     "pytest_labsupport.py": "testing",
     "docs/api": "test_public_api.py",
