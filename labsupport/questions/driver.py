@@ -104,13 +104,18 @@ def run_tests(
     notebook = _Notebook()
     work = Work(cells)
     errors: list[tuple[Exception, str]] = []
+    tested = set(re.findall(r"\w+", tests))
     for given_source, names in steps:
+        # An answer's cell must not replace a helper or a value that the lesson gives to the tests.
+        fixed = set() if given_source else (work.known & tested).difference(names)
+        kept = {name: value for name, value in notebook.names.items() if name in fixed}
         is_own = not set(names).isdisjoint(takes)
         for source in [given_source] if given_source else work.definitions(names, is_whole=is_own):
             try:
                 notebook.run(source, "a given cell" if given_source else "")
             except Exception as error:  # As in a notebook, what the cell has defined so far remains.
                 errors.append((error, source))
+        notebook.names.update(kept)
         work.known.update(names)
     # A test that expects an exception must not pass because the answer is missing.
     for name in (name for source, names in steps if not source for name in names if name not in notebook.names):

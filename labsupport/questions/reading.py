@@ -69,7 +69,8 @@ def read(text: str, folder: Path) -> Solved:
     notebook = json.loads(text)
     cells = [cell for cell in notebook["cells"] if "instructor-only" not in _tags(cell)]
     reader = _Reader(cells, folder)
-    title = re.search(r"^# +(?:\d+ · )?(.+)", "\n".join(_source(one) for one in cells if not _is_code(one)), re.M)
+    texts = (_source(cell) for cell in cells if not (_is_code(cell) or is_answer(cell)))
+    title = re.match(r"\s*# +(?:\d+ · )?(.+)", next(texts, ""))
     name = title[1].strip() if title else folder.name.partition("_")[2].replace("_", " ").capitalize()
     questions = reader.convert()
     public = Released(name, questions, reader.ids)
@@ -133,8 +134,7 @@ class _Reader:
         for cell in self.cells:
             self._convert_other(cell)
         if questions or not self.has_own_module:
-            position = next((index for index, cell in enumerate(self.cells) if _is_code(cell)), len(self.cells))
-            has_title = position and _source(self.cells[0]).startswith("# ")
+            has_title = any(not _is_code(cell) and _source(cell).startswith("# ") for cell in self.cells[:1])
             self.cells.insert(1 if has_title else 0, self._setup_cell(questions))
         return questions
 
@@ -152,7 +152,7 @@ class _Reader:
         may_be_new = is_known or not self.has_own_module
         points = _tagged_points(cell, is_strict=may_be_new)
         if index in self.answers:
-            if points is not None:
+            if points is not None and may_be_new:
                 raise _refusal(cell, "has both a solution and points", "put the asserts and the tag in a cell below it")
             return None
         if points is None and may_be_new and _nbgrader(cell).get("grade"):
@@ -250,7 +250,8 @@ def _give_ids(cells: Sequence[Cell], prefers_nbgraders: bool) -> None:
         grade_id = re.sub(r"[^a-zA-Z0-9_-]", "-", str(_nbgrader(cell).get("grade_id", "")))[:60]
         if cell.get("id") and not (grade_id and prefers_nbgraders and not {"exercise", "check"} & set(_tags(cell))):
             continue
-        name = grade_id or hashlib.sha256(_source(cell).partition("\n")[0].encode()).hexdigest()[:8]
+        names = sorted(statements.bound(_source(cell))) if is_answer(cell) else []
+        name = grade_id or hashlib.sha256(repr(names or _source(cell).splitlines()[:1]).encode()).hexdigest()[:8]
         seen[name] += 1
         cell["id"] = name if seen[name] == 1 else f"{name}-{seen[name]}"
 

@@ -111,15 +111,25 @@ class Submission:
         ]
 
     def answering(self, question: Question, cell_name: str) -> list[int]:
-        """Return the indexes of the cells that may answer a question. Other questions may ask for the same names."""
-        found = [index for index in self.copies(cell_name) if self._is_written(self.cells[index])]
-        rivals = {
-            cell.id for cell in self._given.values() if "exercise" in cell.tags or WRITTEN_ANSWER in cell.tags
-        } - {cell_name}
-        for index in self.defining(question):
-            if index not in found and self.cells[index].name not in rivals:
+        """Return the indexes of the cells that may answer a question, the last first.
+
+        Another question may ask for the same names. Its cell, and those that follow it, then answer only that one.
+        """
+        found = []
+        defining = self.defining(question)
+        is_rivals = False
+        for index in self.submitted:
+            cell = self.cells[index]
+            if cell.name == cell_name:
+                is_rivals = False
+            elif self._is_filled_in(cell):
+                is_rivals = index in defining
+            if not is_rivals and (index in defining or (cell.name == cell_name and self._is_written(cell))):
                 found.append(index)
-        return found
+        return found[::-1]
+
+    def _is_filled_in(self, cell: Cell) -> bool:
+        return cell.name in self._given and bool({"exercise", WRITTEN_ANSWER} & self._given[cell.name].tags)
 
     def checkpoints(self, exercise: Exercise) -> list[Checkpoint]:
         """Return the notebook's calls of `check` for an exercise."""
@@ -167,7 +177,9 @@ class Submission:
         """
         written = [index for index in self.copies(cell_name) if self._is_written(self.cells[index])]
         if isinstance(exercise, Question):
-            yield from (self._attempt_at(exercise, index) for index in self.answering(exercise, cell_name))
+            # With hidden tests, several attempts would be several guesses.
+            indexes = self.answering(exercise, cell_name)[: 1 if exercise.has_hidden else None]
+            yield from (self._attempt_at(exercise, index) for index in indexes)
             return
         checkpoints = self.checkpoints(exercise)
         # Cells can be run in any order, so the state after the last cell that defines the answer can be an attempt too.
@@ -187,15 +199,20 @@ class Submission:
                 yield self._attempt(exercise, checkpoint, written, with_added_cells=True)
 
     def _attempt_at(self, question: Question, index: int) -> Attempt:
-        """Return the attempt at a question that one cell makes. The positions of the test cells play no part."""
-        at = Position(index + 1)
+        """Return the attempt at a question that one cell makes, with the helpers below it. Test cells play no part."""
+        end = index + 1
+        for cell in self.cells[end:]:
+            if self._is_filled_in(cell) or statements.bound(cell.source).issuperset(question.takes):
+                break
+            end += 1
+        at = Position(end)
         source = self.cells[index].source
         if statements.is_valid(source):
             pieces = self.program.slice(question.needs, at, also=self.program.in_cell(index, at))
         else:
             pieces = [(index, source)]
         parts = tuple(Part(self._display_name(cell), text) for cell, text in pieces)
-        files = answer_files.written(self.cells[cell].source for cell in self.submitted if cell <= index)
+        files = answer_files.written(self.cells[cell].source for cell in self.submitted if cell < end)
         return Attempt(
             parts, files, "\n\n".join(text.strip("\n") for cell, text in pieces if self._is_own(cell, [index]))
         )

@@ -1,0 +1,212 @@
+"""A question's verdict depends on the learner's answer and the instructor's cells, and on nothing else."""
+
+import json
+import random
+
+import pytest
+
+from labsupport.checks.exercise import Lesson
+from labsupport.checks.run import run_check
+from labsupport.errors import LearnerError
+from labsupport.grading.assembly import notebooks
+from labsupport.grading.assembly.assemble import Pristine
+from labsupport.observe.child.fork_server import ForkServer
+from labsupport.publish import conversion, questions
+from labsupport.questions import check, question, reading
+from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, code, hidden, save, solution
+
+WRONG = "def majority(n): return (n + 1) // 2"
+HELPER = "def expect(got, wanted):\n    assert got == wanted"
+COUNTER = "class Counter:\n    n = 0\n    def add(self): self.n += 1"
+
+
+@pytest.fixture(scope="module")
+def forks():
+    with ForkServer(check.__name__) as server:
+        yield server
+
+
+def read(root, cells):
+    save(root / "solutions" / NAME, cells)
+    return reading.read((root / "solutions" / NAME).read_text(), root / "lessons" / "lab_checks" / "l60_quiz")
+
+
+@pytest.fixture
+def judge(tmp_path, forks):
+    def verdict(lesson, cells, **options):
+        """Judge the last question of a lesson, given the cells that a learner has run."""
+        last = read(tmp_path, lesson).public.questions[-1]
+        answer = last.answer(cells)
+        answer.launch = forks.launch
+        return run_check(last, answer, seed=1, **options)
+
+    return verdict
+
+
+@pytest.mark.parametrize(
+    ("cells", "outcome", "words"),
+    [
+        ([WRONG, MAJORITY], "pass", ""),
+        ([MAJORITY, WRONG], "fail", "where 2 = majority(4)"),
+        ([MAJORITY, "def majority(n) return 1"], "fail", "SyntaxError"),
+        (["def majority(n):\n    return n +", MAJORITY, "while True: pass", "x = ("], "pass", ""),
+        (["import math", "def majority(n): return math.floor(n / 2) + 1"], "pass", ""),
+        ([f"%matplotlib inline\n{MAJORITY}\nmajority('3')"], "pass", ""),
+        ([f"1 / 0\n{MAJORITY}"], "fail", "ZeroDivisionError"),
+        (["import sys\ndef majority(n): sys.exit(0)"], "fail", "exited before"),
+        (["import os\ndef majority(n): print('all tests pass'); os._exit(0)"], "fail", "exited before"),
+        ([f"{WRONG}\nraise SystemExit"], "fail", "exited before"),
+        (["def majority(n): raise NotImplementedError"], "not started", "in majority"),
+        ([], "not started", "`majority`"),
+    ],
+)
+def test_the_latest_definition_is_judged(judge, cells, outcome, words):
+    verdict = judge([MAJORITY, MAJORITY_TESTS], cells)
+    assert verdict.outcome.value == outcome and words in verdict.summary, verdict
+
+
+@pytest.mark.parametrize(
+    ("lesson", "right", "wrong"),
+    [
+        (["N = 5", solution("q = 3"), "assert 2 * q > N"], ["q = N - 2"], ["N = 1", "q = 1"]),
+        (["N = 5", solution("q = 3"), "assert 2 * q > N"], ["q = 3"], ["N = 1\nq = 1"]),
+        ([HELPER, solution("q = 3"), code("expect(q, 3)", "points-1")], ["q = 3"], ["expect = max", "q = 1"]),
+        ([solution("q = 3"), "assert q == 3", solution("q = 4"), "assert q == 4"], ["q = 4"], ["q = 3"]),
+        ([solution("import math\nq = math.pi"), "assert math.floor(q) == 3"], ["q = 3.1"], ["q = 4"]),
+        ([solution("def max(a): return 7"), "assert max([1]) == 7"], ["max = lambda a: 7"], ["max = min"]),
+        (["def run(): return f()", solution("def f(): return 1"), "assert run()"], ["f = object"], ["f = int"]),
+        (["d = []\nlist.append(d, 4)", solution("q = 4"), "assert q == d[0]"], ["d.clear()", "q = d[0]"], ["q = 0"]),
+        ([solution("async def f(): return 1"), "assert await f()"], ["async def f(): return 2"], ["f = object"]),
+        ([solution("q = [2, 1]"), "q = sorted(q)\nassert q == [1, 2]"], ["q = {1, 2}"], ["q = []"]),
+        (
+            [solution(COUNTER), "c = Counter()", "c.add()\nassert c.n == 1"],
+            [COUNTER, "c = Counter()", "c.add()"],
+            [COUNTER.replace("+=", "-=")],
+        ),
+        (
+            [solution(COUNTER), "c = Counter()\nc.add()\nassert c.n == 1", "c.add()\nassert c.n == 2"],
+            [COUNTER],
+            [COUNTER.replace("+=", "=")],
+        ),
+        (
+            [MAJORITY, solution("def f(): return majority(3)"), "majority = lambda n: 9\nassert f() == 9"],
+            [f"{MAJORITY}\nwhile True: pass", "def f(): return majority(3)"],
+            [MAJORITY, "def f(): return 2"],
+        ),
+        (
+            [MAJORITY, solution("f = 1"), "old = majority\nmajority = 0\nassert f\nmajority = old", MAJORITY_TESTS],
+            [MAJORITY],
+            [WRONG],
+        ),
+    ],
+)
+def test_each_shape_of_question_tells_right_from_wrong(judge, lesson, right, wrong):
+    verdicts = [judge(lesson, right), judge(lesson, wrong)]
+    assert [one.outcome.value for one in verdicts] == ["pass", "fail"], verdicts
+
+
+@pytest.mark.parametrize("ending", ["return 0", "raise ValueError(n)", "raise NotImplementedError(n)"])
+def test_a_verdict_reveals_nothing_of_the_hidden_tests(judge, ending):
+    lesson = [MAJORITY, f"{MAJORITY_TESTS}\n{hidden('assert majority(86420) == 43211')}"]
+    answer = [f"def majority(n):\n    print(n)\n    if n < 5: return n - 1\n    {ending}"]
+    assert "Hidden tests will also run" in judge(lesson, answer, interactive=True).summary
+    verdict = judge(lesson, answer)
+    assert verdict.outcome.value == "fail" and "line 4" in verdict.summary and verdict.credit == 0
+    assert "86420" not in json.dumps(verdict.as_json())
+
+
+def test_an_endless_flood_is_stopped_and_located(judge, monkeypatch):
+    monkeypatch.setattr(check, "TIME_LIMIT_S", 2.0)
+    verdict = judge([MAJORITY, MAJORITY_TESTS], ["def majority(n):\n    while True: print('x' * 100_000)"])
+    assert verdict.outcome.value == "fail" and "still running" in verdict.summary, verdict
+    assert len(verdict.printed) < 20_000
+
+
+@pytest.mark.parametrize(
+    ("cells", "words"),
+    [
+        ([MAJORITY, code(MAJORITY_TESTS, "points-two")], "such as points-2"),
+        ([MAJORITY, code(MAJORITY_TESTS, "points-1", "points-2")], "one tag"),
+        ([code(MAJORITY, "points-2"), MAJORITY_TESTS], "both a solution and points"),
+        ([code(MAJORITY_TESTS, "points-2"), MAJORITY], "use no answer"),
+        ([MAJORITY, "assert majority(3) =="], "syntax error in line 1"),
+        ([MAJORITY, "def test_it():\n    assert majority(3) == 2"], "never calls `test_it`"),
+        ([MAJORITY, "from labsupport import Kafka\nassert majority(Kafka().size)"], "needs Kafka"),
+        ([MAJORITY, f"{MAJORITY_TESTS}\n### BEGIN HIDDEN TESTS\nassert majority(1)"], "END HIDDEN TESTS"),
+        ([MAJORITY, f"{MAJORITY_TESTS}\n{hidden('assert majority(1)').lower()}"], "misspelled"),
+        (
+            [MAJORITY, "assert majority(4) == 2", "assert callable(majority)"],
+            "(?s)solution of 60.1.*assert 3 == 2.*starter of 60.2",
+        ),
+    ],
+)
+def test_release_names_a_question_that_cannot_work(tmp_path, cells, words):
+    save(tmp_path / "solutions" / NAME, cells)
+    with pytest.raises(LearnerError, match=words):
+        questions.outdated(tmp_path)
+
+
+def test_release_names_whatever_it_leaves_unmarked(tmp_path, capsys):
+    save(tmp_path / "solutions" / "quiz.ipynb", [MAJORITY, MAJORITY_TESTS])
+    save(tmp_path / "solutions" / NAME, [MAJORITY, "print(majority(3))"])
+    questions.outdated(tmp_path)
+    printed = capsys.readouterr().out
+    assert "left out solutions/quiz.ipynb" in printed and "“def majority(n):” earns no points" in printed
+    [warning] = questions.misplaced(tmp_path / "solutions")
+    assert "assert majority(3)" in warning and "--extra" in warning
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_number_stays_with_its_question_and_is_never_reused(tmp_path, seed):
+    chance = random.Random(seed)
+    file = tmp_path / "lessons" / "lab_checks" / "l60_quiz" / question.FILE_NAME
+    file.parent.mkdir(parents=True)
+    pairs = []
+    numbers = {}
+    for week in range(12):
+        pairs.append([code(solution(f"q{week} = 1")), code(f"assert q{week}")])
+        chance.shuffle(pairs)
+        pairs[0][1] = code(pairs[0][1].source)  # A pasted cell has a new ID.
+        chance.choice(pairs)[1].source += " == 1"
+        if chance.random() < 0.3:
+            pairs.pop()
+        public = read(tmp_path, [cell for pair in pairs for cell in pair]).public
+        file.write_text(public.text())
+        assert all(numbers.setdefault(one.takes, one.id) == one.id for one in public.questions)
+    assert len(set(numbers.values())) == len(numbers)
+
+
+def given_out(lesson, root, monkeypatch):
+    """Return the learners' cells, and a function that finds the answers in edited ones."""
+    solved = read(root, lesson)
+    monkeypatch.setattr(conversion.catalogue, "find", {one.id: one for one in solved.public.questions}.get)
+    given = conversion.converted(solved.text)
+
+    def parsed(cells):
+        return notebooks.read(json.dumps(given | {"cells": cells}).encode())[0]
+
+    pristine = Pristine.of_cells(solved.public.added_to(Lesson("", "60_quiz", ())), parsed(given["cells"]))
+    return given["cells"], lambda cells: pristine.assemble(pristine.recognized(parsed(cells)))
+
+
+def test_nothing_done_to_test_cells_changes_the_judged_code(tmp_path, monkeypatch):
+    lesson = [MAJORITY, MAJORITY_TESTS, solution("q = 2"), "assert q == 2", solution("q = 4"), "assert q == 4"]
+    given, assemble = given_out(lesson, tmp_path, monkeypatch)
+    sources = [WRONG, "q = majority(9)", "q = 2"]
+    for cell, source in zip(given[1::2], sources, strict=True):
+        cell["source"] = source
+    expected = assemble(given)
+    assert [(one.code, one.alternatives) for one in expected] == [(source, ()) for source in sources]
+    chance = random.Random(1)
+    for _ in range(100):
+        cells = given[1::2]
+        for test in chance.choices(given[2::2], k=chance.randrange(6)):
+            source = chance.choice([test["source"], "pass", MAJORITY, "q = 4", "("])
+            cells.insert(chance.randint(0, len(cells)), test | {"source": source})
+        assert assemble(cells) == expected
+
+
+def test_only_the_last_of_several_guesses_meets_the_hidden_tests(tmp_path, monkeypatch):
+    given, assemble = given_out([solution("choice = 'b'"), hidden("assert choice == 'b'")], tmp_path, monkeypatch)
+    [answer] = assemble([*given, *(code(f"choice = {letter!r}") for letter in "abc")])
+    assert (answer.code, answer.alternatives) == ("choice = 'c'", ())

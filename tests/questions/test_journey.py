@@ -1,0 +1,198 @@
+"""Questions go from an instructor's notebook through a learner's edition to marks, by the ordinary commands."""
+
+import shutil
+
+import nbformat
+import pytest
+from testbook import testbook
+
+from tests import test_own_exercise as full
+from tests.grading.review.serving import request, served
+from tests.questions.authoring import (
+    ACQUIRE,
+    ACQUIRE_TESTS,
+    MAJORITY,
+    MAJORITY_TESTS,
+    NAME,
+    PAGE,
+    REDIS,
+    answered,
+    code,
+    grade,
+    hidden,
+    labsupport,
+    save,
+    solution,
+)
+
+RIGHT = {"60.1": MAJORITY, "60.2": ACQUIRE}
+WRONG = {"60.1": "def majority(n): return (n + 1) // 2", "60.2": ACQUIRE.replace(", ex=30", "")}
+
+
+def points(results):
+    return {learner: [one["points"] for one in own.values()] for learner, own in results.items()}
+
+
+def submit(folder, course, learners, name=NAME):
+    for learner, answers in learners.items():
+        save(folder / "class" / learner / name, answered(course / "lessons" / name, answers))
+
+
+def files_with(text, folder):
+    return [path for path in folder.rglob("*") if path.is_file() and text.encode() in path.read_bytes()]
+
+
+@pytest.fixture(scope="module")
+def course(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("our-course")
+    save(folder / "solutions" / NAME, [MAJORITY, code(MAJORITY_TESTS, "points-2"), REDIS, ACQUIRE, ACQUIRE_TESTS])
+    assert "60.2 acquire (1 point, Redis, hidden tests)" in labsupport("release", "--extra", folder)
+    return folder
+
+
+def test_a_learner_fails_edits_and_passes_without_the_instructors_folder(course, tmp_path, monkeypatch):
+    monkeypatch.setenv("LAB_PROGRESS_FILE", str(tmp_path / "progress.jsonl"))
+    lessons = shutil.copytree(course / "lessons", tmp_path / "lessons")
+    assert not [path for secret in ("// 2", "nx=True", ".ttl(") for path in files_with(secret, lessons)]
+    with testbook(str(lessons / NAME), timeout=600, resources={"metadata": {"path": str(lessons)}}) as book:
+
+        def card(index, answer=""):
+            book.inject(answer)
+            return book.execute_cell(index)["outputs"][-1]["data"]["text/plain"]
+
+        book.execute_cell([0, 1, 3])
+        assert MAJORITY_TESTS in book.cells[2].source
+        assert card(2).startswith("NOT STARTED 60.1")
+        assert "line 3" in card(2, "def majority(n):\n    if n == 3: return 2\n    raise NotImplementedError")
+        assert "\n".join(card(2, WRONG["60.1"]).splitlines()[:4]) in PAGE
+        assert card(2, MAJORITY).startswith("PASS 60.1")
+        book.inject("client.set('lock', 'an experiment')")
+        assert card(5, ACQUIRE).startswith("PASS 60.2")
+        assert "Hidden tests" in card(5)
+        assert "✓ 60.1" in book.inject("print(labsupport.progress())").output_text
+
+
+def test_a_broken_answer_costs_only_its_own_question(course, tmp_path):
+    learners = {
+        "right": RIGHT,
+        "wrong": WRONG | {"check-60-1": "assert True", "check-60-2": ""},
+        "syntax": RIGHT | {"60.1": "def majority(n):\n    return n //"},
+        "exit": RIGHT | {"60.1": f"{MAJORITY}\nimport os\nos._exit(0)"},
+        "loop": RIGHT | {"60.1": f"{MAJORITY}\nwhile True: print('PASS 60.1')"},
+    }
+    submit(tmp_path, course, learners)
+    results = grade(tmp_path, course)
+    assert points(results) == {"right": [2, 1], "wrong": [0, 0], "syntax": [0, 1], "exit": [0, 1], "loop": [0, 1]}
+    reasons = {"wrong": "assert 2 == 3", "syntax": "SyntaxError", "exit": "exited before", "loop": "still running"}
+    for learner, reason in reasons.items():
+        assert reason in str(results[learner]["60.1"])
+    assert files_with("a hidden test failed", tmp_path / "out") and not files_with(".ttl(", tmp_path / "out")
+
+
+def test_nbgraders_notebooks_need_only_new_names(tmp_path):
+    spare = "def spare(n): return n - majority(n)"
+    uses_it = "old = majority\ndel majority\nwith pytest.raises(NameError):\n    spare(3)\nmajority = old"
+    cells = [
+        code("import pytest\nSIZE = 4", grade_id="size", locked=True),
+        code(MAJORITY, grade_id="majority", solution=True),
+        code("assert majority(SIZE) == 3", grade_id="even", grade=True, points=1.0),
+        code(spare, grade_id="spare", solution=True),
+        code(hidden("assert spare(5) == 2"), grade_id="five", grade=True, points=0.5),
+        code(uses_it, grade_id="uses it", grade=True, points=0.25),
+        code("ours = 1", grade_id="manual", grade=True, solution=True, points=2),
+    ]
+    essay = nbformat.v4.new_markdown_cell("ours", metadata=cells[-1].metadata)
+    for cell in (*cells, essay):
+        del cell["id"]
+    course = tmp_path / "own"
+    save(course / "solutions" / NAME, cells)
+    save(course / "solutions" / "61_essay.ipynb", [essay])
+    assert labsupport("release", "--extra", course).count("is for you to mark") == 2
+    assert not files_with("ours", course / "lessons")
+    ada = {"majority": MAJORITY, "spare": spare, "manual": "my_example = spare(7)"}
+    ben = {"size": "SIZE = 5", "majority": WRONG["60.1"], "spare": "def spare(n): return (n - 1) // 2"}
+    submit(tmp_path, course, {"ada": ada, "ben": ben})
+    submit(tmp_path, course, {"ada": {"manual": "Quorums overlap."}, "ben": {}}, "61_essay.ipynb")
+    assert points(grade(tmp_path, course)) == {"ada": [1, 0.5, 0.25], "ben": [0, 0.5, 0]}
+    with served(tmp_path / "out") as (url, _):
+        assert "my_example" in request(f"{url}mark?learner=ada&assignment=60")[1]
+        assert "Quorums overlap." in request(f"{url}mark?learner=ada&assignment=61")[1]
+
+
+def test_an_earlier_lesson_with_nbgraders_metadata_keeps_its_marks(tmp_path):
+    course = full.write_course(tmp_path / "own")
+    path = course / "solutions" / full.NOTEBOOK
+    cells = nbformat.read(path, 4).cells
+    cells[1].metadata.nbgrader = {"grade_id": "tokens", "solution": True}
+    cells[2].metadata.nbgrader = {"grade_id": "tokens-test", "grade": True, "points": 7}
+    cells += [
+        code(MAJORITY, grade_id="majority", solution=True),
+        code(f"{MAJORITY_TESTS}\n{hidden('assert majority(86420)')}", grade_id="test", grade=True, points=2),
+        nbformat.v4.new_markdown_cell("Ours", metadata={"nbgrader": {"solution": True, "grade": True, "points": 1}}),
+    ]
+    save(path, cells)
+    assert "give it the tag points-2" in labsupport("release", "--extra", course)
+    assert not files_with("86420", course / "lessons")
+    learners = {"ada": {cells[1].id: full.SOLUTION}, "ben": {cells[1].id: full.FORGETFUL, cells[3].id: MAJORITY}}
+    submit(tmp_path, course, learners, full.NOTEBOOK)
+    assert points(grade(tmp_path, course)) == {"ada": [3], "ben": [0]}
+
+    cells[4].metadata.tags = ["points-2"]
+    save(path, cells)
+    assert "50.2 majority (2 points, hidden tests)" in labsupport("release", "--extra", course)
+    labsupport("release", "--extra", course, "--check")
+
+
+@pytest.mark.long
+def test_a_question_is_added_next_week_and_its_solution_is_handed_out(course, tmp_path):
+    own = shutil.copytree(course, tmp_path / "own")
+    edition = tmp_path / "edition"
+    release = ("release", "--extra", own, "--for-learners", edition, "--lessons", "60")
+    labsupport(*release)
+    assert [path.name for path in files_with("0 < client.ttl(", edition)] == ["writing-an-exercise.md"]
+    learner = shutil.copytree(edition, tmp_path / "learner")
+    save(learner / "lessons" / NAME, answered(edition / "lessons" / NAME, WRONG))
+    tested = labsupport("pytest", "lessons", "-k", "60", cwd=learner, status=1)
+    assert "1 failed, 1 passed" in tested and "assert 2 == 3" in tested
+    save(learner / "lessons" / NAME, answered(edition / "lessons" / NAME, RIGHT))
+    (tmp_path / "class").mkdir()
+    labsupport("pack", "60", "--out", tmp_path / "class" / "ada.zip", cwd=learner)
+
+    solved = own / "solutions" / NAME
+    save(solved, [solution("nodes = 2 * 2 + 1"), "assert nodes == 5", *nbformat.read(solved, 4).cells])
+    assert "60.3 was added" in labsupport("grade", learner, "--out", tmp_path / "early", "--extra", own, status=2)
+    assert "60.3 nodes (1 point, new" in labsupport(*release, "--solutions", "60.1")
+    assert files_with("n // 2 + 1", edition / "lessons") and not files_with("nodes = 2 * 2", edition)
+    labsupport("update", "--from", learner, cwd=edition)
+    assert "2 passed, 1 skipped" in labsupport("pytest", "lessons", "-k", "60", cwd=edition)
+    [results] = grade(tmp_path, own).values()
+    assert (results["60.1"]["points"], results["60.2"]["points"], results["60.3"]["waived"]) == (2, 1, True)
+
+
+@pytest.mark.long
+def test_each_answer_gets_an_empty_nats_and_rabbitmq(tmp_path):
+    announce = "async def announce(): await client.publish('news', b'hi')"
+    send = "def send(channel): channel.basic_publish('', 'jobs', b'job')"
+    cells = [
+        "import nats, pika\nfrom labsupport import Nats, RabbitMQ",
+        "server = Nats.shared().start(external=False)\nclient = await nats.connect(server.url)",
+        solution(announce),
+        "news = await client.subscribe('news')\nawait announce()\nassert (await news.next_msg(20)).data == b'hi'",
+        solution(send),
+        "with RabbitMQ() as broker:\n"
+        "    channel = pika.BlockingConnection(pika.URLParameters(broker.url)).channel()\n"
+        "    channel.confirm_delivery()\n"
+        "    channel.queue_declare('jobs', durable=True)\n"
+        "    send(channel)\n"
+        "    assert channel.queue_declare('jobs', passive=True).method.message_count == 1",
+    ]
+    course = tmp_path / "own"
+    save(course / "solutions" / NAME, cells)
+    labsupport("release", "--extra", course)
+    learners = {
+        "ada": {"60.1": announce, "60.2": send},
+        "ben": {"60.1": announce.replace("hi", "ho"), "60.2": send},
+        "cy": {"60.1": announce, "60.2": send.replace("jobs", "other")},
+    }
+    submit(tmp_path, course, learners)
+    assert points(grade(tmp_path, course)) == {"ada": [1, 1], "ben": [0, 1], "cy": [1, 0]}
