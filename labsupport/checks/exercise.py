@@ -266,4 +266,5 @@ class Lesson:
 
     @property
     def points(self) -> float:
-        return sum(exercise.points for exercise in self.exercises)
+        total = round(sum(exercise.points for exercise in self.exercises), 6)
+        return int(total) if total == int(total) else total

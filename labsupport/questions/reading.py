@@ -34,6 +34,10 @@ HIDDEN = re.compile(
     r"^([ \t]*)#+ *BEGIN HIDDEN TESTS[ #]*\n(?:(?!.*BEGIN HIDDEN TESTS).*\n)*?[ \t]*#+ *END HIDDEN TESTS[ #]*$", re.M
 )
 HIDDEN_NOTE = "# More tests, which you cannot see, run here when your notebook is graded."
+NO_QUESTION = (
+    "no cell asserts anything about a name that an answer defines, so `grade` and `review` leave this notebook out; "
+    "add a test cell, or move these answers into a notebook that has one"
+)
 
 Cell = dict[str, Any]
 
@@ -110,7 +114,8 @@ class _Reader:
         generated = statements.form(LESSON_MODULE.format(notebook=folder.name[1:]))
         self.has_own_module = module.is_file() and statements.form(module.read_text("utf-8")) != generated
         self.is_nbgraders = any(_nbgrader(cell).get("grade") for cell in cells)
-        _give_ids(cells, prefers_nbgraders=not self.has_own_module or bool(self.ids))
+        # Learners already have the cells of a lesson with its own module, under whichever IDs it was released with.
+        _give_ids(cells, prefers_nbgraders=not self.has_own_module or any(_grade_id(one) in self.ids for one in cells))
         self.code = [cell for cell in cells if _is_code(cell) and not is_full_check(cell)]
         self.sources = list(map(_source, self.code))
         self.visible = list(map(_without_hidden, self.sources))
@@ -133,6 +138,8 @@ class _Reader:
         self._note_names_from_tests()
         for cell in self.cells:
             self._convert_other(cell)
+        if not (questions or self.has_own_module):
+            self.notes = [NO_QUESTION]
         if questions or not self.has_own_module:
             has_title = any(not _is_code(cell) and _source(cell).startswith("# ") for cell in self.cells[:1])
             self.cells.insert(1 if has_title else 0, self._setup_cell(questions))
@@ -247,13 +254,17 @@ def _give_ids(cells: Sequence[Cell], prefers_nbgraders: bool) -> None:
     """Give each cell an ID that survives edits. An older notebook has none until JupyterLab adds random ones."""
     seen = collections.Counter[str]()
     for cell in cells:
-        grade_id = re.sub(r"[^a-zA-Z0-9_-]", "-", str(_nbgrader(cell).get("grade_id", "")))[:60]
+        grade_id = _grade_id(cell)
         if cell.get("id") and not (grade_id and prefers_nbgraders and not {"exercise", "check"} & set(_tags(cell))):
             continue
         names = sorted(statements.bound(_source(cell))) if is_answer(cell) else []
         name = grade_id or hashlib.sha256(repr(names or _source(cell).splitlines()[:1]).encode()).hexdigest()[:8]
         seen[name] += 1
         cell["id"] = name if seen[name] == 1 else f"{name}-{seen[name]}"
+
+
+def _grade_id(cell: Cell) -> str:
+    return re.sub(r"[^a-zA-Z0-9_-]", "-", str(_nbgrader(cell).get("grade_id", "")))[:60]
 
 
 def _tagged_points(cell: Cell, is_strict: bool) -> float | None:

@@ -148,11 +148,11 @@ def test_release_names_a_question_that_cannot_work(tmp_path, cells, words):
 
 def test_release_names_whatever_it_leaves_unmarked(tmp_path, capsys):
     save(tmp_path / "solutions" / "quiz.ipynb", [MAJORITY, MAJORITY_TESTS])
-    save(tmp_path / "solutions" / NAME, [MAJORITY, "print(majority(3))"])
+    save(tmp_path / "solutions" / NAME, [MAJORITY, "print(majority(3))", solution("q = 1"), "assert q"])
     questions.outdated(tmp_path)
     printed = capsys.readouterr().out
     assert "left out solutions/quiz.ipynb" in printed and "“def majority(n):” earns no points" in printed
-    [warning] = questions.misplaced(tmp_path / "solutions")
+    [_, warning] = questions.misplaced(tmp_path / "solutions")
     assert "assert majority(3)" in warning and "--extra" in warning
 
 

@@ -107,16 +107,16 @@ def test_nbgraders_notebooks_need_only_new_names(tmp_path):
     course = tmp_path / "own"
     save(course / "solutions" / NAME, cells)
     save(course / "solutions" / "61_essay.ipynb", [essay])
-    assert labsupport("release", "--extra", course).count("is for you to mark") == 2
+    listing = labsupport("release", "--extra", course)
+    assert "“ours = 1” is for you to mark" in listing and "leave this notebook out" in listing
     assert not files_with("ours", course / "lessons")
     ada = {"majority": MAJORITY, "spare": spare, "manual": "my_example = spare(7)"}
     ben = {"size": "SIZE = 5", "majority": WRONG["60.1"], "spare": "def spare(n): return (n - 1) // 2"}
     submit(tmp_path, course, {"ada": ada, "ben": ben})
-    submit(tmp_path, course, {"ada": {"manual": "Quorums overlap."}, "ben": {}}, "61_essay.ipynb")
+    submit(tmp_path, course, {"ada": {"manual": "Quorums overlap."}, "ben": {"manual": "No idea."}}, "61_essay.ipynb")
     assert points(grade(tmp_path, course)) == {"ada": [1, 0.5, 0.25], "ben": [0, 0.5, 0]}
     with served(tmp_path / "out") as (url, _):
         assert "my_example" in request(f"{url}mark?learner=ada&assignment=60")[1]
-        assert "Quorums overlap." in request(f"{url}mark?learner=ada&assignment=61")[1]
 
 
 def test_an_earlier_lesson_with_nbgraders_metadata_keeps_its_marks(tmp_path):
