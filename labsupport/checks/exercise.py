@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import importlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport.checks.staircase import StagePlan, Staircase
@@ -266,5 +266,10 @@ class Lesson:
 
     @property
     def points(self) -> float:
-        total = round(sum(exercise.points for exercise in self.exercises), 6)
-        return int(total) if total == int(total) else total
+        return total_points(self.exercises)
+
+
+def total_points(exercises: Iterable[Exercise]) -> float:
+    """Add up the points of exercises. Fractions leave no rounding error, and a whole number is an `int`."""
+    total = round(sum(exercise.points for exercise in exercises), 6)
+    return int(total) if total == int(total) else total

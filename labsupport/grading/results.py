@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from labsupport import formats
-from labsupport.checks.exercise import Exercise, Lesson
+from labsupport.checks.exercise import Exercise, Lesson, total_points
 from labsupport.grading.assembly.similarity import Group
 from labsupport.grading.intake.instructor import Adjustment, Lapsed
 from labsupport.grading.intake.roster import Entry
@@ -250,7 +250,7 @@ class Paper:
         if self.lesson.rules.marks:
             return self.lesson.points
         required = [one for one in self.marks if one.exercise.id not in self.lesson.rules.optional]
-        return sum(one.exercise.points for one in required if not one.is_excused)
+        return total_points(one.exercise for one in required if not one.is_excused)
 
     @property
     def work(self) -> tuple[str, ...]:

@@ -238,6 +238,7 @@ def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
     exercise = attempt.exercise
     if attempt.path is None and isinstance(exercise, Question):
         answer, code = _answer_in_history(exercise)
+        objects = list(filter(callable, map(ipython_shell().user_ns.get, exercise.takes)))
     elif attempt.path is None:
         answer = Answer.of(exercise.takes, objects)
         code = Code.of_objects(objects)

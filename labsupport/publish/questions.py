@@ -22,6 +22,7 @@ from labsupport.questions import question, reading
 from labsupport.questions.question import Question
 
 NAME = re.compile(r"[5-9]\d_[\w-]+")
+LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\(([\w./-]+)\)")
 RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no other notebook has"
 
 
@@ -40,7 +41,11 @@ def outdated(root: Path) -> dict[Path, str]:
             cells = conversion.cells_of(solved.text)
             conversion.require_supported(cells)
         earlier = question.released(folder)
-        if lines := [*_listing(solved.public.questions, earlier.questions), *solved.notes]:
+        if lines := [
+            *_listing(solved.public.questions, earlier.questions),
+            *solved.notes,
+            *_missing_images(cells, root),
+        ]:
             print(f"solutions/{path.name}", *lines, sep="\n  ")
         problems += [f"In {path.name}, {problem}" for problem in _problems(solved.public.questions, cells)]
         is_new = not (folder / "lesson.py").exists()
@@ -125,6 +130,13 @@ def _listing(questions: Sequence[Question], earlier: Sequence[Question]) -> Iter
     for old in earlier:
         if old.id not in {one.id for one in questions}:
             yield f"{old.id} {old.title} was deleted, so it no longer counts, even in work that is already graded"
+
+
+def _missing_images(cells: Sequence[conversion.Cell], root: Path) -> Iterator[str]:
+    texts = (conversion.learners_source(cell) for cell in cells if cell["cell_type"] == "markdown")
+    for name in LOCAL_IMAGE.findall("\n".join(texts)):
+        if not any((course / "lessons" / name).exists() for course in (root, locations.COURSE)):
+            yield f"learners will not see the image {name} until you save it as lessons/{name}"
 
 
 def _problems(questions: Sequence[Question], cells: Sequence[conversion.Cell]) -> Iterator[str]:

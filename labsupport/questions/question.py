@@ -7,11 +7,13 @@ import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
+
+if TYPE_CHECKING:
+    from labsupport.checks.answer import Answer
 
 FILE_NAME = "questions.json"
 MAGIC = re.compile(r"%%check (\d+\.\d+)\s*")  # This is the first line of a learner's test cell.
@@ -74,6 +76,8 @@ class Question(Exercise):
 
     def answer(self, cells: Iterable[str]) -> Answer:
         """Return the answer that these cells give when they run in this order."""
+        from labsupport.checks.answer import Answer  # Listing the lessons does not need this slow import.
+
         return Answer(self.takes, CELLS, json.dumps(list(cells)).encode())
 
 

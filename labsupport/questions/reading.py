@@ -147,8 +147,8 @@ class _Reader:
 
     def _setup_cell(self, questions: Sequence[Question]) -> Cell:
         """Return the cell that defines ``%%check``. Its list shows the grader that a notebook predates a question."""
-        purpose = f" It enables the tests of {', '.join(one.id for one in questions)}." if questions else ""
-        source = f"# Run this cell first, and again after a restart.{purpose}\nimport labsupport"
+        purpose = f"\n# It enables the tests of {', '.join(one.id for one in questions)}." if questions else ""
+        source = f"# Run this cell first, and again after a restart.{purpose}\nfrom labsupport import check, progress"
         return {"cell_type": "code", "id": SETUP_CELL.format(number=self.number), "metadata": {}, "source": source}
 
     def _question_at(self, index: int) -> tuple[Question, Script, Cell] | None:

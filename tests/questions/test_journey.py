@@ -65,11 +65,12 @@ def test_a_learner_fails_edits_and_passes_without_the_instructors_folder(course,
         assert card(2).startswith("NOT STARTED 60.1")
         assert "line 3" in card(2, "def majority(n):\n    if n == 3: return 2\n    raise NotImplementedError")
         assert "\n".join(card(2, WRONG["60.1"]).splitlines()[:4]) in PAGE
+        assert "`majority` has not changed" in card(2)
         assert card(2, MAJORITY).startswith("PASS 60.1")
         book.inject("client.set('lock', 'an experiment')")
         assert card(5, ACQUIRE).startswith("PASS 60.2")
         assert "Hidden tests" in card(5)
-        assert "✓ 60.1" in book.inject("print(labsupport.progress())").output_text
+        assert "✓ 60.1" in book.inject("print(progress())").output_text
 
 
 def test_a_broken_answer_costs_only_its_own_question(course, tmp_path):

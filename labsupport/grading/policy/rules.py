@@ -9,7 +9,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from labsupport.checks.exercise import Lesson
+from labsupport.checks.exercise import Lesson, total_points
 from labsupport.grading import dates
 from labsupport.lessons.catalogue import TOUR_TITLE, is_stop, lesson_of, name_of
 
@@ -123,9 +123,9 @@ class Assignment(Lesson):
         return self.name
 
     @functools.cached_property
-    def points(self) -> float:  # type: ignore[override]  # Unlike a lesson's maximum, it can be a fraction.
+    def points(self) -> float:
         """The maximum: the one that term.toml sets, or else that of its exercises."""
-        return self.rules.points or sum(one.points for one in self.exercises if one.id not in self.rules.optional)
+        return self.rules.points or total_points(one for one in self.exercises if one.id not in self.rules.optional)
 
     @functools.cached_property
     def ids(self) -> frozenset[str]:
