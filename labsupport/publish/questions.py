@@ -39,7 +39,8 @@ def outdated(root: Path) -> dict[Path, str]:
         with conversion.errors_naming(path):
             solved = reading.read(path.read_text("utf-8"), folder)
             cells = conversion.cells_of(solved.text)
-            conversion.require_supported(cells)
+            if solved.public.questions:  # A misspelled marker must not bring hidden tests into the stored file.
+                conversion.require_supported(cells)
         earlier = question.released(folder)
         if lines := [
             *_listing(solved.public.questions, earlier.questions),
