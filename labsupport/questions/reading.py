@@ -240,7 +240,7 @@ class _Reader:
         elif points:
             self.notes.append(f"{name} is for you to mark; award its {points} point(s) with “Add points” in the review")
         elif is_untested:
-            self.notes.append(f"{name} earns no points, because no test uses a name that it defines")
+            self.notes.append(f"{name} earns no points, because no graded test uses a name that it defines")
         if is_untested:
             _add_tags(cell, WRITTEN_ANSWER)
         if _is_code(cell) and HIDDEN.search(source):
