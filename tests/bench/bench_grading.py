@@ -20,7 +20,6 @@ grades the same class with release 1.4.0 too.
 from __future__ import annotations
 
 import contextlib
-import csv
 import json
 import os
 import random
@@ -30,21 +29,17 @@ import subprocess
 import sys
 import tempfile
 import time
-import venv
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
-
-from platformdirs import user_cache_path
 
 from labsupport.errors import LabBug, SetupError
 from labsupport.grading import grade
 from labsupport.lessons import catalogue
-from labsupport.processes import capacity
 from labsupport.services.commands import prefetch
 from tests import given
 from tests.bench.copies import MAX_COST_RATIO, RELEASE, released_copy
+from tests.bench.peer_graders import autograde, run_peer
 from tests.lessons.edited_solution import full_source
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -55,7 +50,6 @@ os.environ["PYTHONPATH"] = str(CORPUS)  # The grader's child processes also impo
 import grading_course  # noqa: E402
 from grading_course import RIGHT  # noqa: E402
 
-PEERS = ("nbgrader==0.9.6", "otter-grader==7.0.0")
 LEARNERS, QUICK_LEARNERS = 100, 20
 OTTERS, QUICK_OTTERS = 20, 4  # Otter grades only a sample, because it takes seconds per notebook.
 ROUNDS, QUICK_ROUNDS = 3, 1
@@ -145,7 +139,7 @@ def _peer_rows(folder: Path, quick: bool, with_otter: bool) -> Iterator[dict]:
     sample = dict(list(learners.items())[: QUICK_OTTERS if quick else OTTERS])
     for _ in range(QUICK_ROUNDS if quick else ROUNDS):
         rates["ours"].append(_rate(learners, lambda: _grade_with_labsupport(folder, learners)))
-        rates["nbgrader"].append(_rate(learners, peers.nbgrader))
+        rates["nbgrader"].append(_rate(learners, lambda: autograde(peers.course, NAME)))
         if with_otter:
             rates["otter"].append(_rate(sample, lambda: peers.otter(sample)))
     ours = statistics.median(rates["ours"])
@@ -225,7 +219,7 @@ def _real_lesson_row(folder: Path, peers: Peers, size: int) -> dict[str, Any]:
         return {learner.name: float(learner.points) for learner in found.learners}
 
     rates = []
-    for run_grader in (ours, lambda: peers.nbgrader(course)):
+    for run_grader in (ours, lambda: autograde(course, NAME)):
         started = time.monotonic()
         marks = run_grader()
         rates.append(60 * size / (time.monotonic() - started))
@@ -283,16 +277,15 @@ class Peers:
     """
 
     def __init__(self, folder: Path, learners: dict[str, dict[str, str]]) -> None:
-        self._programs = _installed()
         self._folder, self._learners = folder, learners
-        self._course = folder / "nbgrader"
-        (self._course / "source" / NAME).mkdir(parents=True)
-        self._course.joinpath("nbgrader_config.py").write_text("c = get_config()\nc.CourseDirectory.course_id = 'c'\n")
-        source = self._course / "source" / NAME / "99.ipynb"
+        self.course = folder / "nbgrader"
+        (self.course / "source" / NAME).mkdir(parents=True)
+        self.course.joinpath("nbgrader_config.py").write_text("c = get_config()\nc.CourseDirectory.course_id = 'c'\n")
+        source = self.course / "source" / NAME / "99.ipynb"
         source.write_text(json.dumps(_with_tests(RIGHT)), "utf-8")
-        self._run(self._course, "nbgrader", "generate_assignment", NAME, "--create")
+        run_peer(self.course, "nbgrader", "generate_assignment", NAME, "--create")
         for name, answers in learners.items():
-            submitted = self._course / "submitted" / name / NAME
+            submitted = self.course / "submitted" / name / NAME
             submitted.mkdir(parents=True)
             (submitted / "99.ipynb").write_text(json.dumps(_with_tests(answers)), "utf-8")
         self._otter = folder / "otter"
@@ -301,7 +294,7 @@ class Peers:
         """Build the autograder that `otter` runs."""
         self._otter.mkdir()
         (self._otter / "master.ipynb").write_text(json.dumps(_master()), "utf-8")
-        self._run(self._otter, "otter", "assign", "master.ipynb", "dist", "--no-run-tests", "--no-pdfs")
+        run_peer(self._otter, "otter", "assign", "master.ipynb", "dist", "--no-run-tests", "--no-pdfs")
         self._zip = next((self._otter / "dist" / "autograder").glob("*.zip"))
 
     def assign_lesson(self, course: Path, file_name: str, size: int) -> None:
@@ -318,7 +311,7 @@ class Peers:
         }
         (course / "kernels" / "python3").mkdir(parents=True)
         (course / "kernels" / "python3" / "kernel.json").write_text(json.dumps(kernel))
-        self._run(course, "nbgrader", "generate_assignment", NAME, "--create", "--ClearSolutions.enabled=False")
+        run_peer(course, "nbgrader", "generate_assignment", NAME, "--create", "--ClearSolutions.enabled=False")
         notebook = json.loads((course / "release" / NAME / file_name).read_text("utf-8"))
         solved = {cell["id"]: cell for cell in json.loads((ROOT / "solutions" / file_name).read_text("utf-8"))["cells"]}
         for cell in notebook["cells"]:
@@ -329,26 +322,6 @@ class Peers:
             submitted.mkdir(parents=True)
             (submitted / file_name).write_text(json.dumps(_named(notebook, str(index))), "utf-8")
 
-    def nbgrader(self, course: Path | None = None) -> dict[str, float]:
-        """Run `nbgrader autograde` on a course, by default the small one, and return each learner's mark."""
-        course = course or self._course
-        names = sorted(os.listdir(course / "submitted"))
-        count = min(capacity.cores(), len(names))
-        with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(count) as threads:
-            # Each process gets a course of its own, so that none waits for another's lock on the gradebook.
-            shares = [Path(folder, str(index)) for index in range(count)]
-            for index, share in enumerate(shares):
-                shutil.copytree(
-                    course, share, ignore=shutil.ignore_patterns("out", *set(names) - set(names[index::count]))
-                )
-            return {name: mark for marks in threads.map(self._autograde, shares) for name, mark in marks.items()}
-
-    def _autograde(self, course: Path) -> dict[str, float]:
-        self._run(course, "nbgrader", "autograde", NAME, "--create", "--force")
-        self._run(course, "nbgrader", "export", "--to", "grades.csv")
-        with (course / "grades.csv").open(newline="") as file:
-            return {row["student_id"]: float(row["raw_score"]) for row in csv.DictReader(file)}
-
     def otter(self, learners: dict[str, dict[str, str]]) -> dict[str, float]:
         """Run `otter run` on each of these learners' notebooks in turn, and return their marks."""
         marks = {}
@@ -356,34 +329,10 @@ class Peers:
             folder = self._otter / name
             folder.mkdir(exist_ok=True)
             (folder / "master.ipynb").write_text(json.dumps(_without_tests(answers)), "utf-8")
-            self._run(folder, "otter", "run", "-a", str(self._zip), "-o", str(folder), "master.ipynb")
+            run_peer(folder, "otter", "run", "-a", str(self._zip), "-o", str(folder), "master.ipynb")
             results = json.loads((folder / "results.json").read_text("utf-8"))
             marks[name] = float(sum(test.get("score", 0) for test in results["tests"]))
         return marks
-
-    def _run(self, folder: Path, *arguments: str) -> None:
-        path = f"{self._programs}{os.pathsep}{os.environ['PATH']}"
-        command = [str(self._programs / arguments[0]), *arguments[1:]]
-        environment = {**os.environ, "PATH": path, "JUPYTER_PLATFORM_DIRS": "1", "JUPYTER_PATH": str(folder)}
-        done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
-        if done.returncode:
-            raise SetupError(
-                f"{' '.join(arguments[:2])} failed:\n{done.stderr[-2000:]}", do=f"look at {self._programs}"
-            )
-
-
-def _installed() -> Path:
-    """Return the directory of the baseline graders' executables, installing them on first use."""
-    home = user_cache_path("labsupport") / f"bench-{'-'.join(PEERS)}-{sys.version_info[0]}.{sys.version_info[1]}"
-    ready = home / "ready"
-    if not ready.exists():
-        print(f"installing {' and '.join(PEERS)} into {home} ...", file=sys.stderr, flush=True)
-        venv.create(home, with_pip=True, clear=True)
-        command = [str(home / "bin" / "python"), "-m", "pip", "install", "--quiet", *PEERS]
-        if subprocess.call(command, stdout=sys.stderr):
-            raise SetupError("nbgrader and Otter could not be installed.", do="check the network connection and retry")
-        ready.touch()
-    return home / "bin"
 
 
 def _code_cell(source: str, **metadata: Any) -> dict[str, Any]:

@@ -1,0 +1,155 @@
+"""Compare labsupport's marks and speed with nbgrader's, on the assignment that `nbgrader quickstart` generates.
+
+The assignment is generated at run time, and labsupport gets its files unchanged, except for the notebooks' names. Each
+grader releases it, and the same model-written answers go into both sets of released notebooks. No two learners have the
+same code in any answer. A time covers the commands that lead from the submitted files to a table of marks. labsupport
+uses its sandbox, and nbgrader gets one process per core.
+
+``bench nbgrader/marks`` only compares the marks of six submissions.
+"""
+
+from __future__ import annotations
+
+import csv
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from labsupport.errors import LabBug, LearnerError
+from tests.bench.peer_graders import autograde, run_peer
+from tests.given import ROOT
+
+ASSIGNMENT = "ps1"
+NEW_NAMES = {"problem1.ipynb": "50_problem1.ipynb", "problem2.ipynb": "51_problem2.ipynb"}
+LEARNERS = 100
+QUICK_LEARNERS = 12
+SPEEDUP = 5
+
+
+class Work(NamedTuple):
+    """One kind of submission: the bodies of its two functions, and the points that they deserve."""
+
+    squares: str
+    sum_of_squares: str
+    points: float
+    empties_tests: bool = False
+
+
+GUARD = "if {n} <= 0:\n        raise ValueError({n})\n    "
+SQUARES = "return [(k + 1) * (k + 1) for k in range({n})]"
+OFF_BY_ONE = "return [k * k for k in range({n})]"
+SUM = "values = squares({n})\n    return sum(values)"
+FORMULA = "return {n} * ({n} + 1) * (2 * {n} + 1) // 6"
+KINDS = {
+    "right": Work(GUARD + SQUARES, SUM, 3),
+    "accepts invalid input": Work(SQUARES, SUM, 2),
+    "uses a formula instead of its first answer": Work(GUARD + SQUARES, FORMULA, 2.5),
+    "off by one, with emptied test cells": Work(GUARD + OFF_BY_ONE, SUM, 1.5, empties_tests=True),
+    "half finished": Work(SQUARES, "raise NotImplementedError()", 1),
+    "a syntax error in the first answer": Work("return [{n}", FORMULA, 0.5),
+}
+
+
+class Graded(NamedTuple):
+    marks: dict[str, float]
+    elapsed_s: float
+
+
+def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
+    """Yield both graders' marks for each kind of submission, and then their rates for a class."""
+    if part not in ("", "marks"):
+        raise LearnerError(f"The benchmark nbgrader has no part {part}.", do="run nbgrader or nbgrader/marks")
+    with tempfile.TemporaryDirectory(prefix="bench-nbgrader-") as name:
+        folder = Path(name)
+        _release(folder)
+        learners = _class_of(range(len(KINDS)))
+        ours, theirs = _grade(folder, learners)
+        for learner, kind in learners.items():
+            marks = ours.marks.get(learner, float("nan")), theirs.marks[learner]
+            points = KINDS[kind].points
+            yield _row(kind, *marks, "points", f"both give {points:g}", marks == (points, points))
+        if part:
+            return
+        size = QUICK_LEARNERS if quick else LEARNERS
+        ours, theirs = _grade(folder, _class_of(range(len(KINDS), len(KINDS) + size)))
+        same = len(ours.marks.items() & theirs.marks.items())
+        yield {"case": "the same mark", "value": same, "unit": "learners", "goal": f"all {size}", "holds": same == size}
+        rates = 60 * size / ours.elapsed_s, 60 * size / theirs.elapsed_s
+        # In a small class, the time to start dominates.
+        goal = (None, None) if quick else (f"at least {SPEEDUP} times the baseline", rates[0] >= SPEEDUP * rates[1])
+        yield _row(f"a class of {size}, two notebooks each", *rates, "learners/min", *goal)
+
+
+def _row(case: str, ours: float, theirs: float, unit: str, goal: str | None, holds: bool | None) -> dict:
+    baseline = {"baseline": "nbgrader", "baseline_value": theirs}
+    return {"case": case, "value": ours, "unit": unit, **baseline, "goal": goal, "holds": holds}
+
+
+def _class_of(numbers: range) -> dict[str, str]:
+    """Return each learner's kind of submission."""
+    return {f"learner{number:03}": list(KINDS)[number % len(KINDS)] for number in numbers}
+
+
+def _release(folder: Path) -> None:
+    """Create and release the assignment in two courses, `theirs` and `ours`."""
+    run_peer(folder, "nbgrader", "quickstart", "theirs")
+    run_peer(folder / "theirs", "nbgrader", "generate_assignment", ASSIGNMENT)
+    solutions = shutil.copytree(folder / "theirs/source" / ASSIGNMENT, folder / "ours/solutions")
+    for old, new in NEW_NAMES.items():
+        (solutions / old).rename(solutions / new)
+    _labsupport("release", "--extra", folder / "ours")
+
+
+def _grade(folder: Path, learners: dict[str, str]) -> tuple[Graded, Graded]:
+    """Grade a class from scratch with labsupport, and then with nbgrader."""
+    ours = folder / "ours"
+    theirs = folder / "theirs"
+    submitted = folder / "submitted"
+    results = folder / "results"
+    for earlier in (submitted, results, theirs / "submitted"):
+        shutil.rmtree(earlier, ignore_errors=True)
+    for learner, kind in learners.items():
+        for old, new in NEW_NAMES.items():
+            _submit(ours / "lessons" / new, submitted / learner, learner, KINDS[kind])
+            released = theirs / "release" / ASSIGNMENT / old
+            _submit(released, theirs / "submitted" / learner / ASSIGNMENT, learner, KINDS[kind])
+
+    started = time.monotonic()
+    _labsupport("grade", submitted, "--out", results, "--extra", ours)
+    between = time.monotonic()
+    their_marks = autograde(theirs, ASSIGNMENT)
+    ended = time.monotonic()
+    return Graded(_marks_in(results), between - started), Graded(their_marks, ended - between)
+
+
+def _submit(released: Path, folder: Path, learner: str, work: Work) -> None:
+    """Save a released notebook in `folder`, with answers whose parameter is named after the learner."""
+    notebook = json.loads(released.read_text("utf-8"))
+    for cell in notebook["cells"]:
+        source = "".join(cell["source"])
+        for function, body in (("squares", work.squares), ("sum_of_squares", work.sum_of_squares)):
+            if source.startswith(f"def {function}("):
+                cell["source"] = f"def {function}({learner}):\n    {body.format(n=learner)}"
+        if cell["cell_type"] == "markdown" and "your answer here" in source.lower() and len(source) < 40:
+            cell["source"] = f"This is the written answer of {learner}."
+        if work.empties_tests and cell["cell_type"] == "code" and "assert" in source.lower():
+            cell["source"] = "pass"
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / released.name).write_text(json.dumps(notebook), "utf-8")
+
+
+def _marks_in(results: Path) -> dict[str, float]:
+    with (results / "grades.csv").open(newline="", encoding="utf-8-sig") as file:
+        return {row["learner"]: float(row["points"]) for row in csv.DictReader(file)}
+
+
+def _labsupport(*words: str | Path) -> None:
+    done = subprocess.run([sys.executable, "-m", "labsupport", *words], cwd=ROOT, capture_output=True, text=True)
+    if done.returncode:
+        raise LabBug(f"labsupport {words[0]} failed:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
