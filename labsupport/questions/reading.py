@@ -34,6 +34,10 @@ HIDDEN = re.compile(
     r"^([ \t]*)#+ *BEGIN HIDDEN TESTS[ #]*\n(?:(?!.*BEGIN HIDDEN TESTS).*\n)*?[ \t]*#+ *END HIDDEN TESTS[ #]*$", re.M
 )
 HIDDEN_NOTE = "# More tests, which you cannot see, run here when your notebook is graded."
+NO_QUESTION = (
+    "no cell asserts anything about a name that an answer defines, so `grade` and `review` leave this notebook out; "
+    "add a test cell, or move these answers into a notebook that has one"
+)
 
 Cell = dict[str, Any]
 
@@ -69,7 +73,8 @@ def read(text: str, folder: Path) -> Solved:
     notebook = json.loads(text)
     cells = [cell for cell in notebook["cells"] if "instructor-only" not in _tags(cell)]
     reader = _Reader(cells, folder)
-    title = re.search(r"^# +(?:\d+ · )?(.+)", "\n".join(_source(one) for one in cells if not _is_code(one)), re.M)
+    texts = (_source(cell) for cell in cells if not (_is_code(cell) or is_answer(cell)))
+    title = re.match(r"\s*# +(?:\d+ · )?(.+)", next(texts, ""))
     name = title[1].strip() if title else folder.name.partition("_")[2].replace("_", " ").capitalize()
     questions = reader.convert()
     public = Released(name, questions, reader.ids)
@@ -109,7 +114,8 @@ class _Reader:
         generated = statements.form(LESSON_MODULE.format(notebook=folder.name[1:]))
         self.has_own_module = module.is_file() and statements.form(module.read_text("utf-8")) != generated
         self.is_nbgraders = any(_nbgrader(cell).get("grade") for cell in cells)
-        _give_ids(cells, prefers_nbgraders=not self.has_own_module or bool(self.ids))
+        # Learners already have the cells of a lesson with its own module, under whichever IDs it was released with.
+        _give_ids(cells, prefers_nbgraders=not self.has_own_module or any(_grade_id(one) in self.ids for one in cells))
         self.code = [cell for cell in cells if _is_code(cell) and not is_full_check(cell)]
         self.sources = list(map(_source, self.code))
         self.visible = list(map(_without_hidden, self.sources))
@@ -132,16 +138,17 @@ class _Reader:
         self._note_names_from_tests()
         for cell in self.cells:
             self._convert_other(cell)
+        if not (questions or self.has_own_module):
+            self.notes = [NO_QUESTION]
         if questions or not self.has_own_module:
-            position = next((index for index, cell in enumerate(self.cells) if _is_code(cell)), len(self.cells))
-            has_title = position and _source(self.cells[0]).startswith("# ")
+            has_title = any(not _is_code(cell) and _source(cell).startswith("# ") for cell in self.cells[:1])
             self.cells.insert(1 if has_title else 0, self._setup_cell(questions))
         return questions
 
     def _setup_cell(self, questions: Sequence[Question]) -> Cell:
         """Return the cell that defines ``%%check``. Its list shows the grader that a notebook predates a question."""
-        purpose = f" It enables the tests of {', '.join(one.id for one in questions)}." if questions else ""
-        source = f"# Run this cell first, and again after a restart.{purpose}\nimport labsupport"
+        purpose = f"\n# It enables the tests of {', '.join(one.id for one in questions)}." if questions else ""
+        source = f"# Run this cell first, and again after a restart.{purpose}\nfrom labsupport import check, progress"
         return {"cell_type": "code", "id": SETUP_CELL.format(number=self.number), "metadata": {}, "source": source}
 
     def _question_at(self, index: int) -> tuple[Question, Script, Cell] | None:
@@ -152,7 +159,7 @@ class _Reader:
         may_be_new = is_known or not self.has_own_module
         points = _tagged_points(cell, is_strict=may_be_new)
         if index in self.answers:
-            if points is not None:
+            if points is not None and may_be_new:
                 raise _refusal(cell, "has both a solution and points", "put the asserts and the tag in a cell below it")
             return None
         if points is None and may_be_new and _nbgrader(cell).get("grade"):
@@ -247,12 +254,17 @@ def _give_ids(cells: Sequence[Cell], prefers_nbgraders: bool) -> None:
     """Give each cell an ID that survives edits. An older notebook has none until JupyterLab adds random ones."""
     seen = collections.Counter[str]()
     for cell in cells:
-        grade_id = re.sub(r"[^a-zA-Z0-9_-]", "-", str(_nbgrader(cell).get("grade_id", "")))[:60]
+        grade_id = _grade_id(cell)
         if cell.get("id") and not (grade_id and prefers_nbgraders and not {"exercise", "check"} & set(_tags(cell))):
             continue
-        name = grade_id or hashlib.sha256(_source(cell).partition("\n")[0].encode()).hexdigest()[:8]
+        names = sorted(statements.bound(_source(cell))) if is_answer(cell) else []
+        name = grade_id or hashlib.sha256(repr(names or _source(cell).splitlines()[:1]).encode()).hexdigest()[:8]
         seen[name] += 1
         cell["id"] = name if seen[name] == 1 else f"{name}-{seen[name]}"
+
+
+def _grade_id(cell: Cell) -> str:
+    return re.sub(r"[^a-zA-Z0-9_-]", "-", str(_nbgrader(cell).get("grade_id", "")))[:60]
 
 
 def _tagged_points(cell: Cell, is_strict: bool) -> float | None:
