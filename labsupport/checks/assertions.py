@@ -15,6 +15,8 @@ from importlib.machinery import SourceFileLoader
 from types import CodeType, SimpleNamespace
 from typing import Any
 
+from labsupport.node.verdict import FailedAssertion
+
 MAX_LINES = 20
 MAX_LINE_LENGTH = 300
 VERBOSITY_ADVICE = re.compile(r"(, u|^U)se '?-vv?'? to (show|get more diff)$")  # A check has no such option.
@@ -22,10 +24,6 @@ VERBOSITY_ADVICE = re.compile(r"(, u|^U)se '?-vv?'? to (show|get more diff)$")  
 ADDRESS = re.compile(r"<function (?:\S+\.)?(\S+) at 0x[0-9a-f]+>|<built-in method (\w+) of [^>]*>| at 0x[0-9a-f]+(?=>)")
 # These lines only say which of the check's objects a method belongs to, as in "where result = <Child>.result".
 METHOD_LOOKUP = re.compile(r"^ \+( +)where (\w+) = (?:<|namespace\().*\.\2$(?:\n \+\1 .*)*", re.MULTILINE)
-
-
-class FailedAssertion(AssertionError):
-    """An instructor's assertion that did not hold. Its text has the statement, and then pytest's explanation."""
 
 
 class RewritingLoader(SourceFileLoader):

@@ -15,13 +15,12 @@ from contextlib import AbstractContextManager
 from typing import Any, NoReturn, TypeVar
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.assertions import FailedAssertion
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.search import Search
 from labsupport.copying.packing import CannotCopy
 from labsupport.errors import DISK_ERRORS, LabError
 from labsupport.node.trace import Trace
-from labsupport.node.verdict import NO_EXCEPTION, Cause, Cited, Outcome, Verdict
+from labsupport.node.verdict import NO_EXCEPTION, Cause, Cited, FailedAssertion, Outcome, Verdict
 from labsupport.node.verdict import Misconception as Misconception
 from labsupport.node.verdict import Named as Named
 from labsupport.node.verdict import proved as proved

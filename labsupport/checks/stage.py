@@ -91,10 +91,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, ClassVar, NoReturn, TypeVar
 
 from labsupport.checks.answer import Answer
-from labsupport.checks.assertions import FailedAssertion
 from labsupport.checks.inputs import Inputs
 from labsupport.checks.lanes import play_lanes
 from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, proved
+from labsupport.node.verdict import FailedAssertion
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import Interrupted
 from labsupport.observe.child.peer import Peer, run_with_peer

@@ -39,7 +39,6 @@ from typing import Any, ClassVar, NoReturn
 
 from labsupport.checkers.finding import Finding
 from labsupport.checks.answer import Answer
-from labsupport.checks.assertions import FailedAssertion
 from labsupport.checks.in_process import InProcessSession
 from labsupport.checks.node_judge import Apart, BaseSession, Raised, RemoteNode, Session
 from labsupport.checks.run import (
@@ -66,6 +65,7 @@ from labsupport.node.messages import RequestFailed
 from labsupport.node.runner import SECOND
 from labsupport.node.spacetime import MAX_DESCRIPTION_CHARS, drawn
 from labsupport.node.trace import Event, Trace
+from labsupport.node.verdict import FailedAssertion
 from labsupport.sim import watchdog
 from labsupport.sim.core import Violated
 from labsupport.sim.evidence import About, Deadline, Last, fingerprint, locate
@@ -619,7 +619,7 @@ class Trial:
         self.explain_exception()
         error = violated.error
         shown = self.before_errors
-        if self.run is None:
+        if self.run is None and not isinstance(error, FailedAssertion):
             raise ReplayEnded
         story = self._story(lambda event: not shown or event.label in shown or event.kind == "error")
         last = Trace(story.nodes, story.records[-MAX_EVIDENCE_LINES:], story.seed)

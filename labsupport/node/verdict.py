@@ -20,6 +20,10 @@ CLEARED = ("passed", "not applicable")  # A test case with one of these results 
 NO_EXCEPTION = "no exception"  # A verdict expects this if the learner's code has raised one. No card shows it.
 
 
+class FailedAssertion(AssertionError):
+    """An instructor's assertion that did not hold. Its text has the statement, and then pytest's explanation."""
+
+
 def proved(named: Named) -> str:
     """Return the ID of the misconception to report, or "" if there is none.
 

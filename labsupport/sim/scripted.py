@@ -25,7 +25,7 @@ from labsupport.node.faults import Link
 from labsupport.node.messages import Message
 from labsupport.node.runner import SECOND, Host, Wait
 from labsupport.node.trace import Event
-from labsupport.node.verdict import Cited, Named, proved
+from labsupport.node.verdict import Cited, FailedAssertion, Named, proved
 from labsupport.sim.core import Core, CrashNow, Property, Violated
 from labsupport.sim.evidence import About
 from labsupport.sim.packet import Packet
@@ -432,8 +432,8 @@ class ScriptedWorld(World):
                     observer.saved(node, detail)
                 elif kind == "crash":
                     observer.crashed(node)
-        except BrokenInvariant as violation:
-            self.found = violation
+        except (BrokenInvariant, FailedAssertion) as violation:
+            self.found = violation if isinstance(violation, BrokenInvariant) else BrokenInvariant(str(violation))
             self.found_at = index
             self.node_inspectors.append(Invariant())
 

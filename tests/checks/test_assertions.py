@@ -1,6 +1,7 @@
 """A failed assert fails the answer and shows its values if an instructor wrote it, and otherwise never does."""
 
 import dataclasses
+import pkgutil
 import py_compile
 import sys
 from importlib.util import find_spec
@@ -150,6 +151,14 @@ def test_an_instructors_assert_decides_the_verdict_for_learner_and_grader(judge,
     assert "more than half" in graded.requirement
     assert bool(graded.again) == check.startswith("Simulated")
     assert once_known(lambda: judge(check, WRONG, interactive=True)).summary == graded.summary
+
+
+@pytest.mark.parametrize("check", ["SimulatedCase", "SimulatedClient", "SimulatedMonitor"])
+def test_a_replay_ends_at_the_same_assertion(judge, check):
+    answer = {"__name__": __name__}
+    exec(ANSWER.format(WRONG), answer)
+    world = pkgutil.resolve_name(f"{PACKAGE}.checks:{check}").replay({"Server": answer["Server"]}, "four nodes", 1)
+    assert world.violation.sentence.startswith("the test `assert ")
 
 
 @pytest.mark.parametrize("check", ["InSetup", "SimulatedSetup", "InLibrary"])
