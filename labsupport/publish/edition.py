@@ -48,7 +48,8 @@ FOR_LEARNERS = (
 )
 # The notebooks link to these pages in lessons/.
 LESSON_PAGES = (glossary.FILE_NAME, "SOURCE_DOCUMENT.md", "TOOLS.md")
-LESSON_TESTS = ("conftest.py", "test_exercises.py")  # With these in lessons/, pytest checks the answers.
+# With these in lessons/, pytest checks the answers.
+LESSON_TESTS = ("conftest.py", "test_exercises.py", "tour/test_with_testbook.py")
 OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
 NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
 SIGN_OF_ANSWERS = re.compile(rb'BEGIN SOLUTION|"x-(?:\d\d|T)(?:-\d+)?"')

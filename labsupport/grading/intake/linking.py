@@ -25,7 +25,14 @@ from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reasons import Kind, Reason
 
 A = TypeVar("A", Assembled, Attempt)
-SUPPLIED_SHOP = "examples/shop/shop.py"  # Every course folder has it, with the functions that task T.7 replaces.
+# Every course folder has these, with functions that are named like those of some exercises.
+SUPPLIED_EXAMPLES = (
+    "examples/leader_scheduler.py",
+    "examples/pubsub_audit.py",
+    "examples/rpc_inventory.py",
+    "examples/shop/shop.py",
+    "examples/two_terminals/hello_server.py",
+)
 IMPORT_STATEMENT = re.compile(r"^[ \t]*(?:from[ \t]+[\w.]+[ \t]+)?import\b[^#\n]*", re.MULTILINE)
 
 
@@ -191,7 +198,7 @@ def _accounted(
             review = Reason(Kind.NOT_ATTACHED, name=printable(answer.checked_file))
         elif answer.missing and not answer.is_waived:
             defining = [path for path, text in unused.items() if projects.defined(text) & set(answer.takes)]
-            defining = [path for path in defining if not path.endswith(SUPPLIED_SHOP)]
+            defining = [path for path in defining if not path.endswith(SUPPLIED_EXAMPLES)]
             if files := defining or suspects:
                 review = Reason(Kind.UNRECOGNIZED, name=printable(posixpath.basename(min(files))))
         yield dataclasses.replace(answer, review=review) if review and not answer.review else answer
