@@ -18,21 +18,27 @@ from labsupport.errors import LearnerError
 from labsupport.node.case_record import CaseRecord
 from labsupport.node.text import masked
 from labsupport.observe.record.experiment import record_of
+from labsupport.observe.sweep import sessions
+from labsupport.observe.sweep.brake import Brake
 from labsupport.observe.sweep.brokers import redelivery_delay_s
 from labsupport.observe.sweep.crash_tap import CrashTap
-from labsupport.observe.sweep.plan import Plan, Trace
-from labsupport.observe.sweep.reader import UNREAD, Reader, call, is_same, shares_fragile_connection
+from labsupport.observe.sweep.effects import Effects
+from labsupport.observe.sweep.plan import Plan, Point, Trace
+from labsupport.observe.sweep.reader import UNREAD, Reader, call, is_same
 from labsupport.observe.sweep.steps import Step, moment_of
 from labsupport.observe.sweep.untapped import Untapped
 from labsupport.observe.sweep.waiting import Follower, Life, NoResult, Rules
 from labsupport.observe.wiretap import one_line
 from labsupport.observe.wiretap.lenient import running_servers
+from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
 
 RECOVERY_S = 30.0
-LOCAL_EFFECTS = "Crashes just before a local effect, such as a write to a file, were not tried."
+LOCAL_EFFECTS = "No crash was tried within a local effect, such as a write to a file, or between two of them."
 EXPIRY = re.compile(r"\b(EX|PX|P?SETEX|P?EXPIRE|lease/grant)\b")
 NO_RPC = "gRPC, Thrift and HTTP calls are not crash points"
 RPC_ADVICE = "to lose an RPC's request or reply, use Proxy.blackhole()"
+
+Start = Callable[[], Follower]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,7 +47,7 @@ class CrashRun:
 
     Attributes:
         moment: When the program was killed, such as "before INCRBY total 5 reaches Redis".
-        message: The message that never arrived, with its values.
+        message: That message, with its values. It never arrived if `moment` begins with "before".
         label: Its short name, such as "basic.ack".
         is_request: Whether the program sent it. Otherwise a server did.
         result: What the function `result` returned or raised afterwards.
@@ -140,7 +146,7 @@ class Sweep:
     result: Callable[[], object]
     done: Callable[[], object] | None
     idle_s: float | None
-    max_crashes: int
+    max_crashes: int | None
     restart: bool
     recovery_s: float = RECOVERY_S
     is_alone: bool = True
@@ -149,48 +155,115 @@ class Sweep:
     def __post_init__(self) -> None:
         self._validate()
         self._reader = Reader(self.result, self.recovery_s)
-        self._reads_late = self.idle_s is not None or shares_fragile_connection(self.result)
-        self._reader.can_poll = not self._reads_late
+        self._budget = self.max_crashes or MAX_FAULT_POINTS
+        self._shares_session = False  # If `result` does, it is only ever called after a run.
+        self._reader.can_poll = not (self.idle_s or sessions.session_ports())
         self._untapped = Untapped(self.is_alone)
         self._rules = Rules(
             self.name, self._reader, self._untapped, self.done, self.idle_s, self.recovery_s, self.is_alone
         )
         self._initial: Any = UNREAD  # This is the result before the program has started.
+        self._is_repeatable = False  # This tells whether a second run without a crash has given the same result.
         self._was_done = True  # This tells whether `done` became true without a crash.
 
     def run(self, report: Callable[[int, int], None] = lambda number, total: None) -> Crashes:
         """Make all runs. `report` is called before each crash."""
+        reader = self._reader
+        # Where an early call of `result` could break a session, the first run shows whether it uses one.
+        is_cautious = not (reader.can_poll or self.idle_s)
         expected, trace = self._plain_run()
-        plan = Plan(trace)
-        if trace.calm_since < math.inf or len(plan.job) > self.max_crashes:
-            plan = Plan(trace, self._idle_run(plan, expected))
-        points = [*plan.job, *plan.others][: self.max_crashes]
-        crashes = self.crashes = Crashes(expected, [], [], [])
-        runs: dict[Step, CrashRun] = {}
+        first = Plan(trace)
+        if is_cautious and not self._shares_session:
+            reader.can_poll = True
+            self._rules.settled = expected
+            again, watched = self._plain_run(first)
+            self._is_repeatable = is_same(again, expected)
+            if self._is_repeatable or self._is_initial(expected):
+                expected, trace = again, watched
+            else:
+                reader.can_poll = False
+        plan = self._plan(trace, expected)
         try:
-            for number, point in enumerate(points, 1):
-                report(number, len(points))
+            crashes = self._try(plan, expected, report, may_plan_again=True)
+        except _Missing:
+            assert self.crashes
+            faults = [run for run in self.crashes.runs if run.is_fault]
+            plan = self._plan_again(plan, expected)
+            crashes = self._try(plan, expected, report, may_plan_again=False)
+            if crashes.verdict != "failed":  # A fault counts even if it did not occur again.
+                crashes.runs += faults
+        if crashes.verdict == "passed" and not first.is_complete(plan.trace.steps):
+            crashes.limits.append("No crash was tried at the messages that only the first run had.")
+        return crashes
+
+    def _plan(self, trace: Trace, expected: Any) -> Plan:
+        plan = Plan(trace)
+        if trace.has_seen_calm or len(plan.job) > self._budget:
+            return Plan(trace, self._idle_run(plan, expected))
+        return plan
+
+    def _plan_again(self, plan: Plan, expected: Any) -> Plan:
+        """Return the plan of a new run, unless that lacked the job. A server keeps some things, such as scripts."""
+        settled = self._rules.settled
+        again, trace = self._plain_run(plan)
+        if is_same(again, expected) and (self._reader.can_poll or plan.ends_like(Plan(trace))):
+            return self._plan(trace, expected)
+        self._rules.settled = settled
+        return plan
+
+    def _try(self, plan: Plan, expected: Any, report: Callable[[int, int], None], may_plan_again: bool) -> Crashes:
+        crashes = self.crashes = Crashes(expected, [], [], [])
+        effects = Effects(plan, self._initial, self._rules.settled)
+        fits = len(plan.job) <= self._budget
+        job = [*map(Point, plan.job[: self._budget]), *(plan.after_last if fits else ())]
+        spare = [*plan.others, *(plan.declarations if self.max_crashes else ())]
+        others = [Point(step) for step in spare[: max(self._budget - len(plan.job), 0)]]
+        total = len(job) + len(others)
+
+        def points() -> Iterator[Point]:
+            nonlocal total
+            yield from job
+            for point in effects.further_points():
+                if fits and crashes.verdict == "passed" and (self.restart or point != plan.end):
+                    total += 1
+                    yield point
+            yield from others
+
+        runs: dict[Point, CrashRun] = {}
+        try:
+            for number, point in enumerate(points(), 1):
+                report(number, total)
                 try:
-                    runs[point] = self._crash_run(plan, point, expected)
+                    run = runs[point] = self._crash_run(plan, point, crashes, effects)
                 except _NotNeeded:
                     continue
                 except NoResult as reason:
-                    moment = moment_of(point, trace.steps)
+                    if may_plan_again and isinstance(reason, _Missing):
+                        raise
+                    moment = moment_of(point.step, plan.trace.steps, point.when)
                     crashes.left_out.append(f"The result of a crash {moment} is unknown, because {reason}.")
-                crashes.runs = [runs[step] for step in trace.steps if step in runs]
-            crashes.notes += self._doubts(crashes)
+                    continue
+                crashes.runs = [runs[each] for each in sorted(runs, key=Point.order)]
+                if run.is_fault and run.waited_s >= self.recovery_s and not self.max_crashes and number < total:
+                    crashes.limits.append(
+                        f"The sweep stopped early to save time, and did not try {total - number} of its {total} crash "
+                        f"points. To try them, pass max_crashes={self._budget}."
+                    )
+                    break
+            crashes.notes += self._doubts(crashes, plan, effects)
         except BaseException:
-            crashes.left_out.append(f"The sweep was stopped after {len(runs)} of {len(points)} crashes.")
+            crashes.left_out.append(f"The sweep was stopped after {len(runs)} of {total} crashes.")
             raise
-        if len(plan.job) > len(points):
+        if not fits:
             crashes.left_out.append(
-                f"Left out: {len(plan.job) - len(points)} of the job's {len(plan.job)} crash points. "
+                f"Left out: {len(plan.job) - self._budget} of the job's {len(plan.job)} crash points. "
                 f"To reach them, set up less work or pass max_crashes={len(plan.job)}."
             )
-        crashes.limits += self._limits(crashes, plan, untried=len(set(plan.others) - runs.keys()))
+        untried = {*plan.others, *plan.declarations} - {point.step for point in runs}
+        crashes.limits += self._limits(crashes, plan, effects, len(untried))
         return crashes
 
-    def _limits(self, crashes: Crashes, plan: Plan, untried: int) -> Iterator[str]:
+    def _limits(self, crashes: Crashes, plan: Plan, effects: Effects, untried: int) -> Iterator[str]:
         if any(run.waited_s and run._may_be_waiting for run in crashes.runs):
             option = "idle_s" if self.idle_s else "recovery_s"
             yield f"A job with a longer lease or timeout may still run later. To wait for it, raise {option}."
@@ -201,13 +274,21 @@ class Sweep:
                 yield f"The sweep skipped {untried} of the crash points in start-up, polls and heartbeats."
             if not self.is_alone:
                 yield "Other programs were running, so a brief unobserved connection would have gone unnoticed."
-            yield LOCAL_EFFECTS
+            if self._shares_session:
+                yield "result uses a lasting connection, so the sweep did not check that it differs before the job."
+            if effects.may_be_local:
+                yield LOCAL_EFFECTS
 
-    def _doubts(self, crashes: Crashes) -> Iterator[str]:
+    def _doubts(self, crashes: Crashes, plan: Plan, effects: Effects) -> Iterator[str]:
         differing = sum(not is_same(run.result, crashes.expected) for run in crashes.runs)
         if not self._was_done:
             yield f"Even without a crash, {self.name} exited before done returned true."
-        if self._reads_late and not differing:  # This comes last, because it may break the result's connection.
+        for point in effects.unreached() if crashes.verdict == "passed" else ():
+            yield (
+                f"The result changed without a request at about the time that {point.step.arrival}, and no crash "
+                "could separate the two. Let the job sleep for half a second before and after its local effect."
+            )
+        if self.idle_s and not (differing or self._shares_session):
             self._set_up()
             self._initial = self._reader.discard()
         if not differing and self._is_initial(crashes.expected):
@@ -221,7 +302,8 @@ class Sweep:
                 f"A connection to {target} was not observed, so no crash was tried at its messages. "
                 'If the job does not depend on it, check only that the verdict is not "failed".'
             )
-        if differing == len(crashes.runs) > 0 and not is_same(again := self._plain_run()[0], crashes.expected):
+        is_suspect = differing == len(crashes.runs) > 0 and not self._is_repeatable
+        if is_suspect and not is_same(again := self._plain_run(plan)[0], crashes.expected):
             yield (
                 f"A second run without a crash gave {one_line(repr(again))}, so the crashes may not be the cause. "
                 "Let setup reset everything, and let result return a plain value, such as a number."
@@ -235,7 +317,7 @@ class Sweep:
                     cause="the function was called instead of passed",
                     do=f"leave out the parentheses, or write {name}=lambda: ...",
                 )
-        if not isinstance(self.max_crashes, int) or self.max_crashes < 1:
+        if self.max_crashes is not None and (not isinstance(self.max_crashes, int) or self.max_crashes < 1):
             raise LearnerError(f"max_crashes={self.max_crashes!r} allows no crash.", do="pass a positive integer")
         for name in ("recovery_s", "idle_s")[: 1 if self.idle_s is None else 2]:
             if not (isinstance(value := getattr(self, name), int | float) and 0 < value < math.inf):
@@ -258,7 +340,7 @@ class Sweep:
         self._reader.begin_run()
 
     @contextlib.contextmanager
-    def _tapped(self, plan: Plan | None) -> Iterator[tuple[CrashTap, Callable[[], Follower]]]:
+    def _tapped(self, plan: Plan | None) -> Iterator[tuple[CrashTap, Start]]:
         """Provide a tap, and a function that starts the program behind it. Stop the program after the block."""
         with CrashTap() as tap, contextlib.ExitStack() as stack:
             if plan:  # A run without a crash calls `result` all the time.
@@ -272,7 +354,7 @@ class Sweep:
 
             yield tap, lambda: Follower(self._rules, tap, start, plan)
 
-    def _plain_run(self, may_warm_up: bool = True) -> tuple[Any, Trace]:
+    def _plain_run(self, earlier: Plan | None = None) -> tuple[Any, Trace]:
         reader = self._reader
         was_polling = reader.can_poll
         self._set_up()
@@ -282,7 +364,7 @@ class Sweep:
         with self._tapped(None) as (_, start):
             follower = start()
             try:
-                trace = follower.until_settled(may_warm_up)
+                trace = follower.until_settled(earlier)
             except NoResult as reason:
                 raise LearnerError(
                     f"The run of {self.name} without a crash has no result.",
@@ -296,7 +378,7 @@ class Sweep:
             reader.can_poll = False  # Reading the result may have removed the job.
         if was_polling != reader.can_poll:
             reader.discard()
-            return self._plain_run(may_warm_up)
+            return self._plain_run(earlier)
         if error:
             raise LearnerError(f"{self.name} fails even without a crash:\n{error}", do="correct that first")
         if not trace.steps:
@@ -305,16 +387,11 @@ class Sweep:
                 cause=f"only connections to the course's running brokers and stores are seen; {NO_RPC}",
                 do=f"give the program the url of such a server; {RPC_ADVICE}",
             )
+        usage = None if earlier else sessions.usage()
         if isinstance(expected := reader.read(), Exception):
-            if self.idle_s or isinstance(expected, LearnerError) or not isinstance(self._initial, Exception):
-                raise expected
-            raise LearnerError(
-                f"result raised {one_line(repr(expected))} even without a crash.",
-                cause=f"it has a bug, or its first call, before {self.name} started, broke its connection",
-                do="open the connection inside result, or pass idle_s=3 so that it is called only after a run",
-            ) from expected
-        if may_warm_up and follower.is_warm_up:
-            return self._plain_run(may_warm_up=False)
+            raise expected
+        if not earlier:
+            self._shares_session = sessions.usage() != usage
         return expected, trace
 
     def _idle_run(self, plan: Plan, expected: Any) -> Sequence[Step]:
@@ -326,23 +403,45 @@ class Sweep:
         has_no_effect = value is UNREAD or is_same(value, expected) or self._is_initial(value)
         return follower.steps if has_no_effect else ()
 
-    def _crash_run(self, plan: Plan, point: Step, expected: Any, is_patient: bool = False) -> CrashRun:
+    def _crash(self, plan: Plan, point: Point, tap: CrashTap, start: Start, effects: Effects) -> tuple[Follower, Step]:
+        """Start the program, and kill it at a crash point. Return it with that point's step in this run."""
+        step = point.step
+        if point.when == "end":
+            follower = start()
+            follower.until_recovered(is_patient=False)
+            crash: Step | None = step
+        else:
+            tap.wanted = functools.partial(plan.matches, step)
+            tap.lets_through = point.when == "after"
+            brake = Brake(tap) if tap.lets_through else None
+            follower = start()
+            if not brake:
+                follower.until_crash()
+            elif not brake.until_crash(follower):
+                effects.late.add(point)
+            crash = tap.crash
+        if not crash:
+            # A broadcast, such as a worker's greeting, arrives in some runs only.
+            is_broadcast = not (step.event.sent or step.request) and plan.lacks_only(step, tap.steps)
+            if (point.when == "before" and step not in plan.job) or is_broadcast:
+                raise _NotNeeded
+            raise _Missing("that message did not occur again; the program varies, or setup does not reset everything")
+        follower.life.kill()
+        tap.drop_and_disconnect(self.name)
+        return follower, crash
+
+    def _crash_run(
+        self, plan: Plan, point: Point, crashes: Crashes, effects: Effects, is_patient: bool = False
+    ) -> CrashRun:
         reader = self._reader
         was_polling = reader.can_poll
         self._set_up()
         try:
             with self._tapped(plan) as (tap, start):
-                tap.wanted = functools.partial(plan.matches, point)
-                last = start()
-                last.until_crash()
-                if not (crash := tap.crash):
-                    # A broadcast, such as a worker's greeting, arrives in some runs only.
-                    is_broadcast = not (point.event.sent or point.request) and plan.lacks_only(point, tap.steps)
-                    if point not in plan.job or is_broadcast:
-                        raise _NotNeeded
-                    raise NoResult("that message did not occur again; setup may not reset everything")
-                last.life.kill()
-                tap.drop_and_disconnect(self.name)
+                last, crash = self._crash(plan, point, tap, start, effects)
+                if crashes.verdict == "passed" and (point.when == "after" or point.step in plan.job):
+                    with self._untapped.paused():
+                        effects.results[point] = reader.peek()
                 children = last.life.children
                 error = ""
                 if self.restart:
@@ -351,18 +450,18 @@ class Sweep:
                     children = [*children, *last.life.children]
                     error = last.life.error
                 is_final = not self.restart or last.is_final
-                moment = moment_of(crash, tap.steps)
+                moment = moment_of(crash, tap.steps, point.when)
                 record = record_of(f"Killed {moment}", tap, children)
         except NoResult:
             reader.discard()
             raise
         if was_polling != reader.can_poll:
             reader.discard()
-            return self._crash_run(plan, point, expected)
+            return self._crash_run(plan, point, crashes, effects)
         result = reader.read()
-        differs = not is_same(result, expected)
+        differs = not is_same(result, crashes.expected)
         if differs and not (is_final or is_patient):
-            return self._crash_run(plan, point, expected, is_patient=True)
+            return self._crash_run(plan, point, crashes, effects, is_patient=True)
         is_fault = differs or bool(error) or (self.restart and self._was_done and not last.is_done)
         if self.restart and not (is_fault or last.waited_s) and plan.has_acks and redelivery_delay_s(tap.shown):
             raise NoResult(f"{self.name} exited before JetStream had redelivered the job")
@@ -373,6 +472,10 @@ class Sweep:
         # A job that has run to its end, perhaps twice, is not waiting for a lease.
         is_over = plan.is_complete(tap.steps) and last.is_done and not self._is_initial(result)
         return dataclasses.replace(run, _may_be_waiting=self.restart and is_fault and not is_over)
+
+
+class _Missing(NoResult):
+    """One of the job's crash points did not occur again."""
 
 
 class _NotNeeded(NoResult):

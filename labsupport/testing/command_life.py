@@ -26,6 +26,10 @@ class CommandLife:
         return self.program.pids or [self.program.process._supervisor.pid]
 
     @property
+    def group(self) -> int:
+        return self.program.process.pid
+
+    @property
     def error(self) -> str:
         if not self.program._has_crashed():
             return ""

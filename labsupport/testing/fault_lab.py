@@ -19,9 +19,8 @@ from typing import TypeVar
 from labsupport import services
 from labsupport.environment import frozen
 from labsupport.errors import LearnerError
-from labsupport.observe.crash_points import LOCAL_EFFECTS, RECOVERY_S, Crashes, Sweep
+from labsupport.observe.crash_points import RECOVERY_S, Crashes, Sweep
 from labsupport.observe.rerouting import rerouted
-from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
 from labsupport.services import fault_log
 from labsupport.services.lifecycle import client_errors
 from labsupport.services.lifecycle.base import Service, running_services, stop_observers
@@ -121,7 +120,7 @@ class FaultLab:
         cwd: str | Path = ".",
         done: Callable[[], object] | None = None,
         idle_s: float | None = None,
-        max_crashes: int = MAX_FAULT_POINTS,
+        max_crashes: int | None = None,
         restart: bool = True,
         recovery_s: float = RECOVERY_S,
     ) -> Crashes:
@@ -149,7 +148,6 @@ class FaultLab:
         try:
             self._show_progress("running without a crash")
             crashes = sweep.run(lambda number, total: self._show_progress(f"crash {number} of {total}"))
-            crashes.limits = list(dict.fromkeys([*crashes.limits, LOCAL_EFFECTS]))
         except KeyboardInterrupt as interrupt:
             if sweep.crashes:  # pytest shows nothing else of an interrupted test.
                 interrupt.args = (f"\n{sweep.crashes}",)

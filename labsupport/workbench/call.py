@@ -105,6 +105,10 @@ class CallLife:
         return [process.pid for process in platforms.with_descendants(self.child.pid)] if self.child.running else []
 
     @property
+    def group(self) -> int:
+        return self.child.pid
+
+    @property
     def error(self) -> str:
         child = self.child
         if self.is_stopped:

@@ -25,7 +25,7 @@ def crash_at_every_message(
     result: Callable[[], object],
     done: Callable[[], object] | None = None,
     idle_s: float | None = None,
-    max_crashes: int = MAX_FAULT_POINTS,
+    max_crashes: int | None = None,
     restart: bool = True,
     recovery_s: float | None = None,
     **options: Any,
@@ -40,10 +40,11 @@ def crash_at_every_message(
             function is stopped, because it would compete for the work.
         setup: Resets the servers' data and creates the work, before each run. One job is usually enough.
         result: Returns the outcome of a run, such as a total. It is also called before and during a run, unless it
-            turns out to consume what it reads.
+            consumes what it reads, or uses a lasting connection that a failed request could break, such as pika's.
         done: Returns whether the work is finished, which can shorten the runs.
         idle_s: Ends each run when the program has sent nothing new for this long, and calls `result` only then.
-        max_crashes: The greatest number of crash points to try.
+        max_crashes: The greatest number of messages at which to crash. Without it, the sweep tries up to 24, and stops
+            at the first fault for which it had to wait `recovery_s`.
         restart: Whether to start the program again. Pass False to see what a crash leaves behind if nothing retries.
         recovery_s: How long to wait for progress, by default 30 seconds. It must exceed the program's leases and its
             longest silent step. If the function has a parameter of this name, it gets the value instead.
@@ -69,6 +70,8 @@ def crash_at_every_message(
         if process._call.function_name == call.function_name:
             process._stop("stopped by crash_at_every_message")
     is_alone = not any(process.running for process in spawned())
+    if max_crashes is None and ipython_shell() and not is_alone:
+        max_crashes = MAX_FAULT_POINTS  # An earlier cell's process makes every fault slow, but must not cut the table.
     sweep = Sweep(call.name, call.start, setup, result, done, idle_s, max_crashes, restart, recovery_s, is_alone)
     output = None
     if shell := ipython_shell():

@@ -28,13 +28,13 @@ def compile_package(root: Path) -> None:
 
 
 @contextlib.contextmanager
-def released_copy() -> Iterator[Path]:
+def released_copy(commit: str = RELEASE) -> Iterator[Path]:
     """Yield a temporary copy of the release. Both it and the current copy have compiled modules."""
     # Grading is slower below the temporary directory, because the sandbox cannot preload its checks there. So the
     # release goes there only if the current copy has the same handicap.
     parent = None if ROOT.is_relative_to(tempfile.gettempdir()) else user_cache_path(ensure_exists=True)
     with tempfile.TemporaryDirectory(prefix="bench-release-", dir=parent) as name:
-        export(RELEASE, name)
+        export(commit, name)
         for root in (ROOT, Path(name)):
             compile_package(root)
         yield Path(name)

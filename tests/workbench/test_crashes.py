@@ -3,7 +3,7 @@
 import _socket
 import asyncio
 import collections
-import itertools
+import functools
 import json
 import re
 import time
@@ -16,6 +16,8 @@ import pytest
 import redis
 
 from labsupport import LearnerError, RabbitMQ, Redis, crash_at_every_message, spawn, watch_messages
+from labsupport.observe.sweep.brokers import redelivery_delay_s
+from labsupport.observe.wiretap import WireEvent
 from labsupport.processes import platforms
 from tests.kernels import Output, lab_variables, started_kernel
 from tests.manual import DOCS, code_blocks
@@ -50,8 +52,8 @@ def one_job(broker, store):
     ("design", "table"),
     [
         ("ack first", [("basic.ack", 5), ("INCRBY", 0)]),
-        ("ack last", [("INCRBY", 5), ("basic.ack", 10)]),
-        ("two steps", [("SADD", 5), ("INCRBY", 0), ("basic.ack", 5)]),
+        ("ack last", [("INCRBY", 5), ("basic.ack", 10), ("basic.ack", 5)]),
+        ("two steps", [("SADD", 5), ("INCRBY", 0), ("basic.ack", 5), ("basic.ack", 5)]),
     ],
 )
 def test_a_worker_without_markers_is_killed_at_each_message(broker, server, one_job, design, table):
@@ -72,7 +74,8 @@ def test_a_worker_without_markers_is_killed_at_each_message(broker, server, one_
     assert [(run.label, run.result) for run in crashes.runs if run.is_request] == [("basic.consume", 5), *table]
     for run in crashes.runs:
         assert run._record.opening.kind == "kill"
-        assert run.message in [event.text for event in run._record.events if event.is_lost]
+        lost = [event.text for event in run._record.events if event.is_lost]
+        assert (run.message in lost) == run.moment.startswith("before")
 
 
 def test_crashes_at_messages_that_read_the_same_are_numbered(server, store):
@@ -129,15 +132,18 @@ def test_equal_jobs_are_not_taken_for_polls(nats_server, server, store):
     assert (crashes.expected, crashes.runs[0].result) == (b"done", b"done")
 
 
-def test_a_job_behind_a_long_lease_is_reported_with_the_wait(server, store):
+@pytest.mark.parametrize(("max_crashes", "faults"), [(None, 1), (24, 2)])
+def test_a_fault_that_cost_a_wait_ends_the_sweep_unless_more_crashes_are_requested(server, store, max_crashes, faults):
     def worker():
         store = redis.Redis.from_url(server.url)
         while not store.set("lock", 1, nx=True, ex=600):
             time.sleep(0.1)
         store.set("total", 5)
 
-    crashes = crash_at_every_message(worker, setup=store.flushdb, result=lambda: store.get("total"), recovery_s=0.5)
-    assert [run._outcome() for run in crashes.faults] == ["None (not recovered after waiting 0.5 s)"] * 2
+    work = {"setup": store.flushdb, "result": lambda: store.get("total")}
+    crashes = crash_at_every_message(worker, **work, recovery_s=0.5, max_crashes=max_crashes)
+    assert ("did not try" in repr(crashes)) == (max_crashes is None)
+    assert [run._outcome() for run in crashes.faults] == ["None (not recovered after waiting 0.5 s)"] * faults
 
 
 def claims_twice(store):
@@ -270,16 +276,21 @@ def test_a_result_may_consume_what_it_reads(server, store, reading):
     assert (len(crashes.expected), [len(run.result) for run in crashes.runs], crashes.notes) == (1, [1, 1, 1, 2], [])
 
 
-def test_an_interrupt_keeps_the_finished_rows(server, store, capsys):
-    runs = itertools.count()
-
+def test_an_interrupt_keeps_the_finished_rows(server, store, capsys, tmp_path):
     def setup():
-        if next(runs) == 2:
+        if starts.read_text().count("start") > 1:  # Only a run with a crash has two.
             raise KeyboardInterrupt
+        starts.write_text("")
         store.flushdb()
 
+    def worker():
+        starts.write_text(starts.read_text() + "start")
+        redis.from_url(server.url).set("a", 1)
+
+    starts = tmp_path / "starts"
+    starts.touch()
     with pytest.raises(KeyboardInterrupt):
-        crash_at_every_message(lambda: redis.from_url(server.url).set("a", 1), setup=setup, result=store.dbsize)
+        crash_at_every_message(worker, setup=setup, result=store.dbsize)
     assert re.search("(?s)killed before.*inconclusive.*stopped after 1 of 2", capsys.readouterr().out)
 
 
@@ -288,7 +299,7 @@ def test_a_setup_that_resets_nothing_is_not_blamed_on_the_crashes(server, store)
         redis.Redis.from_url(server.url).incr("total")
 
     (note,) = crash_at_every_message(count, setup=list, result=lambda: store.get("total")).notes
-    assert "A second run without a crash gave b'5'" in note
+    assert "A second run without a crash gave" in note
 
 
 def test_a_result_that_raises_after_a_crash_is_a_fault(server, store):
@@ -299,14 +310,29 @@ def test_a_result_that_raises_after_a_crash_is_a_fault(server, store):
     assert [(run.label, type(run.result)) for run in crashes.faults] == [("SET", TypeError)]
 
 
-def test_a_message_that_does_not_occur_again_has_no_result(server):
+def test_a_job_that_only_the_first_run_had_is_not_cleared(server):
     def save_once():
         store = redis.Redis.from_url(server.url)
         if not store.exists("total"):
             store.set("total", 5)
 
     crashes = crash_at_every_message(save_once, setup=list, result=lambda: redis.from_url(server.url).dbsize())
-    assert "SET total 5 reaches Redis is unknown" in crashes.faults[0].message
+    assert "already 1 before save_once started" in crashes.faults[0].message
+
+
+def test_a_message_that_is_missing_after_a_second_plan_has_no_result(server, store, tmp_path):
+    def worker():
+        store = redis.Redis.from_url(server.url)
+        commands = ["SET", "APPEND", "SETNX", "INCRBY", "GETSET"]
+        store.execute_command(commands[min(int(runs.read_text()), len(commands)) - 1], "total", 5)
+
+    def setup():
+        runs.write_text(str(store.incr("runs")))
+        store.delete("total")
+
+    runs = tmp_path / "runs"
+    crashes = crash_at_every_message(worker, setup=setup, result=lambda: store.get("total"))
+    assert "did not occur again" in crashes.faults[0].message
 
 
 @pytest.mark.long
@@ -384,23 +410,53 @@ def test_a_worker_with_a_processing_list_passes_without_the_recovery_time(server
     assert {(run.result, run.waited_s) for run in crashes.runs} == {(b"5", 0)}
 
 
-def test_a_result_may_read_a_queue_that_the_program_creates_through_a_shared_channel(broker):
+@pytest.mark.parametrize("is_lazy", [False, True])
+def test_a_result_may_read_a_queue_that_the_program_creates_through_a_hidden_channel(broker, is_lazy):
+    def connect():
+        return pika.BlockingConnection(pika.URLParameters(broker.url))
+
     def publisher():
-        with pika.BlockingConnection(pika.URLParameters(broker.url)) as own_connection:
-            own = own_connection.channel()
-            own.confirm_delivery()
-            own.queue_declare("receipts", durable=True)
+        with connect() as connection:
+            own = connection.channel()
+            own.queue_declare("receipts", durable=True, arguments={"x-max-length": 1} if is_lazy else {})
+            own.queue_bind("receipts", "amq.direct")
             own.basic_publish("", "receipts", b"paid")
 
-    with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
-        channel = connection.channel()
-        crashes = crash_at_every_message(
-            publisher,
-            setup=lambda: channel.queue_delete("receipts"),
-            result=lambda: channel.queue_declare("receipts", passive=True).method.message_count,
-        )
-    assert crashes.expected == 1
-    assert {run.result for run in crashes.faults} == {2}
+    def setup():
+        with connect() as connection:
+            connection.channel().queue_delete("receipts")
+
+    channel = functools.cache(lambda: connect().channel())
+    if not is_lazy:
+        channel()
+    crashes = crash_at_every_message(
+        publisher, setup=setup, result=lambda: channel().queue_declare("receipts", passive=True).method.message_count
+    )
+    assert channel().is_open
+    channel().connection.close()
+    assert [(run.moment.split()[0], run.result) for run in crashes.faults] == ([] if is_lazy else [("after", 2)])
+    assert "queue.bind" not in repr(crashes)
+
+
+def test_an_open_channel_that_result_does_not_use_hides_no_doubt(broker, server, store):
+    if platforms.PORTABLE:
+        pytest.skip("only Linux counts a connection's bytes")
+    with pika.BlockingConnection(pika.URLParameters(broker.url)):
+        crashes = crash_at_every_message(lambda: redis.from_url(server.url).incr("a"), setup=store.flushdb, result=list)
+    assert "already []" in crashes.faults[0].message
+
+
+def test_only_a_consumer_that_needs_acknowledgements_has_a_redelivery():
+    def delivery(name, policy, wait_s):
+        info = {"stream_name": "jobs", "name": name, "config": {"ack_policy": policy, "ack_wait": wait_s * 10**9}}
+        return [
+            WireEvent("worker", "deliver", False, "MSG", bodies=(json.dumps(info).encode(),)),
+            WireEvent("worker", "deliver", False, "MSG", reply=f"$JS.ACK.jobs.{name}.1.1.1.0.0"),
+        ]
+
+    ordered = delivery("ordered", "none", 79200)
+    assert redelivery_delay_s(ordered) == 0
+    assert redelivery_delay_s(delivery("durable", "explicit", 4) + ordered) == 4
 
 
 def test_the_manuals_worker_loses_its_job(tmp_path):

@@ -7,10 +7,13 @@ import threading
 import time
 import uuid
 
+import pika
 import pytest
 import redis
 
-from labsupport import crash_at_every_message
+from labsupport import RabbitMQ, crash_at_every_message
+from labsupport.observe.crash_points import LOCAL_EFFECTS
+from labsupport.processes import platforms
 from labsupport.workbench.call import Call
 
 # Each design has the wrong totals that a crash can cause, for one job of 5.
@@ -23,6 +26,8 @@ def generate(design, seed):
     poll_s = choose([0.03, 0.1])
     lease_ms = choose([0, 900]) if design != "ack last" else 900  # A lease makes the duplicate late.
     has_heartbeat = choose([False, True])
+    version = uuid.uuid4()  # Redis keeps a script, so only the first run has to load this one.
+    first_run_differs = seed % 2 == 0
 
     def worker(url):
         store = redis.Redis.from_url(url)
@@ -40,8 +45,11 @@ def generate(design, seed):
         claim = """
             local job = redis.call('lindex', 'jobs', 0)
             if job and (ARGV[1] == '0' or redis.call('set', 'lease', 1, 'nx', 'px', ARGV[1])) then return job end"""
+        audit = store.register_script(f"return 1 -- {version}")
         while True:
             job = store.eval(claim, 0, lease_ms)
+            if job and first_run_differs:
+                audit()
             if job is None:
                 time.sleep(poll_s)
             elif design == "transaction":
@@ -59,7 +67,7 @@ def generate(design, seed):
     return worker
 
 
-@pytest.fixture(autouse=True)
+@pytest.fixture
 def _slow_signal(server, monkeypatch):
     """Send one more request between each crash point and its kill, as another thread of the program could."""
     start = Call.start
@@ -79,6 +87,7 @@ def _slow_signal(server, monkeypatch):
     monkeypatch.setattr(Call, "start", start_with_slow_signal)
 
 
+@pytest.mark.usefixtures("_slow_signal")
 @pytest.mark.parametrize(
     "seed",
     [0, *(pytest.param(seed, marks=() if seed < 3 else pytest.mark.long) for seed in range(1, 15))],
@@ -91,7 +100,71 @@ def test_the_verdict_matches_the_design(server, seed):
             server.url,
             setup=lambda: store.pipeline().flushdb().rpush("jobs", 5).execute(),
             result=lambda: int(store.get("total") or 0),
-            max_crashes=5 if design == "transaction" else 7,
+            max_crashes=(5 if design == "transaction" else 7) + 2 * (seed % 2 == 0),
             recovery_s=1.5,
         )
     assert {run.result for run in crashes.faults} == DESIGNS[design], crashes
+    assert LOCAL_EFFECTS not in crashes.limits
+
+
+# Each design has its actions for one job, and whether it is safe. "report" is a harmless request to Redis.
+LOCAL_DESIGNS = {
+    "ack write": False,
+    "write ack": True,
+    "ack write report": False,
+    "append ack": False,
+    "write ack report": True,
+    "append": False,
+    "write": True,
+}
+
+
+@pytest.fixture(scope="module")
+def broker():
+    with RabbitMQ().start(external=False) as broker:
+        yield broker
+
+
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=() if seed < 3 else pytest.mark.long) for seed in range(28)])
+def test_the_verdict_matches_a_design_with_a_local_effect(broker, server, tmp_path, seed):
+    variant, index = divmod(seed, len(LOCAL_DESIGNS))
+    design, is_safe = list(LOCAL_DESIGNS.items())[index]
+    pause_s = 0.5 * (variant % 2)
+    has_thread = variant >= 2
+    first_run_differs = random.Random(seed).choice([False, True])
+    ledger = tmp_path / "ledger"
+    marker = tmp_path / "has started before"
+
+    def work():
+        store = redis.Redis.from_url(server.url)
+        if first_run_differs and not marker.exists():
+            store.set("schema", 1)
+            marker.touch()
+        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+            channel = connection.channel()
+            delivery, _, body = channel.basic_get("jobs")
+            for action in design.split() if delivery else ():
+                time.sleep(pause_s)
+                if action == "ack":
+                    channel.basic_ack(delivery.delivery_tag)
+                elif action == "report":
+                    store.set("status", "done")
+                else:
+                    with ledger.open("ab" if action == "append" else "wb") as file:
+                        file.write(body)
+
+    def worker():
+        threading.Thread(target=work).start() if has_thread else work()
+
+    def setup():
+        ledger.write_text("")
+        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+            channel = connection.channel()
+            channel.queue_delete("jobs")
+            channel.queue_declare("jobs", durable=True)
+            channel.basic_publish("", "jobs", "5")
+
+    crashes = crash_at_every_message(worker, setup=setup, result=ledger.read_text)
+    may_be_late = has_thread or platforms.PORTABLE
+    assert crashes.verdict in ["passed" if is_safe else "failed", *["inconclusive"] * may_be_late], crashes
+    assert (LOCAL_EFFECTS in crashes.limits) == (crashes.verdict == "passed")

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-import re
+import contextlib
+import json
 from collections.abc import Sequence
 
 from labsupport.observe.sweep.steps import Step
@@ -10,12 +11,11 @@ from labsupport.observe.wiretap import JOINS, WireEvent
 
 PREPARATIONS = ("SCRIPT", "LMOVE", "RPOPLPUSH")  # The moves return unfinished jobs from a processing list.
 DEFAULT_ACK_WAIT_S = 30.0
-ACK_WAIT_NS = re.compile(rb'"ack_wait": ?(\d+)')
 
 
-def is_first_use(event: WireEvent) -> bool:
-    """Return whether a server lacks something that it keeps from now on: a script, a group, or the group's offset."""
-    return event.label in ("NOSCRIPT", "ListOffsets") or event.text.startswith("JoinGroupResponse error=")
+def is_declaration(event: WireEvent) -> bool:
+    """Return whether the program declares or binds a queue or an exchange, which it can safely repeat."""
+    return event.name.endswith((".Declare", ".Bind"))
 
 
 def is_acknowledgement(event: WireEvent) -> bool:
@@ -39,19 +39,23 @@ def is_joining(messages: Sequence[WireEvent]) -> bool:
 
 def redelivery_delay_s(messages: Sequence[WireEvent]) -> float:
     """Return how long JetStream may withhold a message that nobody has acknowledged, or 0 if there is none."""
-    unacknowledged = set()
+    consumers = {}  # For each unacknowledged message, this holds the consumer that delivered it.
+    delays_s: dict[tuple[str, str], float] = {}
     for event in messages:
         if event.reply.startswith("$JS.ACK."):
             tokens = event.reply.split(".")
-            stream, _, _, sequence = tokens[2:6] if len(tokens) == 9 else tokens[4:8]
-            if event.kind == "deliver":
-                unacknowledged.add((stream, sequence))
+            stream, consumer, _, sequence = tokens[2:6] if len(tokens) == 9 else tokens[4:8]
+            if event.kind == "deliver" and delays_s.get((stream, consumer)) != 0:
+                consumers[stream, sequence] = (stream, consumer)
             elif event.kind in ("ack", "refuse") and not event.passage.is_lost:
-                unacknowledged.discard((stream, sequence))
-    if not unacknowledged:
-        return 0.0
-    settings = (int(found) / 1e9 for event in messages for body in event.bodies for found in ACK_WAIT_NS.findall(body))
-    return max(settings, default=0) or DEFAULT_ACK_WAIT_S
+                consumers.pop((stream, sequence), None)
+        elif event.kind == "deliver" and any(b'"ack_policy"' in body for body in event.bodies):
+            with contextlib.suppress(ValueError, LookupError, TypeError):  # It may be a program's own payload.
+                info = json.loads(event.bodies[0])
+                config = info["config"]
+                delay_s = 0 if config["ack_policy"] == "none" else config["ack_wait"] / 1e9
+                delays_s[info["stream_name"], info["name"]] = delay_s
+    return max((delays_s.get(consumer, DEFAULT_ACK_WAIT_S) for consumer in consumers.values()), default=0.0)
 
 
 def only_waits_for_jobs(steps: Sequence[Step]) -> bool:

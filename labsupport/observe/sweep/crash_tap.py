@@ -25,6 +25,7 @@ class CrashTap(LenientTap):
     Attributes:
         wanted: Selects the step at which to crash. It is None if no crash lies ahead.
         crash: That step, once it has been reached.
+        lets_through: Whether that step itself still arrives.
         entrances: The ports that lead to this tap, directly or through a `Proxy`.
     """
 
@@ -34,6 +35,7 @@ class CrashTap(LenientTap):
         self.steps = Steps()
         self.wanted: Callable[[Step], bool] | None = None
         self.crash: Step | None = None
+        self.lets_through = False
         self.entrances: set[int] = set()
         self._all_links: list[TcpLink] = []
 
@@ -71,7 +73,7 @@ class CrashTap(LenientTap):
         step = self.steps.step_for(event)
         is_crash = bool(step and self.wanted and not self.crash and self.wanted(step))
         is_later_request = bool(self.wanted and self.crash and event.sent)
-        if is_crash or is_later_request:
+        if (is_crash and not self.lets_through) or is_later_request:
             self.stop_at(lambda other: other is event)
         stops = super()._record(event, stream)
         if step:

@@ -11,14 +11,26 @@ import dataclasses
 import itertools
 import math
 import re
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Sequence, Set
+from typing import Literal, NamedTuple
 
 from labsupport.observe.idleness import is_work, shape
-from labsupport.observe.sweep.brokers import is_acknowledgement
+from labsupport.observe.sweep.brokers import is_acknowledgement, is_declaration
 from labsupport.observe.sweep.steps import Step
 
 RANDOM_VALUE = re.compile(r"\d{4}|(?=\w*\d)\w{8}")
 TRAILING_S = 1.0  # Background messages that come later than this after the job are not worth the wait.
+
+
+class Point(NamedTuple):
+    """A crash point: just before a message arrives, just after it, or at the end of the work that follows it."""
+
+    step: Step
+    when: Literal["before", "after", "end"] = "before"
+
+    def order(self) -> tuple[bool, float, bool]:
+        """Return the key that sorts points by time."""
+        return self.when == "end", self.step.event.at, self.when == "after"
 
 
 @dataclasses.dataclass
@@ -28,11 +40,18 @@ class Trace:
     Attributes:
         changes: For each change of the result, the times between which it happened.
         calm_since: When the work had long been over. This is infinite if the run ended before that.
+        periodic: The patterns of the polls and heartbeats that an earlier, longer run has shown.
     """
 
     steps: Sequence[Step]
     changes: Sequence[tuple[float, float]]
     calm_since: float = math.inf
+    periodic: Set[Hashable] | None = None
+
+    @property
+    def has_seen_calm(self) -> bool:
+        """Whether this run or an earlier one was followed until long after the work."""
+        return self.calm_since < math.inf or self.periodic is not None
 
 
 class Plan:
@@ -41,6 +60,11 @@ class Plan:
     Attributes:
         job: The job's crash points, beginning with those nearest to a change of the result.
         others: The remaining crash points in the same order, without repeated polls.
+        declarations: Those that are in neither list, because they only continue a series of declarations.
+        after_last: The crash after the job's last message, if that is a request without a reply.
+        after_requests: The crashes after each of the job's publications and acknowledgements.
+        end: The crash after all of the work.
+        periodic: The patterns of polls and heartbeats.
         counts: How often each pattern occurred.
         background: The patterns that need no job.
         has_acks: Whether the program acknowledges deliveries.
@@ -49,27 +73,40 @@ class Plan:
     """
 
     def __init__(self, trace: Trace, idle: Sequence[Step] = ()) -> None:
-        self._trace = trace
+        self.trace = trace
         steps = trace.steps
         self.counts = collections.Counter(step.pattern for step in steps)
         self.has_acks = any(is_acknowledgement(step.event) for step in steps)
-        self._periodic = {step.pattern for step in steps if step.position > 1 and step.event.at > trace.calm_since}
+        self.periodic = {step.pattern for step in steps if step.position > 1 and step.event.at > trace.calm_since}
+        self.periodic.update(trace.periodic or ())
         self._unusual = self._unusual_rounds()
         self._idle = collections.Counter(step.pattern for step in idle)
         points = self._without_repetitions()
         job = self._job(points)
-        self.job = self._by_distance(job, job)
         end = job[-1].event.at + TRAILING_S
         chosen = set(job)
-        self.others = self._by_distance([step for step in points if step not in chosen and step.event.at < end], job)
-        work = [step for step in job if step.pattern not in self._periodic]
-        self.background = {step.pattern for step in [*steps, *idle]} - {step.pattern for step in work}
+        others = [step for step in points if step not in chosen and step.event.at < end]
+        self.declarations = [
+            step
+            for previous, step in itertools.pairwise(points)
+            if is_declaration(previous.event) and is_declaration(step.event)
+            if (previous in chosen) == (step in chosen) and step.event.at < end
+        ]
+        self.job = self._by_distance([step for step in job if step not in self.declarations], job)
+        self.others = self._by_distance([step for step in others if step not in self.declarations], job)
+        one_way = [Point(step, "after") for step in job if step.event.sent and step.event.kind != "command"]
+        self.after_last = [point for point in one_way if point.step is job[-1]]
+        self.after_requests = [point for point in one_way if point.step.event.kind != "other"]
+        self.end = Point(job[-1], "end")
+        work = [step for step in job if step.pattern not in self.periodic]
+        self.background = {step.pattern for step in [*steps, *idle]} - {step.pattern for step in work} | self.periodic
         self._requests = collections.Counter(step.pattern for step in work if step.event.sent)
         last_change = trace.changes[-1][1] if trace.changes else job[-1].event.at
         early = [step for step in points if step.event.at <= last_change]
         self._start_up = {step.pattern for step in early if step.event.sent} & {step.pattern for step in idle}
         self.pause_s = self._longest_pause_s(early)
         self.job_pause_s = self._longest_pause_s([step for step in early if step in chosen])
+        self._any_pause_s = self._longest_pause_s(job)
 
     def matches(self, point: Step, step: Step) -> bool:
         """Return whether a step of another run is this crash point."""
@@ -84,6 +121,21 @@ class Plan:
         """Return whether all of the job's requests have arrived. If not, the missing one may be its acknowledgement."""
         return not self._requests - collections.Counter(step.pattern for step in steps if not step.is_held)
 
+    def silence_s(self, steps: Sequence[Step]) -> float:
+        """Return how long another plain run with these steps must be watched, once it has the right result."""
+        if self._unusual:  # Only a long run tells such rounds from the usual ones.
+            return math.inf
+        trailing_s = TRAILING_S if self.periodic else 0.0
+        return trailing_s if self.is_complete(steps) else 2 * TRAILING_S + 1.5 * self._any_pause_s
+
+    def ends_like(self, other: Plan) -> bool:
+        """Return whether the job's last message also occurred in another plan's run."""
+        return self.end.step.pattern in other.counts
+
+    def may_change_after(self, step: Step) -> bool:
+        """Return whether the result was not yet known to be final at this step."""
+        return any(latest > step.event.at for _, latest in self.trace.changes)
+
     def lacks_only(self, point: Step, steps: Sequence[Step]) -> bool:
         """Return whether a run did the whole job without this message, including requests that had followed it."""
         has_sequel = any(step.event.sent and step.event.at > point.event.at for step in self.job)
@@ -94,7 +146,7 @@ class Plan:
         if self.has_acks:
             return False
         sent = sum(map(self._job_requests, lives), collections.Counter[Hashable]())
-        return bool(self._unusual) or sent != self._job_requests(self._trace.steps)
+        return bool(self._unusual) or sent != self._job_requests(self.trace.steps)
 
     def has_started(self, steps: Sequence[Step]) -> bool:
         """Return whether a process with these steps is known to have finished its start-up."""
@@ -106,8 +158,8 @@ class Plan:
 
     def _unusual_rounds(self) -> set[Step]:
         """Return the periodic commands that had other values during the work, as a flush has, with their replies."""
-        trace = self._trace
-        commands = [step for step in trace.steps if step.pattern in self._periodic and step.event.kind == "command"]
+        trace = self.trace
+        commands = [step for step in trace.steps if step.pattern in self.periodic and step.event.kind == "command"]
         calm = collections.Counter(
             (step.pattern, _values(step)) for step in commands if step.event.at > trace.calm_since
         )
@@ -122,8 +174,8 @@ class Plan:
         points = []
         news = 0
         news_at: dict[Hashable, int] = {}
-        for step in self._trace.steps:
-            if step.pattern in self._periodic:
+        for step in self.trace.steps:
+            if step.pattern in self.periodic:
                 if step.position == 1 or step in self._unusual:
                     points.append(step)
                 continue
@@ -136,9 +188,9 @@ class Plan:
 
     def _job(self, points: list[Step]) -> list[Step]:
         def needs_work(step: Step) -> bool:
-            if step.pattern in self._periodic:
+            if step.pattern in self.periodic:
                 return step in self._unusual
-            if step.request and step.request.pattern not in self._periodic:
+            if step.request and step.request.pattern not in self.periodic:
                 if needs_work(step.request):
                     return True
                 if step.is_count:  # A start-up command returns another count when it is repeated.
@@ -146,10 +198,10 @@ class Plan:
             return step.position > self._idle[step.pattern]
 
         job = set(filter(needs_work, points))
-        has_poll_succeeded = any(step.request and step.request.pattern in self._periodic for step in job)
+        has_poll_succeeded = any(step.request and step.request.pattern in self.periodic for step in job)
         if not (has_poll_succeeded or any(step.event.sent or is_work(step.event) for step in job)):
             return points  # The program does the same with and without work.
-        for earliest, latest in self._trace.changes:
+        for earliest, latest in self.trace.changes:
             before = [step for step in points if step.event.at < earliest]
             around = [*before[-1:], *(step for step in points if earliest <= step.event.at <= latest)]
             if job.isdisjoint(around):
@@ -157,17 +209,18 @@ class Plan:
         return [step for step in points if step in job]
 
     def _by_distance(self, points: list[Step], job: list[Step]) -> list[Step]:
-        index = {step: number for number, step in enumerate(self._trace.steps)}
+        index = {step: number for number, step in enumerate(self.trace.steps)}
         causes = set()
-        for earliest, latest in self._trace.changes or [(-math.inf, math.inf)]:
+        for earliest, latest in self.trace.changes or [(-math.inf, math.inf)]:
             before = [step for step in job if step.event.at <= latest] or job[:1]
             during = [step for step in before if step.event.at >= earliest] or before[-1:]
-            causes.add(index[during[len(during) // 2]])
+            middle = during[len(during) // 2]
+            causes.add(index[middle.request if middle.request and middle.request in job else middle])
         return sorted(points, key=lambda step: min(abs(index[step] - cause) for cause in causes))
 
     def _longest_pause_s(self, steps: list[Step]) -> float:
         times = [step.event.at for step in steps]
-        times += [earliest for earliest, _ in self._trace.changes if times and earliest > times[0]]
+        times += [earliest for earliest, _ in self.trace.changes if times and earliest > times[0]]
         return max((later - earlier for earlier, later in itertools.pairwise(sorted(times))), default=0.0)
 
 

@@ -81,6 +81,13 @@ class Reader:
             self.can_poll = False
         self._read_at = began
 
+    def peek(self) -> Any:
+        """Return the result between a crash and the restart, or `UNREAD`."""
+        self.poll()
+        value = self.value if self.can_poll else UNREAD
+        self.begin_run()
+        return value
+
     def discard(self) -> Any:
         """Read the result of a run that does not count, so that the next run does not inherit it, and return it."""
         try:
@@ -93,26 +100,6 @@ class Reader:
     def _read_in_time(self) -> Any:
         with _time_limit(self._patience_s):
             return self._read(self._patience_s)
-
-
-def shares_fragile_connection(function: object, depth: int = 2) -> bool:
-    """Return whether a function, or one that it calls, uses an outer variable that one failed read would break.
-
-    Until the program has started, its queue or table may not exist. RabbitMQ then closes the channel, and PostgreSQL
-    aborts the transaction.
-    """
-    if not inspect.isfunction(function):
-        return False
-    try:
-        outer = inspect.getclosurevars(function)
-    except ValueError:  # A variable has not been assigned yet.
-        return False
-    return any(
-        hasattr(type(value), "basic_get")
-        or (hasattr(type(value), "autocommit") and not value.autocommit)
-        or (depth > 0 and shares_fragile_connection(value, depth - 1))
-        for value in (*outer.nonlocals.values(), *outer.globals.values())
-    )
 
 
 def is_same(one: Any, other: Any) -> bool:

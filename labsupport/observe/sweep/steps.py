@@ -119,14 +119,16 @@ class Steps(list[Step]):
         return request
 
 
-def moment_of(step: Step, steps: Sequence[Step]) -> str:
+def moment_of(step: Step, steps: Sequence[Step], when: str) -> str:
     """Describe the crash at one of a run's steps, and number it if earlier ones read the same."""
+    if when == "end":
+        return "at the end of its work"
     arrival = step.arrival
     count = 1 + sum(earlier.arrival == arrival for earlier in steps[: steps.index(step)])
     if count == 1:
-        return f"before {arrival}"
+        return f"{when} {arrival}"
     suffix = "th" if count % 100 in (11, 12, 13) else {1: "st", 2: "nd", 3: "rd"}.get(count % 10, "th")
-    return f"before {arrival} for the {count}{suffix} time"
+    return f"{when} {arrival} for the {count}{suffix} time"
 
 
 def _names(event: WireEvent) -> tuple[str, ...]:

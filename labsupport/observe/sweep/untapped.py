@@ -9,7 +9,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import os
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 import psutil
@@ -65,6 +65,14 @@ class Untapped:
             self._unexplained.update({server for client, server in closed if client not in own})
             self._runs += 1
             self._tap = None
+
+    @contextlib.contextmanager
+    def paused(self) -> Iterator[None]:
+        """Ignore the connections that are opened during the block."""
+        before = set(self._table()) if self._tap else set()
+        yield
+        if self._tap:
+            self._earlier |= set(self._table()) - before
 
     def _table(self) -> dict[tuple[int, int], bool]:
         return platforms.connections_to(self._ports) if self._is_alone else {}

@@ -47,6 +47,10 @@ class Life(Protocol):
         """The IDs of its processes. The list is empty once it has ended."""
 
     @property
+    def group(self) -> int:
+        """The ID of its process group, which is that of its first process."""
+
+    @property
     def error(self) -> str:
         """Its traceback or the end of its log if it has failed, and otherwise ""."""
 
@@ -105,7 +109,6 @@ class Follower:
         steps: The steps since this start.
         waited_s: The time without progress after which the run was ended, or 0 if it ended on evidence.
         is_done: What `done` last returned, or True if there is no such function.
-        is_warm_up: Whether it has messages that later runs will lack.
     """
 
     def __init__(self, rules: Rules, tap: CrashTap, start: Callable[[], Life], plan: Plan | None) -> None:
@@ -126,14 +129,13 @@ class Follower:
         self.steps: list[Step] = []
         self.waited_s = 0.0
         self.is_done = rules.done is None
-        self.is_warm_up = False
         self.life = start()
         self._pids: list[int] = []
         self._ticked_at = time.monotonic()
         self._was_idle = False
 
-    def until_settled(self, may_warm_up: bool) -> Trace:
-        """Follow a run without a crash. It is cut short if it will have to be repeated."""
+    def until_settled(self, earlier: Plan | None) -> Trace:
+        """Follow a run without a crash. It is cut short if it will not count, or has repeated an `earlier` one."""
         rules = self._rules
         reader = rules.reader
         was_polling = reader.can_poll
@@ -142,6 +144,9 @@ class Follower:
             self._reading.run_if_due()
             if not self.is_done:
                 continue
+            is_repeated = earlier and self._is_right and self._stalled_s >= MARGIN_S + earlier.silence_s(self.steps)
+            if is_repeated and reader.changes and not self._is_owed():
+                break
             if rules.done:
                 done_at = min(done_at, time.monotonic())
                 if self._quiet_s >= MARGIN_S and brokers.has_acknowledged(self.steps):
@@ -149,11 +154,12 @@ class Follower:
             if self._is_out_of_time() or time.monotonic() > done_at + self._limit_s:
                 return Trace(self.steps, reader.changes, time.monotonic() - (self.waited_s or self._limit_s) / 2)
             if self._stalled_s >= SILENCE_S and (reader.changes or not reader.can_poll) and not rules.idle_s:
-                will_be_repeated = (may_warm_up and self.is_warm_up) or was_polling != reader.can_poll
+                will_be_repeated = was_polling != reader.can_poll
                 if (will_be_repeated or (self._quiet_s >= SILENCE_S and self._only_waits())) and not self._is_owed():
                     break
         self._read()
-        return Trace(self.steps, reader.changes)
+        periodic = earlier.periodic if earlier and earlier.trace.has_seen_calm else None
+        return Trace(self.steps, reader.changes, periodic=periodic)
 
     def until_started(self) -> None:
         """Follow a start without work."""
@@ -169,6 +175,8 @@ class Follower:
             if self._stalled_s < SILENCE_S + 1.5 * self._plan.pause_s:
                 continue
             is_over = self._reading.run_if_due() and self.is_done if self._rules.done else self._only_waits()
+            if not is_over and self._stalled_s >= self._plan.silence_s(self.steps) and not self._rules.done:
+                is_over = self._reading.run_if_due() and self._is_right
             if is_over and not self._is_owed():
                 return
 
@@ -187,6 +195,11 @@ class Follower:
         """Whether a longer wait would have been pointless."""
         return bool(self.waited_s or not self._pids or self._rules.done or self._only_waits())
 
+    @property
+    def _is_right(self) -> bool:
+        reader = self._rules.reader
+        return reader.can_poll and is_same(reader.value, self._rules.settled)
+
     def _has_recovered(self, is_patient: bool) -> bool:
         plan = self._plan
         rules = self._rules
@@ -201,7 +214,7 @@ class Follower:
         # A program that stops at a message that the plain run lacks, such as a refused lock, may be about to retry.
         last = self.steps[-1].pattern
         is_complete = plan.is_complete(self._tap.steps) and (last in plan.counts or last in plan.background)
-        is_right = not is_patient and (not rules.reader.can_poll or is_same(rules.reader.value, rules.settled))
+        is_right = not is_patient and (not rules.reader.can_poll or self._is_right)
         lives = [self._tap.steps[: self._first_step], self.steps]
         if is_complete and (is_right or rules.done) and not plan.may_leave_claim(lives):
             return not self._is_owed()
@@ -262,7 +275,6 @@ class Follower:
         plan = self._plan
         for step in self._tap.steps[self._first_step + len(self.steps) :]:
             self.steps.append(step)
-            self.is_warm_up |= brokers.is_first_use(step.event)
             self._seen.update([step.pattern, step.sort])
             is_background = plan is not None and step.pattern in plan.background
             usual = 0 if plan is None else 1 if is_background else plan.counts[step.pattern]
