@@ -462,7 +462,9 @@ class Sweep:
         differs = not is_same(result, crashes.expected)
         if differs and not (is_final or is_patient):
             return self._crash_run(plan, point, crashes, effects, is_patient=True)
-        is_fault = differs or bool(error) or (self.restart and self._was_done and not last.is_done)
+        # A program that takes one job and exits need not cope with a start after that job has left the queue.
+        has_failed = bool(error) and point.when == "before"
+        is_fault = differs or has_failed or (self.restart and self._was_done and not last.is_done)
         if self.restart and not (is_fault or last.waited_s) and plan.has_acks and redelivery_delay_s(tap.shown):
             raise NoResult(f"{self.name} exited before JetStream had redelivered the job")
         event = crash.event

@@ -216,6 +216,19 @@ def test_a_failed_restart_is_a_fault(server, store):
     assert "BUSYGROUP" in fault.error
 
 
+def test_a_worker_for_one_job_may_fail_once_that_job_is_finished(broker, server, one_job):
+    def worker():
+        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+            channel = connection.channel()
+            tag = channel.basic_get("jobs")[0].delivery_tag
+            redis.from_url(server.url).set("total", 5)
+            channel.basic_ack(tag)
+
+    crashes = crash_at_every_message(worker, **one_job, max_crashes=5)
+    assert (crashes.faults, crashes.limits) == ([], [])
+    assert "AttributeError" in crashes.runs[-1].error
+
+
 def test_a_job_that_is_never_done_is_a_fault(server, store):
     def worker():
         store = redis.Redis.from_url(server.url)
