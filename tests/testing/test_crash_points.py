@@ -40,7 +40,7 @@ def test_an_unmodified_huey_worker_loses_a_task(fault_lab, tmp_path, monkeypatch
 
     command = ["-m", "huey.bin.huey_consumer", "tasks.queue"]
     crashes = fault_lab.crash_at_every_message(
-        command, cwd=tmp_path, setup=setup, result=lambda: store.get("total"), recovery_s=4
+        command, cwd=tmp_path, setup=setup, result=lambda: store.get("total"), recovery_s=4, max_crashes=24
     )
     assert crashes.expected == b"5"
     assert {run.result for run in crashes.faults} == {None}
