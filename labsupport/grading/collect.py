@@ -68,7 +68,7 @@ class Notebook:
     @property
     def begun(self) -> int:
         """The number of exercises that have an answer."""
-        return sum(not one.missing for one in self.exercises)
+        return sum(one.has_work for one in self.exercises)
 
 
 class Refused(NamedTuple):

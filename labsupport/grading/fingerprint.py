@@ -8,7 +8,7 @@ from pathlib import Path
 
 from labsupport import build
 from labsupport.lessons import catalogue
-from labsupport.questions import question, reading
+from labsupport.questions import beside, question, reading
 
 
 def fingerprint(modules: Sequence[str]) -> str:
@@ -29,5 +29,7 @@ def fingerprint(modules: Sequence[str]) -> str:
         files |= {path.relative_to(checks).as_posix(): path for path in checks.rglob("*.py")}
         for path in checks.glob(f"*/{question.FILE_NAME}"):
             solved = reading.solved_notebook(path.parent)  # Only this file has the hidden tests.
-            files[path.relative_to(checks).as_posix()] = solved if solved.is_file() else path
+            keys = {key for one in question.released(path.parent).questions for key in one.hidden_files}
+            for file in filter(Path.is_file, [path, solved, *beside.with_keys(keys, solved.parent).values()]):
+                files[file.relative_to(checks.parents[1]).as_posix()] = file
     return build.digest(files)

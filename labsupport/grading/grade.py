@@ -289,7 +289,7 @@ def _show(found: Results, out: Path) -> None:
         print(f"- {printable('; '.join(learner.name for learner in learners))}: {printable(reason)}")
     if any(mark.verdict.cause is Cause.CHECK_RAISED for mark in found.marks):
         print("A check raised an exception. If it is your own, correct it, and run the same command again.")
-    if any(mark.verdict.outcome is Outcome.UNKNOWN and mark.code for mark in found.marks):
+    if any(mark.verdict.outcome is Outcome.UNKNOWN and mark.code and not mark.is_by_hand for mark in found.marks):
         print("To repeat a check that gave no result, run the same command again.")
     if found.open:
         print(f"Undecided and waiting marks are not exported. To decide them in your browser, run: {review}")

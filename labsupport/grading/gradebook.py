@@ -32,6 +32,7 @@ from labsupport.grading.results import Learner, Mark, Paper, Results
 from labsupport.grading.verdicts import Verdicts
 from labsupport.lessons.catalogue import is_stop
 from labsupport.node.verdict import Outcome
+from labsupport.questions.question import BY_HAND
 
 NOTHING_SUBMITTED = "nothing was submitted"
 MAYBE_UNMATCHED = (
@@ -394,10 +395,15 @@ class Gradebook:
         if others and is_stop(best.lesson):
             warnings.append(f"{name}: submitted several versions of the tour, and the best answer to each task counts")
         elif others:
-            names = ", ".join(f"{_version(one)} with {other.points:g}" for one, other in others)
+            labels = [_version(one) for one, _ in distinct.values()]
+            if len(set(labels)) < len(labels):
+                labels = [f"{_version(one)} (ID {one.hand_in.id})" for one, _ in distinct.values()]
+            names = ", ".join(
+                f"{label} with {other.points:g}" for label, (_, other) in zip(labels[1:], others, strict=True)
+            )
             warnings.append(
                 f"{name}: submitted several notebooks for lesson {best.lesson}, and the best one counts: "
-                f"{_version(best)} with {paper.points:g} points, not {names}"
+                f"{labels[0]} with {paper.points:g} points, not {names}"
             )
         warnings += [f"{name}: {line}" for line in best.odd]
         warnings += [about(f"{name}: {mark.exercise.id}", line) for mark in paper.marks for line in mark.lines]
@@ -557,7 +563,8 @@ def _rank(version: tuple[Notebook, Paper]) -> tuple[object, ...]:
     """Return a key that sorts the best version first, whatever the order of arrival."""
     one, paper = version
     awarded = sum(mark.awarded for mark in paper.marks)  # Optional exercises can make up for another lesson's.
-    return -paper.points, bool(paper.open), paper.late_percent, -awarded, paper.late, -one.begun, one.name, one.digest
+    is_open = any(reason != BY_HAND for reason in paper.open)
+    return -paper.points, is_open, paper.late_percent, -awarded, paper.late, -one.begun, one.name, one.digest
 
 
 def _lateness(assignment: Assignment, file: HandIn, change: Adjustment) -> Lateness:

@@ -33,6 +33,7 @@ from labsupport.grading.intake.reader import Reader
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion, edition
+from labsupport.questions.question import BY_HAND
 
 SIGNATURE = b"labsupport pack"  # This zip comment marks an archive that the command may replace.
 NOT_SEARCHED = {*answer_files.COURSE_FOLDERS, *submissions.SKIPPED, "backups", "build", "node_modules"}
@@ -96,13 +97,15 @@ def _is_own_file(path: Path) -> bool:
 def learners_pristine(lesson: Lesson) -> Pristine:
     """Return the lesson as the grader has it, although the learner may have edited the notebook in lessons/."""
     if original := conversion.unedited(lesson):
-        return Pristine.of_cells(lesson, notebooks.read(original)[0])
+        document = notebooks.parse(original)
+        return Pristine.of_cells(lesson, document.cells, document.prose)
     given = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
     # Learners have no second copy of an instructor's own lesson, so every exercise cell counts as an answer.
     try:
-        cells, _ = notebooks.read(given.read_bytes())
-        blank = [dataclasses.replace(cell, source="") if "exercise" in cell.tags else cell for cell in cells]
-        return Pristine.of_cells(lesson, blank)
+        document = notebooks.parse(given.read_bytes())
+        blank = [dataclasses.replace(cell, source="") if "exercise" in cell.tags else cell for cell in document.cells]
+        prose = [dataclasses.replace(cell, source="") for cell in document.prose]
+        return Pristine.of_cells(lesson, blank, prose)
     except (OSError, notebooks.Unreadable, LearnerError):
         raise LearnerError(
             f"{given} is missing, or its check cells have been changed, so it cannot be packed.",
@@ -236,6 +239,8 @@ def _report(lessons: Sequence[Lesson], archive: Mapping[HandIn, FileContents]) -
             problems += work.parsed.warnings
             for exercise, answer in zip(lesson.exercises, work.parsed.exercises, strict=True):
                 found = f"no answer ({answer.missing})" if answer.missing else ", ".join(answer.takes)
+                if answer.missing == BY_HAND:
+                    found = "for your instructor to mark"
                 modules = f", using {', '.join(sorted(answer.files))}" if answer.files else ""
                 print(f"  {exercise.id} {exercise.title}: {found}{modules}")
                 problems += _problems(answer)
@@ -257,7 +262,7 @@ def _problems(answer: Assembled) -> Iterator[str]:
     for name, source in (*answer.parts, *modules):
         if not statements.is_valid(source):
             yield f"{name} is not valid Python"
-    for source in (answer.code, *(text for _, text in modules)):
+    for source in ("" if answer.is_written else answer.code, *(text for _, text in modules)):
         for module in sorted({first or second for first, second in TOP_LEVEL_IMPORT.findall(source)} - packed):
             if not _is_installed(module):
                 yield f"your code imports {module}, which is neither installed nor in the archive"

@@ -21,6 +21,7 @@ from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reasons import about, joined
 from labsupport.lessons.catalogue import STOP_OF_TASK
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.questions.question import BY_HAND
 
 # Report files are named after learners. Such a name is cut to this many bytes, not counting the extension.
 MAX_FILE_NAME_BYTES = 230
@@ -74,6 +75,11 @@ class Mark:
     carried: float = 0.0
 
     @property
+    def is_by_hand(self) -> bool:
+        """Whether this is a written answer, which only the instructor can mark."""
+        return self.verdict.outcome is Outcome.UNKNOWN and self.verdict.summary == BY_HAND
+
+    @property
     def is_excused(self) -> bool:
         """Whether the exercise does not count for this learner."""
         return self.is_waived or self.change.excused
@@ -102,7 +108,7 @@ class Mark:
     @property
     def lines(self) -> tuple[str, ...]:
         """The warnings about this exercise."""
-        unknown = self.verdict.outcome is Outcome.UNKNOWN
+        unknown = self.verdict.outcome is Outcome.UNKNOWN and not self.is_by_hand
         return (*self.problems, *([about("could not be graded", self.verdict.summary)] if unknown else []))
 
     @property
@@ -185,6 +191,8 @@ class Paper:
         if self.change.excused or (self.excused and not self.files):
             return []
         reasons = [self.held, *self.reopened]
+        # A decision on the whole assignment, such as a bonus, must not turn an unread answer into a 0.
+        reasons += [one.open for one in self.marks if one.is_by_hand and not (one.change.award or one.is_excused)]
         if not self.change and not self.is_settled:
             of_parts = [reason for part in self.parts for reason in part.open]
             reasons += [*self.review, *(of_parts if self.parts else (one.open for one in self.marks if not one.change))]

@@ -20,7 +20,7 @@ from labsupport.grading.journal import Journal, verdict_key
 from labsupport.grading.reasons import Kind, Reason, about
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import lesson_of
-from labsupport.node.verdict import Outcome, Verdict
+from labsupport.node.verdict import Cause, Outcome, Verdict
 
 SUSPECT_FAILURE = (
     "the reference solution {result} with seed {seed} on {machine}, so this result cannot be trusted; "
@@ -102,7 +102,7 @@ class Verdicts:
             return Judged(verdict)
         if is_seed_failure and seed_failures == "review":
             return Judged(verdict, Reason(Kind.SEED_FAILURE, exercise=exercise, summary=verdict.summary))
-        if answer.saved_pass and not is_seed_failure:
+        if answer.saved_pass and not is_seed_failure and verdict.cause is not Cause.HIDDEN_TEST:
             outcome = verdict.outcome.value.upper()
             return Judged(verdict, SAVED_PASS.format(exercise=exercise, outcome=outcome, summary=verdict.summary))
         reason = answer.review or judgment.review

@@ -52,10 +52,11 @@ class Outcome(str, enum.Enum):
 
 
 class Cause(str, enum.Enum):
-    """The reason why a check ended before it could judge the answer's behavior."""
+    """The reason why a check ended before it could judge the answer's behavior, or could not show it."""
 
     CHECK_RAISED = "check raised"
     CELLS_TOO_SLOW = "cells too slow"
+    HIDDEN_TEST = "hidden test"
     KILLED = "killed"
     OUT_OF_MEMORY = "out of memory"
     UNFINISHED = "unfinished"

@@ -251,7 +251,8 @@ def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
         if verdict.outcome is Outcome.NOT_STARTED and starters.is_begun(exercise, code.as_typed()):
             verdict = starters.as_begun(verdict)
         again = verdict.again.replace(Attempt(exercise).arguments, attempt.arguments, 1)
-        verdict = dataclasses.replace(verdict, again=again, replay=attempt.call)
+        call = "" if isinstance(exercise, Question) else attempt.call
+        verdict = dataclasses.replace(verdict, again=again, replay=call)
         debugger.open_after_cell(exercise, verdict, answer)
         return verdict
 

@@ -15,6 +15,7 @@ from labsupport.node.verdict import Outcome
 from labsupport.notebook import hints, progress, report
 from labsupport.notebook.attempt import SEED, Attempt, shell_command
 from labsupport.notebook.cells import plan_search, run_attempt
+from labsupport.questions.question import checked
 from labsupport.view.cards import VerdictCard
 
 
@@ -71,7 +72,7 @@ def _select(name: str) -> tuple[Lesson, Sequence[Exercise]]:
     if number not in {lesson.number for lesson in catalogue.lessons()}:
         catalogue.add_lessons_beside_notebook()
     lesson = catalogue.lesson(number)
-    return lesson, [catalogue.find(f"{lesson.number}.{position}")] if position else lesson.exercises
+    return lesson, [catalogue.find(f"{lesson.number}.{position}")] if position else checked(lesson) or lesson.exercises
 
 
 def _require_one(exercises: Sequence[Exercise], subject: str) -> None:

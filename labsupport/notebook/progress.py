@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import dataclasses
 import json
 import os
 from collections import Counter
@@ -14,6 +15,7 @@ from labsupport.checks.exercise import Activity, Lesson
 from labsupport.lessons import catalogue, route
 from labsupport.notebook import history, record, tour_route
 from labsupport.processes.pyodide import IN_BROWSER
+from labsupport.questions.question import checked
 from labsupport.view.course_map import CourseMap, NextStep, address
 from labsupport.view.tour_map import TourMap
 
@@ -62,7 +64,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
                 "stages_done": len(one.stages) if one.id in passed else climbed.get(one.id, 0),
                 "setback": history.History(one, recorded).setback(),
             }
-            for one in lesson.exercises
+            for one in checked(lesson)
         ]
         told = {"lesson": lesson.number, "title": lesson.title, "notebook": f"{lesson.notebook}.ipynb"}
         done = sum(one["state"] == "done" for one in exercises)
@@ -90,7 +92,8 @@ def standing(file: Path | None = None) -> dict[str, Any]:
 
 
 def _visits() -> list[route.Visit]:
-    return route.visits(catalogue.given_lessons(), route.current() or ())
+    lessons = [dataclasses.replace(one, exercises=checked(one)) for one in catalogue.given_lessons()]
+    return route.visits(lessons, route.current() or ())
 
 
 def _visit_to(exercise_id: str) -> route.Visit | None:

@@ -22,7 +22,7 @@ from labsupport.grading.pack import learners_pristine
 from labsupport.node.verdict import Outcome
 from labsupport.notebook.record import Entry
 from labsupport.publish import starters
-from labsupport.questions.question import Question
+from labsupport.questions.question import Question, checked
 
 CELL_TIMEOUT_S = 300
 # A further attempt may include every cell that the learner has added, such as a consumer that runs until it is stopped.
@@ -99,7 +99,7 @@ def is_started(folder: Path, lesson: Lesson) -> bool:
     """Return whether the learner has worked on an exercise of a lesson, without running any answer."""
     try:
         return any(
-            not one.may_be_untouched for each in lesson.exercises for one in find(folder, lesson, each).candidates
+            not one.may_be_untouched for each in checked(lesson) for one in find(folder, lesson, each).candidates
         )
     except LearnerError:
         return True

@@ -27,6 +27,7 @@ from labsupport.notebook import history, record
 from labsupport.notebook_tests import answers, kernel
 from labsupport.notebook_tests.kernel import Result
 from labsupport.publish import conversion, edition
+from labsupport.questions.question import checked
 
 REQUIRED_VARIABLE = "LAB_REQUIRED"
 STARTED_VARIABLE = "LAB_TEST_STARTED"
@@ -49,7 +50,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         if not plugins.has_plugin(name := f"left out of {folder}"):
             plugins.register(_LeftOut(folder, [lesson for lesson in lessons if lesson not in required]), name)
         lessons = list(required)
-    cases = [pytest.param(lesson, one, id=_test_id(lesson, one)) for lesson in lessons for one in lesson.exercises]
+    cases = [pytest.param(lesson, one, id=_test_id(lesson, one)) for lesson in lessons for one in checked(lesson)]
     metafunc.parametrize(("lesson", "exercise"), cases)
 
 

@@ -17,7 +17,7 @@ from labsupport.lessons import catalogue
 from labsupport.publish import conversion, navigation
 from labsupport.publish.term import Term
 from labsupport.publish.versions import source_of
-from labsupport.questions.question import call_in
+from labsupport.questions.question import call_in, checked
 from labsupport.view.help_folds import HARDENED, MINIMAL
 
 NONE = "none"
@@ -54,7 +54,7 @@ def add(files: dict[str, bytes], plan: Term) -> None:
     given_away = _given_away(plan)
     record: dict[str, dict[str, str]] = {}
     for lesson in catalogue.assignable():
-        chosen = [one for one in lesson.exercises if one.id in plan.solutions]
+        chosen = [one for one in checked(lesson) if one.id in plan.solutions]
         name = f"lessons/{lesson.notebook}.ipynb"
         if chosen and name not in files:
             raise LearnerError(
@@ -115,7 +115,7 @@ def _given_away(plan: Term) -> dict[str, frozenset[str]]:
     secrets = {}
     for lesson in catalogue.assignable():
         public = _public_lines(lesson)
-        for one in lesson.exercises:
+        for one in checked(lesson):
             code = _code(one)
             versions[one.id] = set(filter(None, code.values()))
             if one.id not in plan.solutions:

@@ -8,11 +8,11 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from labsupport.checks.exercise import Lesson
+from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.lessons import catalogue
 from labsupport.lessons.route import Assignment, Visit
 from labsupport.publish.versions import source_of
-from labsupport.questions.question import call_in
+from labsupport.questions.question import ends_at
 
 Cell = dict[str, Any]
 
@@ -123,7 +123,7 @@ def add_directions(cells: list[Cell], lesson: Lesson, route: Sequence[Visit]) ->
             if not (following and is_whole and _leads_to(cells, following.address)):
                 _end_with(cells, onward)
             continue
-        index = _end_of_section(cells, lesson.exercises[ids.index(last)].call)
+        index = _end_of_section(cells, lesson.exercises[ids.index(last)])
         added = [markdown_cell(f"next-{last.replace('.', '-')}", f"**Stop here after exercise {last}.** {onward}")]
         below = next(one for one in route if ids[ids.index(last) + 1] in one.exercises)
         if below.resume_cell:
@@ -197,9 +197,9 @@ def _end_with(cells: list[Cell], line: str) -> None:
         cells.append(markdown_cell(NEXT_CELL, line))
 
 
-def _end_of_section(cells: Sequence[Cell], check: str) -> int:
-    """Return the index after the cells that discuss an exercise, given the source of its check cell."""
-    after = [call_in(source_of(cell)) for cell in cells].index(check) + 1
+def _end_of_section(cells: Sequence[Cell], exercise: Exercise) -> int:
+    """Return the index after the cells that discuss an exercise."""
+    after = [ends_at(exercise, cell) for cell in cells].index(True) + 1
     for index, cell in enumerate(cells[after:], after):
         if cell["cell_type"] == "markdown" and source_of(cell).startswith(SECTION_STARTS):
             return index

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import re
 import shutil
 import textwrap
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from labsupport import locations
+from labsupport.checks.answer import Answer
 from labsupport.checks.run import DEFAULT_SEED, run_check
 from labsupport.checks.warm_servers import WarmServers
 from labsupport.errors import LearnerError, disk_errors_explained
@@ -17,8 +19,9 @@ from labsupport.files import write_atomically
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child.fork_server import ForkServer
-from labsupport.publish import conventions, conversion
-from labsupport.questions import question, reading
+from labsupport.publish import conventions, conversion, question_files
+from labsupport.publish.question_files import Files
+from labsupport.questions import beside, driver, question, reading
 from labsupport.questions.question import Question
 
 NAME = re.compile(r"[5-9]\d_[\w-]+")
@@ -26,13 +29,13 @@ LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\(([\w./-]+)\)")
 RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no other notebook has"
 
 
-def outdated(root: Path) -> dict[Path, str]:
-    """Try and list the questions of the instructor's folder `root`. Return the text of each file that must change.
+def outdated(root: Path) -> dict[Path, bytes]:
+    """Try and list the questions of the instructor's folder `root`. Return the bytes of each file that must change.
 
     Raises:
         LearnerError: A notebook is invalid, a solution fails its tests, or a starter passes them.
     """
-    files = {}
+    files: dict[Path, bytes] = {}
     problems = []
     for folder in _lesson_folders(root):
         path = reading.solved_notebook(folder)
@@ -41,30 +44,46 @@ def outdated(root: Path) -> dict[Path, str]:
             cells = conversion.cells_of(solved.text)
             if solved.public.questions:  # A misspelled marker must not bring hidden tests into the stored file.
                 conversion.require_supported(cells)
+            used = question_files.find(solved, cells, root) if solved.public.questions else Files({}, {}, {})
+        forks = ForkServer(Question.checked_by)
+        with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
+            trial = _Trial(cells, servers, forks)
+            outputs = trial.outputs(solved, used)
+            used = used.without([name for name in outputs if not (root / "lessons" / name).exists()])
+            public = solved.public._replace(questions=used.attached_to(solved.public.questions))
+            problems += [f"In {path.name}, {problem}" for problem in trial.problems(public.questions)]
+        given = {**used.given, **used.linked}
+        files |= {root / "lessons" / name: file.read_bytes() for name, file in given.items()}
         earlier = question.released(folder)
-        if lines := [
-            *_listing(solved.public.questions, earlier.questions),
-            *solved.notes,
-            *_missing_images(cells, root),
-        ]:
+        lines = [*_listing(public.questions, earlier.questions), *solved.notes, *_missing_images(cells, root, given)]
+        for words, names in {
+            "learners get": given,
+            "only the hidden tests get": used.hidden,
+            "delete these from lessons/, or learners get them too": used.hidden.keys()
+            & beside.listed(root / "lessons"),
+            "left out, because your code writes to them": outputs - given.keys(),
+        }.items():
+            if names:
+                lines.append(f"{words}: {', '.join(sorted(names))}")
+        if lines:
             print(f"solutions/{path.name}", *lines, sep="\n  ")
-        problems += [f"In {path.name}, {problem}" for problem in _problems(solved.public.questions, cells)]
         is_new = not (folder / "lesson.py").exists()
         if is_new:
-            files[folder / "lesson.py"] = question.LESSON_MODULE.format(notebook=path.stem)
+            files[folder / "lesson.py"] = question.LESSON_MODULE.format(notebook=path.stem).encode()
         if is_new or solved.public.questions or earlier.title:
-            files[folder / question.FILE_NAME] = solved.public.text()
+            files[folder / question.FILE_NAME] = public.text().encode()
     if problems:
         raise LearnerError(
             "\n".join(["Nothing was released.", *problems]),
-            do="correct the solution or the tests. They run in an empty folder, with only the statements above them "
-            "whose names they use, so put any other preparation into the test cell",
+            do="correct the solution or the tests. They run with only the statements above them whose names they "
+            "use, so put any other preparation into the test cell. If they lack a file, name it in a given cell; if "
+            "they also write to it, copy it to lessons/",
         )
-    return {path: text for path, text in files.items() if not path.exists() or path.read_text("utf-8") != text}
+    return {path: text for path, text in files.items() if not path.exists() or path.read_bytes() != text}
 
 
 @contextlib.contextmanager
-def written(files: Mapping[Path, str]) -> Iterator[None]:
+def written(files: Mapping[Path, bytes]) -> Iterator[None]:
     """Write `files`, and undo that if the `with` block finds that the lessons cannot be released."""
     with contextlib.ExitStack() as undo:
         for path, text in files.items():
@@ -123,6 +142,8 @@ def _why_no_lesson(path: Path) -> str:
 def _listing(questions: Sequence[Question], earlier: Sequence[Question]) -> Iterator[str]:
     for one in questions:
         details = [f"{one.points:g} point{'' if one.points == 1 else 's'}", *one.script.servers]
+        if question.is_written(one):
+            details.append("you mark it in the review")
         if one.has_hidden:
             details.append("hidden tests")
         if earlier and one.id not in {old.id for old in earlier}:
@@ -133,33 +154,54 @@ def _listing(questions: Sequence[Question], earlier: Sequence[Question]) -> Iter
             yield f"{old.id} {old.title} was deleted, so it no longer counts, even in work that is already graded"
 
 
-def _missing_images(cells: Sequence[conversion.Cell], root: Path) -> Iterator[str]:
+def _missing_images(cells: Sequence[conversion.Cell], root: Path, given: Collection[str]) -> Iterator[str]:
     texts = (conversion.learners_source(cell) for cell in cells if cell["cell_type"] == "markdown")
     for name in LOCAL_IMAGE.findall("\n".join(texts)):
-        if not any((course / "lessons" / name).exists() for course in (root, locations.COURSE)):
+        if name.removeprefix("./") not in given and not any(
+            (course / "lessons" / name).exists() for course in (root, locations.COURSE)
+        ):
             yield f"learners will not see the image {name} until you save it as lessons/{name}"
 
 
-def _problems(questions: Sequence[Question], cells: Sequence[conversion.Cell]) -> Iterator[str]:
-    """Judge each question's solution and its starter as the grader would, and describe any wrong result."""
-    if not questions:
-        return
-    code = [cell for cell in cells if cell["cell_type"] == "code" and "check" not in conversion.tags_of(cell)]
-    with WarmServers() as servers, ForkServer(Question.checked_by) as forks:
+class _Trial:
+    """Judges the solutions and the starters of one notebook as the grader would."""
 
-        def judged(one: Question, sources: Sequence[str]) -> Verdict:
-            answer = one.answer(sources)
-            answer.launch = forks.launch
-            with servers.for_check() as lend:
-                return run_check(one, answer, seed=DEFAULT_SEED, lend=lend)
+    def __init__(self, cells: Sequence[conversion.Cell], servers: WarmServers, forks: ForkServer) -> None:
+        self._code = [cell for cell in cells if cell["cell_type"] == "code" and "check" not in conversion.tags_of(cell)]
+        self._servers = servers
+        self._forks = forks
 
-        for one in questions:
-            index = next(index for index, cell in enumerate(code) if one.id in conversion.tags_of(cell))
-            above = [cell["source"] for cell in code[:index]]
-            verdict = judged(one, [*above, code[index]["source"]])
+    def outputs(self, solved: reading.Solved, used: Files) -> set[str]:
+        """Return the files that the solutions write. A run of the notebook has left them, and they may be answers."""
+        files = beside.encoded({**used.given, **used.hidden})
+        found: set[str] = set()
+        if all(name.endswith(".py") for name in files):
+            return found
+        for one in (one for one in solved.public.questions if one.id in solved.graded):
+            answer = self._answer(one)
+            self._judged(dataclasses.replace(one, script=solved.graded[one.id], files=files), answer, as_learner=True)
+            found.update(*(event["names"] for child in answer.children for event in child.heard(driver.CHANGED)))
+        return found
+
+    def problems(self, questions: Sequence[Question]) -> Iterator[str]:
+        """Describe each solution that does not pass, and each starter that does."""
+        for one in (one for one in questions if not question.is_written(one)):
+            verdict = self._judged(one, self._answer(one))
             if not verdict:
                 result = "could not be tested" if verdict.outcome is Outcome.UNKNOWN else "fails its tests"
                 details = textwrap.indent("\n".join([verdict.summary, *verdict.evidence]), "    ")
                 yield f"the solution of {one.id} ({one.title}) {result}:\n{details}"
-            elif judged(one, [*above, conversion.learners_source(code[index])]):
+            elif self._judged(one, self._answer(one, is_starter=True)):
                 yield f"the starter of {one.id} ({one.title}) already passes its tests, so they test nothing."
+
+    def _answer(self, one: Question, is_starter: bool = False) -> Answer:
+        index = next(index for index, cell in enumerate(self._code) if one.id in conversion.tags_of(cell))
+        sources = [cell["source"] for cell in self._code[: index + 1]]
+        if is_starter:
+            sources[-1] = conversion.learners_source(self._code[index])
+        return one.answer(sources)
+
+    def _judged(self, one: Question, answer: Answer, as_learner: bool = False) -> Verdict:
+        answer.launch = self._forks.launch
+        with self._servers.for_check() as lend:
+            return run_check(one, answer, seed=DEFAULT_SEED, lend=lend, interactive=as_learner)

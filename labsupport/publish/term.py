@@ -11,7 +11,7 @@ from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue, omissions, route
 from labsupport.publish import conversion, navigation, planning
 from labsupport.publish.versions import source_of
-from labsupport.questions.question import call_in
+from labsupport.questions.question import ends_at
 
 NOTICE = "**Exercise {id} is not assigned in this term.** You can solve it for practice, but it earns no points."
 OPTIONAL_DEPTH = re.compile(r"\*Optional depth:\* [^.\n]*your instructor assigns[^.\n]*\. ?")
@@ -64,7 +64,7 @@ def read(path: Path) -> tuple[list[Lesson], Term]:
 def label_exercises(cells: list[navigation.Cell], lesson: Lesson, term: Term) -> None:
     """Put a notice above the statement of each unassigned exercise, and stop calling the assigned ones optional."""
     for exercise in lesson.exercises:
-        starts = (conversion.states(cell, exercise.id) or call_in(source_of(cell)) == exercise.call for cell in cells)
+        starts = (conversion.states(cell, exercise.id) or ends_at(exercise, cell) for cell in cells)
         if exercise.id in term.unassigned:
             cell_id = f"unassigned-{exercise.id.replace('.', '-')}"
             cells.insert(list(starts).index(True), navigation.markdown_cell(cell_id, NOTICE.format(id=exercise.id)))

@@ -11,16 +11,17 @@ import contextlib
 import functools
 import importlib
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from labsupport.checks.answer import Answer, Child, ChildEnded
 from labsupport.checks.assertions import FailedAssertion
 from labsupport.checks.run import Decided, Run
-from labsupport.node.verdict import Outcome
+from labsupport.node.verdict import Cause, Outcome
 from labsupport.observe.child.failures import Stuck
-from labsupport.questions import driver, reading
-from labsupport.questions.question import CELLS, Question, Script
+from labsupport.observe.child.process import result_by_cpu_time
+from labsupport.questions import beside, driver, reading
+from labsupport.questions.question import BY_HAND, CELLS, Question, Script, is_written
 
 TIME_LIMIT_S = 10.0
 TIME_LIMIT_WITH_SERVERS_S = 30.0
@@ -35,11 +36,16 @@ def preload() -> None:
 def check(answer: Answer, run: Run) -> str:
     question = run.exercise
     assert isinstance(question, Question)
+    if is_written(question):
+        run.unknown(BY_HAND)
     cells = json.loads(answer.data) if answer.kind == CELLS else [answer.data.decode()]
     visible, graded = (question.script, question.script) if run.interactive else _scripts(question, run)
-    _test(answer.bare(), run, cells, visible)
+    _test(answer.bare(), run, cells, visible, question.files)
     if graded.tests != visible.tests:
-        _test_in_secret(answer, run, cells, graded)
+        hidden = beside.with_keys(question.hidden_files, reading.solved_notebook(question.folder).parent)
+        if len(hidden) < len(question.hidden_files):
+            run.unknown("a file of the hidden tests is missing from solutions/; restore it, or run `release` again")
+        _test_in_secret(answer, run, cells, graded, {**question.files, **beside.encoded(hidden)})
     if run.interactive and question.has_hidden:
         return "the tests in this cell pass. Hidden tests will also run when your notebook is graded"
     return "all tests pass"
@@ -61,17 +67,23 @@ def _read(text: str, folder: Path) -> reading.Solved:
     return reading.read(text, folder)
 
 
-def _test(answer: Answer, run: Run, cells: Sequence[str], script: Script) -> None:
+def _test(answer: Answer, run: Run, cells: Sequence[str], script: Script, files: Mapping[str, str]) -> None:
     limit_s = TIME_LIMIT_WITH_SERVERS_S if script.servers else TIME_LIMIT_S
     with contextlib.ExitStack() as stack:
         urls = {system: stack.enter_context(_empty_server(system, run)) for system in script.servers}
         answer.has_clock = bool(urls)  # The process's stalls are then monitored.
         child = answer.start(
-            driver.run_tests, cells=cells, takes=run.exercise.takes, tests=script.tests, steps=script.steps, urls=urls
+            driver.run_tests,
+            cells=cells,
+            takes=run.exercise.takes,
+            tests=script.tests,
+            steps=script.steps,
+            urls=urls,
+            files=files,
         )
         stack.enter_context(child)
         try:
-            if child.result(limit_s, "the tests to finish") == driver.FINISHED:
+            if result_by_cpu_time(child, limit_s, "the tests to finish") == driver.FINISHED:
                 return
         except Stuck:
             advice = "look for an endless loop" if child.is_endless else "look for a call that waits forever"
@@ -81,7 +93,7 @@ def _test(answer: Answer, run: Run, cells: Sequence[str], script: Script) -> Non
             if urls and child.longest_stall_s() > HARMLESS_DELAY_S:
                 run.unknown("the tests failed while the machine was busy, so run them again")
             if failure and failure.kind == FailedAssertion.__name__:
-                run.reject("", failure.message, evidence=failure.lines[:-1])
+                run.reject("", failure.message, evidence=failure.lines[:-1] if len(failure.frames) > 1 else ())
             if failure and failure.frames and not failure.frames[-1].file.startswith("<"):
                 run.reject("", f"the tests raised {failure.lines[-1]}", evidence=failure.lines)
             if failure.kind != "SystemExit" if failure else (child.exit_status or 0) < 0:
@@ -89,11 +101,11 @@ def _test(answer: Answer, run: Run, cells: Sequence[str], script: Script) -> Non
         run.reject("", "your code exited before the tests had finished; remove the call that ends the process")
 
 
-def _test_in_secret(answer: Answer, run: Run, cells: Sequence[str], script: Script) -> None:
+def _test_in_secret(answer: Answer, run: Run, cells: Sequence[str], script: Script, files: Mapping[str, str]) -> None:
     secret = answer.bare()
     secret.children = []  # A verdict shows the output and the exceptions of the answer's own children.
     try:
-        _test(secret, run, cells, script)
+        _test(secret, run, cells, script, files)
     except (Decided, ChildEnded) as ending:
         if isinstance(ending, Decided) and ending.outcome is Outcome.UNKNOWN:
             raise
@@ -101,7 +113,8 @@ def _test_in_secret(answer: Answer, run: Run, cells: Sequence[str], script: Scri
         if not child.has_started:
             run.unknown("the process for the hidden tests did not start; the machine may be too busy")
         answer.children[-1].is_endless = child.is_endless
-        run.reject("", f"the visible tests pass, but a hidden test {_how_it_failed(child)}")
+        summary = f"the visible tests pass, but a hidden test {_how_it_failed(child)}"
+        raise Decided(Outcome.FAIL, summary, cause=Cause.HIDDEN_TEST) from None
 
 
 def _how_it_failed(child: Child) -> str:

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import ast
 import asyncio
+import base64
 import functools
 import inspect
 import linecache
 import os
 import re
+import reprlib
 import sys
+import traceback
 import types
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from labsupport import statements
@@ -19,6 +23,8 @@ from labsupport.checks import assertions
 from labsupport.slicing import Position, Program
 
 TESTS_FILE = "the test cell"
+CHANGED = "changed files"
+UNCHANGED_S = 1_000_000_000  # A given file has this modification time until the code writes to it.
 FINISHED = "the tests ran to their end"
 
 
@@ -32,12 +38,20 @@ class Work(Program):
     def __init__(self, sources: Sequence[str]) -> None:
         super().__init__(sources)
         self.known: set[str] = set()
+        self._asked: Collection[str] = ()
+        self._last_cell = 0
 
     def binding(self, name: str, at: Position) -> Position | None:
         return None if name in self.known else super().binding(name, at)
 
     def changes(self, name: str, binding: Position, before: Position) -> list[Position]:
-        return [one for one in super().changes(name, binding, before) if one.cell == binding.cell]
+        # Before the answer, a learner may build up a helper in several cells. A use of the answer is an experiment.
+        return [
+            one
+            for one in super().changes(name, binding, before)
+            if one.cell == binding.cell
+            or (one.cell < self._last_cell and self.statements[one].uses_now.isdisjoint(self._asked))
+        ]
 
     def cells_of(self, names: Collection[str]) -> set[int]:
         """Return the indexes of the latest cells that define these names, or that try to and are not valid Python."""
@@ -54,6 +68,8 @@ class Work(Program):
         """Yield the code that defines `names`. If `is_whole`, this includes the rest of their cells."""
         self.known.difference_update(names)
         cells = self.cells_of(names)
+        self._asked = names
+        self._last_cell = max(cells, default=0)
         if invalid := [self.sources[index] for index in cells if not statements.is_valid(self.sources[index])]:
             yield from invalid
             return
@@ -97,10 +113,26 @@ def run_tests(
     tests: str,
     steps: Sequence[tuple[str, Sequence[str]]],
     urls: Mapping[str, str],
+    files: Mapping[str, str],
 ) -> str:
     """Return `FINISHED` if the tests pass, and otherwise raise the exception that best explains why they do not."""
     for system, url in urls.items():
         _use_server(system, url)
+    for name, content in files.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_bytes(base64.b64decode(content))
+        os.utime(name, (UNCHANGED_S, UNCHANGED_S))
+    paths = {name: Path(name).absolute() for name in files}
+    sys.path.insert(0, os.getcwd())
+    try:
+        _run(cells, takes, tests, steps)
+    finally:
+        if changed := [name for name, path in paths.items() if not path.exists() or path.stat().st_mtime > UNCHANGED_S]:
+            tell(CHANGED, names=changed)
+    return FINISHED
+
+
+def _run(cells: Sequence[str], takes: Sequence[str], tests: str, steps: Sequence[tuple[str, Sequence[str]]]) -> None:
     notebook = _Notebook()
     work = Work(cells)
     errors: list[tuple[Exception, str]] = []
@@ -125,7 +157,20 @@ def run_tests(
         notebook.run(f"\n{tests}", TESTS_FILE)
     except NameError as error:
         raise _cause(error.name or "", errors) or error from None
-    return FINISHED
+    except assertions.FailedAssertion as error:
+        if values := ", ".join(_loop_values(error, f"\n{tests}")):
+            error.args = (f"{error}\nin the loop, with {values}",)
+        raise
+
+
+def _loop_values(error: Exception, tests: str) -> Iterator[str]:
+    """Describe the variables of the test cell's loops in which an assertion has failed."""
+    loops = [node for node in ast.walk(ast.parse(statements.as_python(tests))) if isinstance(node, ast.For)]
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        for loop in loops if frame.f_code.co_filename.endswith(TESTS_FILE) else ():
+            for node in ast.walk(loop.target) if loop.lineno < line <= (loop.end_lineno or 0) else ():
+                if isinstance(node, ast.Name) and node.id in frame.f_locals:
+                    yield f"{node.id} = {reprlib.repr(frame.f_locals[node.id])}"
 
 
 def _cause(name: str, errors: Sequence[tuple[Exception, str]]) -> Exception | None:

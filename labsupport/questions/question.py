@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
 
@@ -19,6 +20,7 @@ FILE_NAME = "questions.json"
 MAGIC = re.compile(r"%%check (\d+\.\d+)\s*")  # This is the first line of a learner's test cell.
 SETUP_CELL = "enable-tests-{number}"
 CELLS = "cells"  # This is the `Answer.kind` of an answer to a question.
+BY_HAND = "a written answer needs the instructor's mark"
 LESSON_MODULE = '''"""`release` wrote this file. The lesson's title and its questions come from questions.json."""
 
 from labsupport.authoring import Lesson
@@ -46,12 +48,16 @@ class Script(NamedTuple):
 class Question(Exercise):
     """An exercise whose check is one test cell. It `takes` the names that the tests need from its exercise cell.
 
+    A question without tests `is_written`. Its `cell` is the one to fill in, and the instructor marks it in the review.
+
     Attributes:
         cell: The ID of the test cell in the solved notebook. The question's number stays with that cell.
         script: The tests that learners can run.
         needs: The names that the tests, including the hidden ones, need from any exercise cell.
         has_servers, has_hidden: Whether any test uses a server, and whether any is hidden.
         folder: The lesson's folder in lab_checks/.
+        files: The lesson's data files and helper modules in Base64, by relative path.
+        hidden_files: The `beside.key` of each file in solutions/ that only the lesson's hidden tests get.
     """
 
     checked_by: str = "labsupport.questions.check"
@@ -61,6 +67,8 @@ class Question(Exercise):
     has_servers: bool = False
     has_hidden: bool = False
     folder: Path = dataclasses.field(default_factory=Path)
+    files: Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
+    hidden_files: Sequence[str] = ()
 
     @property
     def call(self) -> str:
@@ -78,7 +86,9 @@ class Question(Exercise):
         """Return the answer that these cells give when they run in this order."""
         from labsupport.checks.answer import Answer  # Listing the lessons does not need this slow import.
 
-        return Answer(self.takes, CELLS, json.dumps(list(cells)).encode())
+        sources = list(cells)
+        files = answer_files.needed("\n".join(sources), {}, own=answer_files.written(sources))
+        return Answer(self.takes, CELLS, json.dumps(sources).encode(), files=files)
 
 
 class Released(NamedTuple):
@@ -92,7 +102,9 @@ class Released(NamedTuple):
         """Return the text of the file, which learners receive."""
         names = ("id", "title", "points", "takes", "cell", "script", "needs", "has_servers", "has_hidden")
         questions = [{name: getattr(one, name) for name in names} for one in self.questions]
-        return json.dumps({"title": self.title, "questions": questions, "ids": self.ids}, indent=1) + "\n"
+        shared = {name: getattr(one, name) for one in self.questions for name in ("files", "hidden_files")}
+        stored = {"title": self.title, "questions": questions, "ids": self.ids, "shared": shared}
+        return json.dumps(stored, indent=1) + "\n"
 
     def added_to(self, lesson: Lesson) -> Lesson:
         """Return `lesson` with these questions after the exercises that its module defines."""
@@ -107,7 +119,8 @@ def released(folder: Path) -> Released:
         return Released("", (), {})
     try:
         stored = json.loads(path.read_bytes())
-        return Released(stored["title"], [_question(one, folder) for one in stored["questions"]], dict(stored["ids"]))
+        questions = [_question(one | stored.get("shared", {}), folder) for one in stored["questions"]]
+        return Released(stored["title"], questions, dict(stored["ids"]))
     except (ValueError, LookupError, TypeError):
         raise LearnerError(f"{path} is damaged.", do="restore it from Git, or from the learners' edition") from None
 
@@ -118,6 +131,23 @@ def _question(fields: dict[str, Any], folder: Path) -> Question:
     fields["takes"] = tuple(fields["takes"])
     fields["needs"] = tuple(fields["needs"])
     return Question(**fields, folder=folder)
+
+
+def is_written(exercise: Exercise) -> bool:
+    """Return whether the instructor marks an exercise, so that it has neither a check nor a check cell."""
+    return isinstance(exercise, Question) and not exercise.script.tests
+
+
+def checked(lesson: Lesson) -> tuple[Exercise, ...]:
+    """Return the exercises of a lesson that have a check."""
+    return tuple(one for one in lesson.exercises if not is_written(one))
+
+
+def ends_at(exercise: Exercise, cell: Mapping[str, Any]) -> bool:
+    """Return whether a cell is an exercise's check cell, or that of its written answer."""
+    if isinstance(exercise, Question) and is_written(exercise):
+        return cell.get("id") == exercise.cell
+    return call_in("".join(cell["source"])) == exercise.call
 
 
 def call_in(source: str) -> str:

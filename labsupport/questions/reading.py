@@ -35,8 +35,8 @@ HIDDEN = re.compile(
 )
 HIDDEN_NOTE = "# More tests, which you cannot see, run here when your notebook is graded."
 NO_QUESTION = (
-    "no cell asserts anything about a name that an answer defines, so `grade` and `review` leave this notebook out; "
-    "add a test cell, or move these answers into a notebook that has one"
+    "nothing earns points, so `grade` and `review` leave this notebook out; add a cell that asserts something about "
+    "a name that an answer defines, or give a written answer a tag such as points-2"
 )
 
 Cell = dict[str, Any]
@@ -121,10 +121,18 @@ class _Reader:
         self.visible = list(map(_without_hidden, self.sources))
         self.answers = [index for index, cell in enumerate(self.code) if is_answer(cell)]
         self.tests: list[int] = []
+        self.written: set[str] = set()
 
     def convert(self) -> list[Question]:
         found = [one for index in range(len(self.code)) if (one := self._question_at(index))]
-        self._assign_ids([question for question, _, _ in found])
+        written = [one for cell in self.cells if (one := self._written_question(cell))]
+        places = [cell["id"] for cell in self.cells]
+
+        def in_order(tested: Sequence[Question]) -> list[Question]:
+            return sorted([*tested, *written], key=lambda one: places.index(one.cell))
+
+        self._assign_ids(in_order([question for question, _, _ in found]))
+        written = [dataclasses.replace(one, id=self.ids[one.cell]) for one in written]
         questions = []
         for index, (question, graded, answer) in zip(self.tests, found, strict=True):
             question = dataclasses.replace(question, id=self.ids[question.cell])
@@ -138,12 +146,29 @@ class _Reader:
         self._note_names_from_tests()
         for cell in self.cells:
             self._convert_other(cell)
-        if not (questions or self.has_own_module):
+        if not (questions or written or self.has_own_module):
             self.notes = [NO_QUESTION]
         if questions or not self.has_own_module:
             has_title = any(not _is_code(cell) and _source(cell).startswith("# ") for cell in self.cells[:1])
             self.cells.insert(1 if has_title else 0, self._setup_cell(questions))
-        return questions
+        return in_order(questions)
+
+    def _written_question(self, cell: Cell) -> Question | None:
+        """Return the question of a text or an answer that has points, without an ID, or else None."""
+        if _is_code(cell) and not (is_answer(cell) or _nbgrader(cell).get("task")):
+            return None
+        may_be_new = cell["id"] in self.ids or not self.has_own_module
+        points = None if _is_code(cell) else _tagged_points(cell, is_strict=may_be_new and is_answer(cell))
+        if points is None and may_be_new:
+            points = _nbgrader(cell).get("points")
+        if not points:
+            return None
+        _require_gradable(cell, Script(), points)
+        _add_tags(cell, WRITTEN_ANSWER)
+        self.written.add(cell["id"])
+        title = "Written answer" if is_answer(cell) else "Task"
+        points = int(points) if points == int(points) else points
+        return Question(id="", title=title, points=points, takes=(), cell=cell["id"], folder=self.folder)
 
     def _setup_cell(self, questions: Sequence[Question]) -> Cell:
         """Return the cell that defines ``%%check``. Its list shows the grader that a notebook predates a question."""
@@ -206,7 +231,7 @@ class _Reader:
         gone = [one for one in self.earlier.questions if one.cell not in {each.cell for each in questions}]
         for needs_same_tests in (True, False):
             for question in (one for one in questions if one.cell not in self.ids):
-                alike = [one for one in gone if one.takes == question.takes]
+                alike = [one for one in gone if one.takes and one.takes == question.takes]
                 if same := [one for one in alike if one.script.tests == question.script.tests or not needs_same_tests]:
                     gone.remove(same[0])
                     self.ids[question.cell] = self.ids.pop(same[0].cell)
@@ -235,12 +260,13 @@ class _Reader:
         nbgrader = _nbgrader(cell)
         is_untested = _is_code(cell) and is_answer(cell) and "exercise" not in _tags(cell)
         points = nbgrader.pop("points", 0) or _tagged_points(cell, is_strict=False)
-        if points and _is_code(cell) and not is_answer(cell):
-            self.notes.append(f"{name} is not graded; to grade it beside lesson.py, give it the tag points-{points}")
-        elif points:
-            self.notes.append(f"{name} is for you to mark; award its {points} point(s) with “Add points” in the review")
-        elif is_untested:
-            self.notes.append(f"{name} earns no points, because no graded test uses a name that it defines")
+        if cell["id"] not in self.written:
+            if is_untested:
+                self.notes.append(f"{name} earns no points, because no graded test uses a name that it defines")
+            elif points and "exercise" not in _tags(cell):
+                self.notes.append(f"{name} is not graded; beside lesson.py, give it the tag points-{points}")
+            elif is_answer(cell) and not _is_code(cell):
+                self.notes.append(f"{name} earns no points; to mark it in the review, give it a tag such as points-2")
         if is_untested:
             _add_tags(cell, WRITTEN_ANSWER)
         if _is_code(cell) and HIDDEN.search(source):

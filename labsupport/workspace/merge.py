@@ -26,6 +26,7 @@ from typing import Any
 from labsupport import formats
 from labsupport.publish.conversion import WRITTEN_ANSWER, describe, fenced
 from labsupport.publish.versions import Cells, cell_digest, digest, source_of
+from labsupport.questions.question import MAGIC
 from labsupport.workspace import corrections, definitions, order
 
 Cell = dict[str, Any]
@@ -188,6 +189,9 @@ def merge(old: Notebook, new: Notebook, base: Cells, starters: Mapping[str, str]
     cells, result.warnings = arranged(placed, list(base), old_ids, list(new_cells))
     cells, warnings = with_restored_definitions(cells, old["cells"], own)
     result.warnings += warnings
+    tests = (MAGIC.match(source_of(cell)) for cell in new["cells"] if cell_digest(cell) != base.get(cell["id"]))
+    if questions := [found[1] for found in tests if found]:
+        result.warnings.append(f"The tests of {', '.join(questions)} are new or have changed, so run them.")
     assign_ids(cells, course_cells=[placed[cell_id][0] for cell_id in new_cells])
     # The learner's choice of kernel is kept, and the course's stamp is replaced.
     stamp = {key: value for key, value in new["metadata"].items() if key == "labsupport"}

@@ -10,7 +10,6 @@ uses its sandbox, and nbgrader gets one process per core.
 
 from __future__ import annotations
 
-import csv
 import json
 import shutil
 import subprocess
@@ -121,11 +120,11 @@ def _grade(folder: Path, learners: dict[str, str]) -> tuple[Graded, Graded]:
             _submit(released, theirs / "submitted" / learner / ASSIGNMENT, learner, KINDS[kind])
 
     started = time.monotonic()
-    _labsupport("grade", submitted, "--out", results, "--extra", ours)
+    report = _labsupport("grade", submitted, "--out", results, "--extra", ours, "--json", status=1)
     between = time.monotonic()
     their_marks = autograde(theirs, ASSIGNMENT)
     ended = time.monotonic()
-    return Graded(_marks_in(results), between - started), Graded(their_marks, ended - between)
+    return Graded(_marks_in(report), between - started), Graded(their_marks, ended - between)
 
 
 def _submit(released: Path, folder: Path, learner: str, work: Work) -> None:
@@ -144,12 +143,13 @@ def _submit(released: Path, folder: Path, learner: str, work: Work) -> None:
     (folder / released.name).write_text(json.dumps(notebook), "utf-8")
 
 
-def _marks_in(results: Path) -> dict[str, float]:
-    with (results / "grades.csv").open(newline="", encoding="utf-8-sig") as file:
-        return {row["learner"]: float(row["points"]) for row in csv.DictReader(file)}
+def _marks_in(report: str) -> dict[str, float]:
+    """Return each learner's automatic points. The written answers still await their marks, as they do in nbgrader."""
+    return {one["learner"]: sum(paper["points"] for paper in one["lessons"]) for one in json.loads(report)["learners"]}
 
 
-def _labsupport(*words: str | Path) -> None:
+def _labsupport(*words: str | Path, status: int = 0) -> str:
     done = subprocess.run([sys.executable, "-m", "labsupport", *words], cwd=ROOT, capture_output=True, text=True)
-    if done.returncode:
+    if done.returncode != status or not done.stdout:
         raise LabBug(f"labsupport {words[0]} failed:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
+    return done.stdout

@@ -19,6 +19,10 @@ def code(source, *tags, **nbgrader):
     return nbformat.v4.new_code_cell(source, metadata=metadata)
 
 
+def text(source, *tags):
+    return nbformat.v4.new_markdown_cell(source, metadata={"tags": list(tags)})
+
+
 def solution(source):
     return f"### BEGIN SOLUTION\n{source}\n### END SOLUTION"
 
@@ -50,9 +54,11 @@ def labsupport(*words, cwd=ROOT, status=0):
     return done.stderr if status == 2 else done.stdout
 
 
-def grade(folder, course):
+def grade(folder, course, status=0):
     """Grade `folder`/class, and return each learner's results by question."""
-    report = labsupport("grade", folder / "class", "--out", folder / "out", "--extra", course, "--json", "--jobs", 1)
+    report = labsupport(
+        "grade", folder / "class", "--out", folder / "out", "--extra", course, "--json", "--jobs", 1, status=status
+    )
     return {
         learner["learner"]: {one["id"]: one for paper in learner["lessons"] for one in paper["exercises"]}
         for learner in json.loads(report)["learners"]

@@ -115,6 +115,11 @@ def test_a_verdict_reveals_nothing_of_the_hidden_tests(judge, ending):
     assert "86420" not in json.dumps(verdict.as_json())
 
 
+def test_a_failure_in_a_loop_shows_the_loops_variables(judge):
+    tests = "for k in [1]: pass\nfor n in range(3, 9):\n    size = majority(n)\n    assert 2 * size > n"
+    assert judge([MAJORITY, tests], [WRONG]).summary.endswith("in the loop, with n = 4")
+
+
 def test_an_endless_flood_is_stopped_and_located(judge, monkeypatch):
     monkeypatch.setattr(check, "TIME_LIMIT_S", 2.0)
     verdict = judge([MAJORITY, MAJORITY_TESTS], ["def majority(n):\n    while True: print('x' * 100_000)"])
@@ -210,3 +215,33 @@ def test_only_the_last_of_several_guesses_meets_the_hidden_tests(tmp_path, monke
     given, assemble = given_out([solution("choice = 'b'"), hidden("assert choice == 'b'")], tmp_path, monkeypatch)
     [answer] = assemble([*given, *(code(f"choice = {letter!r}") for letter in "abc")])
     assert (answer.code, answer.alternatives) == ("choice = 'c'", ())
+
+
+@pytest.mark.parametrize(
+    ("in_given", "above", "body", "below"),
+    [
+        ("import math", [], "math.floor(n / 2) + ONE", []),
+        ("def half(n): return n // 2", [], "half(n) + 1", []),
+        ("", ["from math import *"], "floor(n / 2) + 1", []),
+        ("", ["import math", "print(1 / 0)"], "half(n) + 1", ["def half(n): return math.floor(n / 2)"]),
+        ("", ["known = {}", "for k in range(9): known[k] = k // 2"], "known[n] + 1", ["known.clear()"]),
+        ("", ["%%writefile mine.py\nTWO = 2", "import mine"], "n // mine.TWO + 1", ["while True: majority(1)"]),
+    ],
+)
+def test_learner_and_grader_both_find_a_helper(tmp_path, monkeypatch, judge, in_given, above, body, below):
+    lesson = ["ONE = 1", MAJORITY, f"{MAJORITY_TESTS}\nassert majority(1) == ONE"]
+    (setup, given, own, tests), assemble = given_out(lesson, tmp_path, monkeypatch)
+    given["source"] += f"\n{in_given}"
+    own["source"] = f"def majority(n): return {body}"
+    cells = [setup, given, *map(code, above), own, *map(code, below), tests]
+    assert judge(lesson, [cell["source"] for cell in cells], interactive=True)
+    [answer] = assemble(cells)
+    files = [f"%%writefile {name}\n{text}" for name, text in answer.files.items()]
+    assert judge(lesson, [*files, *(part.source for part in answer.parts)])
+
+
+def test_an_experiment_at_a_later_question_does_not_replace_an_answer(tmp_path, monkeypatch):
+    lesson = [solution("n = 5"), hidden("assert n == 5"), MAJORITY, MAJORITY_TESTS]
+    given, assemble = given_out(lesson, tmp_path, monkeypatch)
+    given[1]["source"] = "n = 5"
+    assert assemble([*given, code("for n in range(9): print(majority(n))")])[0].code == "n = 5"

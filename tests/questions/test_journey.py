@@ -7,7 +7,7 @@ import pytest
 from testbook import testbook
 
 from tests import test_own_exercise as full
-from tests.grading.review.serving import request, served
+from tests.grading.review.serving import fields, request, served
 from tests.questions.authoring import (
     ACQUIRE,
     ACQUIRE_TESTS,
@@ -23,6 +23,7 @@ from tests.questions.authoring import (
     labsupport,
     save,
     solution,
+    text,
 )
 
 RIGHT = {"60.1": MAJORITY, "60.2": ACQUIRE}
@@ -87,6 +88,7 @@ def test_a_broken_answer_costs_only_its_own_question(course, tmp_path):
     reasons = {"wrong": "assert 2 == 3", "syntax": "SyntaxError", "exit": "exited before", "loop": "still running"}
     for learner, reason in reasons.items():
         assert reason in str(results[learner]["60.1"])
+    assert not files_with("seed=", tmp_path / "out" / "learners")
     assert files_with("a hidden test failed", tmp_path / "out") and not files_with(".ttl(", tmp_path / "out")
 
 
@@ -109,15 +111,48 @@ def test_nbgraders_notebooks_need_only_new_names(tmp_path):
     save(course / "solutions" / NAME, cells)
     save(course / "solutions" / "61_essay.ipynb", [essay])
     listing = labsupport("release", "--extra", course)
-    assert "“ours = 1” is for you to mark" in listing and "leave this notebook out" in listing
+    assert "61.1 Written answer (2 points, you mark it in the review)" in listing
     assert not files_with("ours", course / "lessons")
     ada = {"majority": MAJORITY, "spare": spare, "manual": "my_example = spare(7)"}
     ben = {"size": "SIZE = 5", "majority": WRONG["60.1"], "spare": "def spare(n): return (n - 1) // 2"}
     submit(tmp_path, course, {"ada": ada, "ben": ben})
     submit(tmp_path, course, {"ada": {"manual": "Quorums overlap."}, "ben": {"manual": "No idea."}}, "61_essay.ipynb")
-    assert points(grade(tmp_path, course)) == {"ada": [1, 0.5, 0.25], "ben": [0, 0.5, 0]}
+    assert points(grade(tmp_path, course, status=1)) == {"ada": [1, 0.5, 0.25, 0, 0], "ben": [0, 0.5, 0, 0, 0]}
     with served(tmp_path / "out") as (url, _):
-        assert "my_example" in request(f"{url}mark?learner=ada&assignment=60")[1]
+
+        def decide(learner, lesson, typed):
+            """Save a form, and return the page afterward."""
+            page = f"{url}mark?learner={learner}&assignment={lesson}"
+            assert request(f"{url}mark", fields(request(page)[1]) | typed)[0] == 200
+            return request(page)[1]
+
+        assert "<small>undecided" in decide("ada", 60, {"points": "0.25"})
+        page = decide("ada", 60, {"mark-60.4": "1.5"})
+        assert "3.5 of 3.75 points" in page and page.count("my_example") == 1
+        assert "Quorums overlap." in decide("ada", 61, {"mark-61.1": "2"})
+        page = request(f"{url}exercise?assignment=61&exercise=61.1")[1]
+        assert "No idea." in page and request(f"{url}exercise", fields(page) | {"mark": "0"})[0] == 200
+    assert points(grade(tmp_path, course)) == {"ada": [1, 0.5, 0.25, 1.5, 2], "ben": [0, 0.5, 0, 0, 0]}
+
+
+def test_the_files_beside_a_notebook_reach_the_tests_and_only_named_inputs_reach_learners(tmp_path):
+    total = "def total(name):\n    Path('sum.log').open('a').write(str(sum(load(name))))\n    return sum(load(name))"
+    tests = "assert total('data/a.bin') == 256\nassert Path('sum.log').read_text() == '256'\n"
+    tests += hidden("import secret\nassert total('data/secret.bin') == secret.SUM")
+    course = tmp_path / "own"
+    given = "from pathlib import Path\nfrom helper import load"
+    save(course / "solutions" / NAME, [text("![](ring.png) Write mine.py."), given, solution(total), tests])
+    public = {"helper.py": b"def load(name): return open(name, 'rb').read()", "data/a.bin": b"\xff\1", "ring.png": b""}
+    private = {"secret.py": b"SUM = 7", "data/secret.bin": b"\3\4", "sum.log": b"256", "mine.py": b""}
+    (course / "solutions" / "data").mkdir()
+    for name, content in (public | private).items():
+        (course / "solutions" / name).write_bytes(content)
+    assert "only the hidden tests get: data/secret.bin, secret.py" in labsupport("release", "--extra", course)
+    assert [name for name in public | private if (course / "lessons" / name).exists()] == list(public)
+    assert not files_with("secret", course / "lessons")
+    submit(tmp_path, course, {"ada": {"60.1": total}, "ben": {"60.1": total.replace("sum(load(name))", "256")}})
+    (tmp_path / "class" / "ada" / "helper.py").write_text("load = None")
+    assert points(grade(tmp_path, course)) == {"ada": [1], "ben": [0]}
 
 
 def test_an_earlier_lesson_with_nbgraders_metadata_keeps_its_marks(tmp_path):
@@ -164,7 +199,7 @@ def test_a_question_is_added_next_week_and_its_solution_is_handed_out(course, tm
     assert "60.3 was added" in labsupport("grade", learner, "--out", tmp_path / "early", "--extra", own, status=2)
     assert "60.3 nodes (1 point, new" in labsupport(*release, "--solutions", "60.1")
     assert files_with("n // 2 + 1", edition / "lessons") and not files_with("nodes = 2 * 2", edition)
-    labsupport("update", "--from", learner, cwd=edition)
+    assert "tests of 60.3 are new" in labsupport("update", "--from", learner, cwd=edition)
     assert "2 passed, 1 skipped" in labsupport("pytest", "lessons", "-k", "60", cwd=edition)
     [results] = grade(tmp_path, own).values()
     assert (results["60.1"]["points"], results["60.2"]["points"], results["60.3"]["waived"]) == (2, 1, True)

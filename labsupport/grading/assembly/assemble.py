@@ -21,7 +21,7 @@ from labsupport.grading.assembly.notebooks import Cell, parse, read
 from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
 from labsupport.publish import conversion, starters
-from labsupport.questions.question import SETUP_CELL, Question, call_in
+from labsupport.questions.question import SETUP_CELL, Question, call_in, checked
 
 # To identify a submitted notebook, the grader scores how well it matches each lesson. The score rises by this much for
 # each exercise cell or check cell that the notebook shares with the lesson.
@@ -56,6 +56,7 @@ class Assembled:
         python: The version of Python that the notebook states, such as "3.13", or an empty string.
         too_new: Why a cell that the answer may need seems to require a newer Python, or an empty string.
         is_begun: Whether the exercise's own functions or classes differ from the starter code.
+        is_written: Whether `code` is a text for the instructor to mark. No check runs, so `missing` is set too.
     """
 
     exercise: str
@@ -76,6 +77,11 @@ class Assembled:
     python: str = ""
     too_new: str = ""
     is_begun: bool = False
+    is_written: bool = False
+
+    @property
+    def has_work(self) -> bool:
+        return self.is_written or not self.missing
 
 
 @dataclasses.dataclass(frozen=True)
@@ -125,7 +131,7 @@ class Pristine:
                     checks[exercise.id] = cell
                 if not lesson.project_file:  # The milestones of a project share their exercise cell.
                     latest = None
-        if missing := [one.id for one in lesson.exercises if one.id not in answers]:
+        if missing := [one.id for one in checked(lesson) if one.id not in answers]:
             raise LearnerError(
                 f"The course's own {lesson.notebook}.ipynb lacks a cell of exercise {', '.join(missing)}.",
                 cause=f"{catalogue.solved_notebook(lesson)} was edited after the last release",
@@ -160,7 +166,7 @@ class Pristine:
         """
         lost = self.names - {name for cell in cells for name in (cell.grade_id, cell.id)}
         texts = {cell.source.strip(): cell.id for cell in self.cells if cell.id in lost}
-        asked = {self.checks[one.id].id: one for one in self.lesson.exercises if self.answers[one.id].id in lost}
+        asked = {self.checks[one.id].id: one for one in checked(self.lesson) if self.answers[one.id].id in lost}
         found: list[Cell] = []
         for cell in cells:
             if not self._has(cell) and (name := texts.pop(cell.source.strip(), "")):
@@ -196,7 +202,7 @@ class Pristine:
         bound = {name for statement in found for name in statement.binds}
         return sum(
             CHECK_CALL_SCORE * (one.id in checked) + (set(one.takes) - self.given <= bound)
-            for one in self.lesson.exercises
+            for one in checked(self.lesson)
         )
 
     @functools.cached_property
@@ -207,17 +213,17 @@ class Pristine:
         return {answer.exercise: answer for answer in solved if answer.parts}
 
     def assemble(self, cells: Sequence[Cell]) -> list[Assembled]:
-        """Return the answer to each exercise of the lesson, given a submission's cells."""
+        """Return the answer to each exercise that has a check, given a submission's cells."""
         submission = Submission(cells, self.cells)
         saved = {verdict for cell in cells for verdict in cell.saved_verdicts}
         answers = [
             dataclasses.replace(
                 self._answer(exercise, submission),
-                saved_pass=(exercise.id, "pass") in saved and not _has_hidden_tests(exercise),
+                saved_pass=(exercise.id, "pass") in saved,
                 takes=tuple(exercise.takes),
                 checked_file=submission.checked_file(exercise),
             )
-            for exercise in self.lesson.exercises
+            for exercise in checked(self.lesson)
         ]
         has_exercise_cell = any(submission.copies(cell.id) for cell in self.answers.values())
         if has_exercise_cell or any(one.parts or one.checked_file for one in answers):
@@ -278,10 +284,6 @@ class Pristine:
             one.arguments and (one.arguments != exercise.takes or submission.may_import(exercise, one.position))
             for one in submission.checkpoints(exercise)
         )
-
-
-def _has_hidden_tests(exercise: Exercise) -> bool:
-    return isinstance(exercise, Question) and exercise.has_hidden
 
 
 def _unanswered(exercise: Exercise, name: str, copies: Sequence[Cell], submission: Submission) -> Assembled:

@@ -111,22 +111,25 @@ class Submission:
         ]
 
     def answering(self, question: Question, cell_name: str) -> list[int]:
-        """Return the indexes of the cells that may answer a question, the last first.
+        """Return the indexes of the cells that may answer a question, the likeliest first.
 
+        That is the last one before the next question's cell. An experiment elsewhere may just reuse a name.
         Another question may ask for the same names. Its cell, and those that follow it, then answer only that one.
         """
-        found = []
+        found: list[int] = []
+        later: list[int] = []
         defining = self.defining(question)
-        is_rivals = False
+        is_rivals = is_past = False
         for index in self.submitted:
             cell = self.cells[index]
             if cell.name == cell_name:
-                is_rivals = False
+                is_rivals = is_past = False
             elif self._is_filled_in(cell):
                 is_rivals = index in defining
+                is_past = True
             if not is_rivals and (index in defining or (cell.name == cell_name and self._is_written(cell))):
-                found.append(index)
-        return found[::-1]
+                (later if is_past else found).append(index)
+        return found[::-1] + later[::-1]
 
     def _is_filled_in(self, cell: Cell) -> bool:
         return cell.name in self._given and bool({"exercise", WRITTEN_ANSWER} & self._given[cell.name].tags)

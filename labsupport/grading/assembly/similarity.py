@@ -74,6 +74,8 @@ def groups(
     lessons: dict[str, Pristine] = {}
     for learner, pristine, written in notebooks:
         for exercise, found in written.items():
+            if not found:  # A written answer has no code to compare.
+                continue
             lessons[exercise] = pristine
             answers.setdefault(exercise, {})[learner] = found
     compared = sorted(exercise for exercise in answers if len(answers[exercise]) > 1)

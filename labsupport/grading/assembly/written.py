@@ -1,15 +1,19 @@
-"""Find a learner's answers to a lesson's questions in prose. The review shows them, and they affect no mark."""
+"""Find a learner's answers to a lesson's questions in prose. The review shows them to the instructor."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Cell
+from labsupport.node.verdict import Outcome
 from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER
+from labsupport.questions.question import BY_HAND, Question, is_written
 
 MAX_LENGTH = 20_000
 CUT = "\n[The rest is in the submitted file.]"
+NO_CELL = "its cell is missing; if the notebook predates this question, the mark EX waives it"
 
 
 class WrittenAnswer(NamedTuple):
@@ -45,6 +49,23 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
             own = cell.source.removeprefix(_prompt(given[position]))
             texts[position].append(own.replace(TEXT_STUB, "").strip())
     return tuple(WrittenAnswer(given[index].id, _question(given, index), _joined(own)) for index, own in texts.items())
+
+
+def to_mark(pristine: Pristine, submitted: Sequence[Cell]) -> Iterator[Assembled]:
+    """Yield the written answers that earn points. Only an untouched placeholder gets 0 without the instructor."""
+    texts = {one.cell: one.text for one in written_answers(pristine.prose, submitted)}
+    present = {cell.id for cell in submitted}
+    placeholders = {cell.id for cell in pristine.prose if TEXT_STUB in cell.source or CODE_STUB in cell.source}
+    for one in pristine.lesson.exercises:
+        if not (isinstance(one, Question) and is_written(one)):
+            continue
+        if text := texts.get(one.cell):
+            yield Assembled(one.id, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, is_written=True)
+        elif one.cell in present & placeholders:
+            yield Assembled(one.id, missing="the cell has not been filled in")
+        else:
+            problems = () if one.cell in present else (NO_CELL,)
+            yield Assembled(one.id, missing=BY_HAND, outcome=Outcome.UNKNOWN, problems=problems)
 
 
 def _prompt(cell: Cell) -> str:

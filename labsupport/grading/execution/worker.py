@@ -31,9 +31,9 @@ from labsupport.grading.sandbox import isolation
 from labsupport.grading.sandbox.sandbox import WARM_FOR_CLASS, Sandbox, Zygote
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause, Outcome, Verdict
-from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
-from labsupport.observe.child.process import MAX_REPORT_BYTES, IsolatedLaunch
+from labsupport.observe.child.process import MAX_REPORT_BYTES, IsolatedLaunch, result_by_cpu_time
 from labsupport.processes import garbage
 from labsupport.questions.question import CELLS, Question
 
@@ -163,6 +163,8 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
                 verdict = dataclasses.replace(verdict, outcome=Outcome.FAIL, summary=summary)
             if verdict.outcome is not Outcome.UNKNOWN:
                 break
+        if isinstance(exercise, Question):  # It has no seed, and a learner cannot repeat its hidden tests.
+            verdict = dataclasses.replace(verdict, replay="")
         may_be_late = verdict.outcome in (Outcome.FAIL, Outcome.UNKNOWN) and not (order.alone and answer.is_endless)
         is_undecided = verdict.outcome is Outcome.UNKNOWN or answer.interrupted.is_set()
         starved = may_be_late and is_scarce(samples, is_undecided)
@@ -232,13 +234,13 @@ def _define(answer: Answer, run: Run, cells: Cells, path: Sequence[str], cell_s:
     """
     if isinstance(run.exercise, Question):  # Its check runs the cells, in one process with the tests.
         answer.kind = CELLS
-        answer.data = run.exercise.answer(cell.source for cell in cells).data
+        answer.data = json.dumps([cell.source for cell in cells]).encode()
     if answer.data:
         return
     what = f"your cells to define {' and '.join(answer.takes)}"
     with answer.bare().start(DEFINE, path=path, asked=[[cells, answer.takes]]) as child:
         try:
-            [packed] = _result(child, cell_s, what)
+            [packed] = result_by_cpu_time(child, cell_s, what)
             answer.data = base64.b64decode(packed.get("data", ""))
             lacking = str(packed.get("lacking", ""))[:MAX_LINE_LENGTH]
             if "raised" in packed:
@@ -254,22 +256,6 @@ def _define(answer: Answer, run: Run, cells: Cells, path: Sequence[str], cell_s:
         run.reject(misconception="", summary=lacking)
     # Forget the process that ran the cells, so that the verdict shows only output from processes that the check starts.
     answer.children.clear()
-
-
-def _result(child: Child, limit_s: float, what: str) -> Any:
-    """Wait up to `limit_s` for a child process's result. If the child is busy computing, only its CPU time counts.
-
-    Importing a large library takes a few seconds of processor time, which can be minutes on a busy machine.
-    """
-    wait_s = limit_s
-    while True:
-        try:
-            return child.result(wait_s, what)
-        except Stuck:
-            if not child.is_endless or child.worked_s >= limit_s:
-                raise
-            child.is_endless = False
-            wait_s = limit_s / 2
 
 
 def _short(verdict: Verdict) -> Verdict:

@@ -7,6 +7,7 @@ unanswered exercise gets a final 0 only if no other file in that tree could hold
 from __future__ import annotations
 
 import dataclasses
+import functools
 import hashlib
 import json
 import posixpath
@@ -15,6 +16,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 from typing import NamedTuple, TypeVar
 
+from labsupport import locations
 from labsupport.checks import answer_files
 from labsupport.grading.assembly import projects
 from labsupport.grading.assembly.assemble import Assembled
@@ -25,14 +27,6 @@ from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reasons import Kind, Reason
 
 A = TypeVar("A", Assembled, Attempt)
-# Every course folder has these, with functions that are named like those of some exercises.
-SUPPLIED_EXAMPLES = (
-    "examples/leader_scheduler.py",
-    "examples/pubsub_audit.py",
-    "examples/rpc_inventory.py",
-    "examples/shop/shop.py",
-    "examples/two_terminals/hello_server.py",
-)
 IMPORT_STATEMENT = re.compile(r"^[ \t]*(?:from[ \t]+[\w.]+[ \t]+)?import\b[^#\n]*", re.MULTILINE)
 
 
@@ -45,7 +39,7 @@ class Work(NamedTuple):
 
     @property
     def is_begun(self) -> bool:
-        return any(not answer.missing for answer in self.parsed.exercises)
+        return any(answer.has_work for answer in self.parsed.exercises)
 
     @property
     def files(self) -> list[dict[str, str]]:
@@ -181,6 +175,13 @@ def _may_be_project(path: str, number: str) -> bool:
     return lesson is not None and lesson.number == number
 
 
+@functools.cache
+def _supplied_examples() -> tuple[str, ...]:
+    """Return the example programs of every course folder, whose functions may be named like an exercise's."""
+    lessons = locations.COURSE / "lessons"
+    return tuple(path.relative_to(lessons).as_posix() for path in (lessons / "examples").rglob("*.py"))
+
+
 def _accounted(
     work: Work, works: Sequence[Work], unused: Mapping[str, str], unread: Sequence[str]
 ) -> Iterator[Assembled]:
@@ -196,9 +197,9 @@ def _accounted(
         review = ""
         if answer.checked_file and not has_project_file:
             review = Reason(Kind.NOT_ATTACHED, name=printable(answer.checked_file))
-        elif answer.missing and not answer.is_waived:
+        elif not (answer.has_work or answer.is_waived):
             defining = [path for path, text in unused.items() if projects.defined(text) & set(answer.takes)]
-            defining = [path for path in defining if not path.endswith(SUPPLIED_EXAMPLES)]
+            defining = [path for path in defining if not path.endswith(_supplied_examples())]
             if files := defining or suspects:
                 review = Reason(Kind.UNRECOGNIZED, name=printable(posixpath.basename(min(files))))
         yield dataclasses.replace(answer, review=review) if review and not answer.review else answer

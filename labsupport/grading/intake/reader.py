@@ -39,7 +39,7 @@ from labsupport.grading.assembly import (
 )
 from labsupport.grading.assembly.assemble import EXERCISE_CELL_SCORE, Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Defect, Unreadable, refuse_if_too_large
-from labsupport.grading.assembly.written import written_answers
+from labsupport.grading.assembly.written import to_mark, written_answers
 from labsupport.grading.intake import archives, ungraded
 from labsupport.grading.intake.archives import SKIPPED, Archive
 from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook, Refusal
@@ -272,6 +272,8 @@ class Reader:
         answers = [editions.with_waiver(answer, pristine, cells, document.texts) for answer in pristine.assemble(cells)]
         answers = [later_requirements.with_exemption(answer, cells, document.stamp) for answer in answers]
         answers = [python_versions.with_version(answer, cells, document.python) for answer in answers]
+        by_id = {one.exercise: one for one in (*answers, *to_mark(pristine, document.prose))}
+        answers = [by_id[one.id] for one in pristine.lesson.exercises]
         notebook = _parsed(name, data, pristine, answers, document.warnings)
         notebook = dataclasses.replace(notebook, written_answers=written_answers(pristine.prose, document.prose))
         written = answer_files.written(cell.source for cell in cells)
@@ -345,7 +347,8 @@ def _parsed(
 ) -> ParsedNotebook:
     """Build the record of a submitted file, with its digest and the checksums that the similarity search needs."""
     exercises = tuple(
-        dataclasses.replace(one, checksums=similarity.packed(similarity.runs(one.code))) for one in answers
+        dataclasses.replace(one, checksums=similarity.packed(similarity.runs("" if one.is_written else one.code)))
+        for one in answers
     )
     digest = hashlib.sha256(data).hexdigest()
     lesson = pristine.lesson

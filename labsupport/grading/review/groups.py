@@ -137,6 +137,8 @@ def _earned(answer: Answer) -> int:
 
 
 def _mistake(answer: Answer) -> tuple[str, str, str]:
+    if answer.mark.is_by_hand and not answer.mark.code:
+        return answer.mark.verdict.summary, answer.item.owner.name, ""
     return answer.mark.verdict.summary, answer.mark.verdict.got, answer.mark.code
 
 
@@ -151,7 +153,9 @@ def of_exercise(desk: Desk, assignment: str, exercise: str) -> list[Group]:
                 name = mistake or state.name
                 if name not in found:
                     title = mistake.replace("_", " ").capitalize() or UNDIAGNOSED[state]
-                    found[name] = Group(assignment, mark.exercise, name, title)
+                    found[name] = Group(
+                        assignment, mark.exercise, name, "Written answers" if mark.is_by_hand else title
+                    )
                 found[name].answers.append(Answer(Item(desk, learner, assignment), mark))
     ranks = {outcome.name: rank for rank, outcome in enumerate(UNDIAGNOSED, 1)}
     return sorted(found.values(), key=lambda one: (ranks.get(one.name, 0), -len(one.answers), one.name))

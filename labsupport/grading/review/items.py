@@ -14,6 +14,7 @@ from labsupport.grading.reasons import Kind, Reason, kind_of
 from labsupport.grading.results import HoldReason
 from labsupport.grading.review.desk import Desk, scopes
 from labsupport.grading.term.submitted import short_hash
+from labsupport.questions.question import Question
 
 AWARD_COLUMNS = ("mark", "points", "comment")
 # A new mark counts as the consent that these waiting marks need. See `term.ledger`.
@@ -81,7 +82,8 @@ class Item:
         if not paper or not paper.open:
             return []
         found = [hold.message for hold in paper.holds if hold.reason in ENDED_BY_A_MARK]
-        found += [mark.open for mark in paper.marks if mark.exercise.id == exercise and mark.open in paper.open]
+        marks = [mark for mark in paper.marks if mark.exercise.id == exercise and not mark.is_by_hand]
+        found += [mark.open for mark in marks if mark.open in paper.open]
         found += [reason for reason in paper.open if kind_of(reason) is Kind.OTHER_VERSION]
         found += [
             reason for reason in paper.open if isinstance(reason, Reason) and reason.values.get("scope") == exercise
@@ -106,7 +108,8 @@ class Item:
     def written_answers(self) -> list[tuple[str, dict[str, HandIn]]]:
         """Return each question in prose, with the learner's different answers and the first file that has each.
 
-        All versions are read, because only the code decides which one counts.
+        All versions are read, because only the code decides which one counts. A question with points is left
+        out if its mark already shows the only answer.
         """
         questions: dict[tuple[str, str], tuple[str, dict[str, HandIn]]] = {}
         for notebook in self._notebooks:
@@ -114,6 +117,11 @@ class Item:
                 _, files = questions.setdefault((notebook.lesson, answer.cell), (answer.question, {}))
                 if answer.text:
                     files.setdefault(answer.text, notebook.hand_in)
+        for mark in self.paper.marks if self.paper else ():
+            if isinstance(mark.exercise, Question):
+                key = (mark.exercise.id.partition(".")[0], mark.exercise.cell)
+                if key in questions and questions[key][1].keys() <= {mark.code}:
+                    del questions[key]
         return list(questions.values())
 
     def typed_mark(self, scope: str) -> str:

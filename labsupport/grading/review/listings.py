@@ -6,6 +6,7 @@ import functools
 import json
 import re
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import pygments
@@ -14,10 +15,11 @@ from markupsafe import Markup, escape
 from pygments.formatters.html import HtmlFormatter
 from pygments.lexers.python import PythonLexer
 
+from labsupport.checks.exercise import Exercise
 from labsupport.grading.assembly.attempts import Part
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion
-from labsupport.questions.question import call_in
+from labsupport.questions.question import call_in, ends_at, is_written
 
 MAX_HIGHLIGHTED = 30_000  # Longer code is shown plain, because the lexer is slow.
 MAX_HANGING_INDENT = 24
@@ -64,10 +66,23 @@ def task(exercise_id: str) -> Task:
         for exercise in (one for one in lesson.exercises if one.id == exercise_id):
             path = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
             notebook = json.loads(conversion.unedited(lesson) or path.read_bytes())
+            if is_written(exercise):
+                return _written_task(exercise, notebook["cells"], catalogue.solved_notebook(lesson))
             statement = _markdown().render(_statement(notebook["cells"], exercise.id, exercise.call))
             solution = catalogue.solution_of(exercise)
             return Task(Markup(statement), solution and numbered(solution))
     return Task("", "")
+
+
+def _written_task(exercise: Exercise, given: Sequence[dict[str, Any]], solved: Path) -> Task:
+    """Return the last text up to a written answer's cell, and that cell with its solution and mark scheme."""
+    end = [ends_at(exercise, cell) for cell in given].index(True)
+    texts = ["".join(cell["source"]) for cell in given[: end + 1] if cell["cell_type"] != "code"]
+    statement = next(filter(None, (text.replace(conversion.TEXT_STUB, "").strip() for text in reversed(texts))), "")
+    own = json.loads(catalogue.solved_text(solved))["cells"] if solved.is_file() else []
+    solution = "".join(line for cell in own if ends_at(exercise, cell) for line in cell["source"])
+    shown = solution and Markup('<div class="written"><p>{}</p></div>').format(solution)
+    return Task(Markup(_markdown().render(statement)), shown)
 
 
 def _statement(notebook: Sequence[dict[str, Any]], exercise_id: str, call: str) -> str:

@@ -290,6 +290,8 @@ class Ledger:
                 old = rows.get(name, Row())
                 rows[name], holds, why = _next(old, paper, edits[name], in_lms.get(key), accepted.includes(*key))
                 if rows[name].shown != old.shown:
+                    if paper.waived and paper.is_final:
+                        why += f"; scaled from {paper.points:g} of {paper.of}, without {', '.join(paper.waived)}"
                     changes.append(Change(time, *key, old.shown, rows[name].shown, why))
                 papers.append(dataclasses.replace(paper, holds=holds) if holds else paper)
             learners.append(dataclasses.replace(learner, papers=tuple(papers)))

@@ -561,3 +561,19 @@ class Child(contextlib.AbstractContextManager["Child"]):
                 self._result[1:] = [report.value]  # A later result never replaces the first one.
             elif self.failure is None or report.kind == "NotImplementedError":
                 self.failure = Failure.of(*report)
+
+
+def result_by_cpu_time(child: Child, limit_s: float, what: str) -> Any:
+    """Wait up to `limit_s` for a child process's result. If the child is busy computing, only its CPU time counts.
+
+    Importing a large library takes a few seconds of processor time, which can be minutes on a busy machine.
+    """
+    wait_s = limit_s
+    while True:
+        try:
+            return child.result(wait_s, what)
+        except Stuck:
+            if not child.is_endless or child.worked_s >= limit_s:
+                raise
+            child.is_endless = False
+            wait_s = limit_s / 2

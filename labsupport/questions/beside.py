@@ -1,0 +1,60 @@
+"""Find the data files and helper modules beside a notebook that its code names."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import posixpath
+import re
+from collections.abc import Collection, Mapping
+from pathlib import Path
+
+from labsupport.checks import answer_files
+
+IGNORED = re.compile(r"(?:^|/)(?:\.|__pycache__/)|^(?:lab_checks|production)/|\.ipynb$")
+IMPORT = re.compile(r"^[ \t]*(?:from [\w.]+(?= import\b)|import [^#\n]+)", re.MULTILINE)
+# This matches the fixed parts of a computed name, as in f"data/run-{n}.csv" or "data/*.csv".
+PATTERN = re.compile(r"""["'](?:\./)?([\w/-]{3,})(?:\{[^{}\n]*\}|\*)([\w-]*\.\w+)["']""")
+
+
+def listed(folder: Path) -> dict[str, Path]:
+    """Return the files in and below `folder`, other than notebooks and checks, by relative path."""
+    paths = {path.relative_to(folder).as_posix(): path for path in sorted(folder.rglob("*"))}
+    return {name: path for name, path in paths.items() if not IGNORED.search(name) and path.is_file()}
+
+
+def named(code: str, files: Mapping[str, Path]) -> dict[str, Path]:
+    """Return those of `files` that `code` imports or has in a string, directly or through such a module."""
+    found: dict[str, Path] = {}
+    while new := {name: path for name, path in files.items() if name not in found and _names(code, name)}:
+        found |= new
+        code = "\n".join(path.read_text("utf-8", "replace") for path in new.values() if path.suffix == ".py")
+    return found
+
+
+def _names(code: str, name: str) -> bool:
+    if name.endswith(".py"):
+        return name.partition("/")[0].removesuffix(".py") in answer_files.imported_names(
+            "\n".join(IMPORT.findall(code))
+        )
+
+    def is_quoted(text: str) -> bool:
+        return bool(re.search(rf"""["'](?:\./|\{{\w+\}}/)?{re.escape(text)}/?["']""", code))
+
+    is_computed = any(name.startswith(start) and name.endswith(end) for start, end in PATTERN.findall(code))
+    return is_computed or is_quoted(name) or all(map(is_quoted, filter(None, posixpath.split(name))))
+
+
+def encoded(files: Mapping[str, Path]) -> dict[str, str]:
+    """Return the files' contents in Base64."""
+    return {name: base64.b64encode(path.read_bytes()).decode() for name, path in files.items()}
+
+
+def key(name: str) -> str:
+    """Return what stands for the name of a hidden test's file in the learners' edition."""
+    return hashlib.sha256(name.encode()).hexdigest()[:12]
+
+
+def with_keys(keys: Collection[str], folder: Path) -> dict[str, Path]:
+    """Return the files below `folder` that have these keys."""
+    return {name: path for name, path in listed(folder).items() if key(name) in keys} if keys else {}
