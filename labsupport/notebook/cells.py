@@ -42,7 +42,6 @@ from labsupport.processes import capacity
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.publish import starters
-from labsupport.questions.driver import Work
 from labsupport.questions.question import Question
 from labsupport.view.cards import ProductionCard, VerdictCard
 from labsupport.view.climb import Climb
@@ -147,6 +146,8 @@ def check_test_cell(exercise_id: str, tests: str) -> VerdictCard:
 
 def _answer_in_history(question: Question) -> tuple[Answer, Code]:
     """Return the answer that the cells give which this kernel has run, and the code of its exercise cell."""
+    from labsupport.questions.driver import Work  # The course's own exercises do not need this slow import.
+
     shell = ipython_shell()
     cells = shell.history_manager.input_hist_raw
     own = {f"<{index}>": cells[index] for index in Work(cells).cells_of(question.takes)}

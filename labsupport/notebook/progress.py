@@ -237,6 +237,9 @@ def main(arguments: argparse.Namespace) -> int:
     """
     use_course_record()
     record.require_readable()
+    checks = locations.COURSE / "lessons" / catalogue.CHECKS_FOLDER  # These came with the code that is running.
+    if checks.is_dir() and not catalogue.extra_checks():
+        catalogue.add_lessons(checks)
     found = standing()
     view = course_map(found) if found["tour"]["in_lessons"] else TourMap(found)
     print(json.dumps(found, indent=1, ensure_ascii=False) if arguments.json else view.text())

@@ -29,6 +29,7 @@ from labsupport.publish import (
     workshop,
 )
 from labsupport.publish.conversion import UNEDITED
+from labsupport.questions import question
 
 ROOT = locations.COURSE
 
@@ -109,8 +110,10 @@ def given_out(withheld: Collection[str] = (), plan: term.Term | None = None) -> 
     files.pop(omissions.FILE, None)
     if record := omitted.text():
         files[omissions.FILE] = record.encode()
-    for notebook in map(file_of, absent):
-        files.pop(notebook, None)
+    for lesson in absent:
+        files.pop(file_of(lesson), None)
+        if (tests := f"{OWN_CHECKS}l{lesson.notebook}/{question.FILE_NAME}") in files:  # It quotes the notebook.
+            files[tests] = question.Released(lesson.title, (), {}).text().encode()
     _fit_to_class(files, omitted, plan.assignments)
     if len(absent) == len(catalogue.lessons()):
         files = workshop.trimmed(files)

@@ -125,7 +125,7 @@ class _Reader:
 
     def convert(self) -> list[Question]:
         found = [one for index in range(len(self.code)) if (one := self._question_at(index))]
-        written = [one for cell in self.cells if (one := self._written_question(cell))]
+        written = list(filter(None, map(self._written_question, self.cells)))
         places = [cell["id"] for cell in self.cells]
 
         def in_order(tested: Sequence[Question]) -> list[Question]:

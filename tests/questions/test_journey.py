@@ -184,7 +184,10 @@ def test_a_question_is_added_next_week_and_its_solution_is_handed_out(course, tm
     own = shutil.copytree(course, tmp_path / "own")
     edition = tmp_path / "edition"
     release = ("release", "--extra", own, "--for-learners", edition, "--lessons", "60")
+    save(own / "solutions" / "61_exam.ipynb", [solution("q = 86420"), "assert q == 86420"])
     labsupport(*release)
+    assert not files_with("q == 86420", edition)
+    assert "60.2" in labsupport("progress", "--json", cwd=edition)
     assert [path.name for path in files_with("0 < client.ttl(", edition)] == ["writing-an-exercise.md"]
     learner = shutil.copytree(edition, tmp_path / "learner")
     save(learner / "lessons" / NAME, answered(edition / "lessons" / NAME, WRONG))

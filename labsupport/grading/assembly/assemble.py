@@ -198,10 +198,10 @@ class Pristine:
         A call of `check` for an exercise counts more than a definition of the objects that are passed to that check.
         """
         found = [statement for cell in cells for statement in statements.statements(cell.source)]
-        checked = {call.exercise for statement in found for call in statement.course_calls}
+        called = {call.exercise for statement in found for call in statement.course_calls}
         bound = {name for statement in found for name in statement.binds}
         return sum(
-            CHECK_CALL_SCORE * (one.id in checked) + (set(one.takes) - self.given <= bound)
+            CHECK_CALL_SCORE * (one.id in called) + (set(one.takes) - self.given <= bound)
             for one in checked(self.lesson)
         )
 
