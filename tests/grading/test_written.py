@@ -7,7 +7,7 @@ import pytest
 from nbformat.v4 import new_markdown_cell
 
 from labsupport.grading.assembly import notebooks, written
-from labsupport.publish import conversion
+from labsupport.publish import conversion, navigation
 
 REGION = "### BEGIN SOLUTION\nOurs\n### END SOLUTION"
 SOURCES = ["# Title\n\nWhy?", REGION, f"When?\n{REGION}", "The end"]
@@ -40,3 +40,11 @@ def test_each_question_gets_its_own_answer(edit, expected):
     edit(submitted["cells"])
     found = written.written_answers(*(notebooks.parse(json.dumps(one).encode()).prose for one in (GIVEN, submitted)))
     assert [(one.question, one.text) for one in found] == list(zip(["Why?", "When?"], expected, strict=True))
+
+
+def test_an_editions_link_to_the_next_lesson_is_no_answer():
+    given = GIVEN | {"cells": GIVEN["cells"][:2]}
+    submitted = copy.deepcopy(given)
+    navigation._end_with(submitted["cells"], "Next: [61 · Essay](61_essay.ipynb).")
+    [found] = written.written_answers(*(notebooks.parse(json.dumps(one).encode()).prose for one in (given, submitted)))
+    assert found.text == ""

@@ -9,10 +9,12 @@ from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Cell
 from labsupport.node.verdict import Outcome
 from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER
+from labsupport.publish.navigation import NEXT_CELL
 from labsupport.questions.question import BY_HAND, Question, is_written
 
 MAX_LENGTH = 20_000
 CUT = "\n[The rest is in the submitted file.]"
+ADDED_BY_EDITION = (HANDED_OUT, NEXT_CELL, "resume-", "unassigned-")  # The IDs of such cells start like this.
 NO_CELL = "its cell is missing; if the notebook predates this question, the mark EX waives it"
 
 
@@ -41,7 +43,7 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
         known = by_id.get(cell.id, by_source.get(cell.source))
         if known is not None:
             position = known
-        elif cell.id.startswith(HANDED_OUT):
+        elif cell.id.startswith(ADDED_BY_EDITION):
             continue
         elif position + 1 in texts and position + 1 not in present:
             position += 1
