@@ -20,7 +20,7 @@ from labsupport.node.text import masked
 from labsupport.observe.record.experiment import record_of
 from labsupport.observe.sweep import sessions
 from labsupport.observe.sweep.brake import Brake
-from labsupport.observe.sweep.brokers import redelivery_delay_s
+from labsupport.observe.sweep.brokers import is_acknowledgement, redelivery_delay_s
 from labsupport.observe.sweep.crash_tap import CrashTap
 from labsupport.observe.sweep.effects import Effects
 from labsupport.observe.sweep.plan import Plan, Point, Trace
@@ -156,7 +156,7 @@ class Sweep:
         self._validate()
         self._reader = Reader(self.result, self.recovery_s)
         self._budget = self.max_crashes or MAX_FAULT_POINTS
-        self._shares_session = False  # If `result` does, it is only ever called after a run.
+        self._shares_session = False  # If `result` does, it is never called while the program runs.
         self._reader.can_poll = not (self.idle_s or sessions.session_ports())
         self._untapped = Untapped(self.is_alone)
         self._rules = Rules(
@@ -274,7 +274,7 @@ class Sweep:
                 yield f"The sweep skipped {untried} of the crash points in start-up, polls and heartbeats."
             if not self.is_alone:
                 yield "Other programs were running, so a brief unobserved connection would have gone unnoticed."
-            if self._shares_session:
+            if self._shares_session and self._initial is UNREAD:
                 yield "result uses a lasting connection, so the sweep did not check that it differs before the job."
             if effects.may_be_local:
                 yield LOCAL_EFFECTS
@@ -288,7 +288,10 @@ class Sweep:
                 f"The result changed without a request at about the time that {point.step.arrival}, and no crash "
                 "could separate the two. Let the job sleep for half a second before and after its local effect."
             )
-        if self.idle_s and not (differing or self._shares_session):
+        if self._shares_session:
+            if crashes.verdict == "passed":
+                self._read_before_job(plan)
+        elif self.idle_s and not differing:
             self._set_up()
             self._initial = self._reader.discard()
         if not differing and self._is_initial(crashes.expected):
@@ -308,6 +311,22 @@ class Sweep:
                 f"A second run without a crash gave {one_line(repr(again))}, so the crashes may not be the cause. "
                 "Let setup reset everything, and let result return a plain value, such as a number."
             )
+
+    def _read_before_job(self, plan: Plan) -> None:
+        """Read the initial result once the program's queues exist, unless it still creates some during its job."""
+        steps = plan.trace.steps
+        first = next((step for step in steps if step.event.kind != "other"), steps[0])
+        creations = [index for index, step in enumerate(steps) if sessions.may_create(step.event)]
+        if creations and creations[-1] >= steps.index(first):
+            return
+        self._set_up()
+        with self._tapped(plan) as (tap, start), contextlib.suppress(NoResult):
+            if creations:
+                self._crash(plan, Point(first), tap, start, Effects(plan, UNREAD, UNREAD))
+            with self._untapped.paused():
+                self._initial = self._reader.discard()
+            start().until_recovered(is_patient=False)  # The caller may rely on finding the work done.
+        self._reader.discard()
 
     def _validate(self) -> None:
         for name in ("setup", "result", "done")[: 2 if self.done is None else 3]:
@@ -417,6 +436,8 @@ class Sweep:
             follower = start()
             if not brake:
                 follower.until_crash()
+                if is_acknowledgement(step.event):
+                    follower.linger()  # This reveals a local effect so close that the brake could come too late for it.
             elif not brake.until_crash(follower):
                 effects.late.add(point)
             crash = tap.crash

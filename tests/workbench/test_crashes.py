@@ -511,3 +511,26 @@ def test_a_diagram_quotes_the_job_and_shows_only_the_housekeeping_that_fails(bro
         "queue.declare queue=missing durable=false passive=true",
     ]
     assert "NOT_FOUND" in rejection
+
+
+@pytest.mark.parametrize("declares", [False, True])
+def test_a_result_on_a_shared_channel_that_never_changes_clears_nothing(broker, server, store, declares):
+    def worker():
+        if declares:
+            pika.BlockingConnection(pika.URLParameters(broker.url)).channel().queue_declare("receipts", durable=True)
+        redis.from_url(server.url).incr("total")
+
+    def setup():
+        store.flushdb()
+        channel.queue_delete("receipts")
+        if not declares:
+            channel.queue_declare("receipts", durable=True)
+
+    with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+        channel = connection.channel()
+        crashes = crash_at_every_message(
+            worker, setup=setup, result=lambda: channel.queue_declare("receipts", passive=True).method.message_count
+        )
+        assert channel.is_open
+    assert "already 0" in crashes.faults[0].message
+    assert store.get("total") == b"1"  # The sweep leaves no unfinished job behind.

@@ -13,9 +13,7 @@ import fcntl
 import os
 import signal
 import threading
-import time
 
-from labsupport.observe.idleness import POLL_INTERVAL_S
 from labsupport.observe.sweep.crash_tap import CrashTap
 from labsupport.observe.sweep.waiting import Follower
 from labsupport.processes import platforms
@@ -45,7 +43,7 @@ class Brake:
             tap.observers.append(lambda event, port: self._set_signals())
             self._greeting.release()
             follower.until_crash()
-            time.sleep(2 * POLL_INTERVAL_S)  # A broker may discard a request whose connection closes at once.
+            follower.linger()  # A broker may discard a request whose connection closes at once.
         finally:
             self._is_over.set()
             thread.join()

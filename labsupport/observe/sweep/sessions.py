@@ -11,6 +11,8 @@ import socket
 
 import psutil
 
+from labsupport.observe.sweep.brokers import is_declaration
+from labsupport.observe.wiretap import WireEvent
 from labsupport.observe.wiretap.lenient import running_servers
 from labsupport.processes import platforms
 
@@ -21,6 +23,12 @@ BYTES_ACKED = slice(120, 128)  # This is a field of Linux's struct tcp_info.
 def session_ports() -> set[int]:
     """Return the ports of the running servers that keep state for a connection."""
     return {port for port, server in running_servers().items() if server.scheme not in STATELESS_SCHEMES}
+
+
+def may_create(event: WireEvent) -> bool:
+    """Return whether a request may create a queue, a table or a column."""
+    is_schema_change = event.kind == "command" and any(word.upper() in ("CREATE", "ALTER") for word in event.words)
+    return is_schema_change or is_declaration(event)
 
 
 def usage() -> dict[int, object]:

@@ -36,6 +36,7 @@ RUN_TIMEOUT_S = 120.0  # A run may take this much longer than several recovery t
 SILENCE_S = 2.5  # This confirms that a program only waits.
 MARGIN_S = 0.25  # This is added to the pauses that the program is known to make.
 LONG_TICK_S = 0.2  # A long wait looks less often, to save processor time.
+LINGER_TICKS = 3  # The first may count as idle only because a message has arrived.
 MAX_TICK_S = 0.3  # If a tick takes longer, this process was stalled.
 
 
@@ -179,6 +180,14 @@ class Follower:
                 is_over = self._reading.run_if_due() and self._is_right
             if is_over and not self._is_owed():
                 return
+
+    def linger(self) -> None:
+        """Give the program and the servers a moment before a crash, which lasts longer on a busy machine."""
+        deadline = time.monotonic() + CLOSE_TIMEOUT_S
+        idle_ticks = 0
+        while idle_ticks < LINGER_TICKS and time.monotonic() < deadline:
+            self._tap.call(lambda: None)
+            idle_ticks += self._timer.wait(self._pids)
 
     def until_recovered(self, is_patient: bool) -> None:
         """Follow a restart. If `is_patient`, a result that looks right or cannot be polled does not end it."""
