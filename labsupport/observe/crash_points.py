@@ -283,11 +283,6 @@ class Sweep:
         differing = sum(not is_same(run.result, crashes.expected) for run in crashes.runs)
         if not self._was_done:
             yield f"Even without a crash, {self.name} exited before done returned true."
-        for point in effects.unreached() if crashes.verdict == "passed" else ():
-            yield (
-                f"The result changed without a request at about the time that {point.step.arrival}, and no crash "
-                "could separate the two. Let the job sleep for half a second before and after its local effect."
-            )
         if self._shares_session:
             if crashes.verdict == "passed":
                 self._read_before_job(plan)
@@ -300,6 +295,13 @@ class Sweep:
                 "show whether the work was done. Let setup reset it, and let result include what the job writes to a "
                 "server or a file."
             )
+        for point in effects.unreached() if crashes.verdict == "passed" else ():
+            yield (
+                f"The result changed without a request at about the time that {point.step.arrival}, and no crash "
+                "could separate the two. Let the job sleep for half a second before and after its local effect."
+            )
+            if not self._reader.can_poll:
+                yield "Also omit idle_s, and let result neither consume what it reads nor need a lasting connection."
         for target in self._untapped.targets():
             yield (
                 f"A connection to {target} was not observed, so no crash was tried at its messages. "

@@ -16,6 +16,7 @@ import pytest
 import redis
 
 from labsupport import LearnerError, RabbitMQ, Redis, crash_at_every_message, spawn, watch_messages
+from labsupport.observe.sweep.brake import Brake
 from labsupport.observe.sweep.brokers import redelivery_delay_s
 from labsupport.observe.wiretap import WireEvent
 from labsupport.processes import platforms
@@ -534,3 +535,23 @@ def test_a_result_on_a_shared_channel_that_never_changes_clears_nothing(broker, 
         assert channel.is_open
     assert "already 0" in crashes.faults[0].message
     assert store.get("total") == b"1"  # The sweep leaves no unfinished job behind.
+
+
+def test_a_late_crash_clears_no_local_effect_if_the_result_is_read_only_afterwards(
+    broker, one_job, tmp_path, monkeypatch
+):
+    ledger = tmp_path / "ledger"
+
+    def worker():
+        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+            channel = connection.channel()
+            if delivery := channel.basic_get("jobs")[0]:
+                channel.basic_ack(delivery.delivery_tag)
+                ledger.touch()
+
+    def setup():
+        ledger.unlink(missing_ok=True)
+        one_job["setup"]()
+
+    monkeypatch.setattr(Brake, "_set_signals", lambda self: None)  # macOS has no such signals.
+    assert crash_at_every_message(worker, setup=setup, result=ledger.exists, idle_s=3).verdict != "passed"

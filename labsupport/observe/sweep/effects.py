@@ -45,6 +45,10 @@ class Effects:
 
     def unreached(self) -> list[Point]:
         """Return the crashes that were meant to separate a request from a local effect, and may have followed both."""
+        if self._is_unknown:  # Only a job that sends nothing to store is then known to have a local effect.
+            requests = [step.event for step in self._plan.job if step.event.sent]
+            may_store = any(event.kind == "command" or (is_work(event) and event.kind != "ack") for event in requests)
+            return [] if may_store else sorted(self.late.intersection(self._plan.after_requests), key=Point.order)[-1:]
         steps = {point.step for point in self._local_changes() if point.when != "end"}
         late = [point for point in self.late if point.step in steps and self._plan.may_change_after(point.step)]
         return sorted(late, key=Point.order)
