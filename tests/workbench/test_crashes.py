@@ -16,6 +16,7 @@ import pytest
 import redis
 
 from labsupport import LearnerError, RabbitMQ, Redis, crash_at_every_message, spawn, watch_messages
+from labsupport.observe.sweep.brake import Brake
 from labsupport.observe.sweep.brokers import redelivery_delay_s
 from labsupport.observe.wiretap import WireEvent
 from labsupport.processes import platforms
@@ -511,3 +512,46 @@ def test_a_diagram_quotes_the_job_and_shows_only_the_housekeeping_that_fails(bro
         "queue.declare queue=missing durable=false passive=true",
     ]
     assert "NOT_FOUND" in rejection
+
+
+@pytest.mark.parametrize("declares", [False, True])
+def test_a_result_on_a_shared_channel_that_never_changes_clears_nothing(broker, server, store, declares):
+    def worker():
+        if declares:
+            pika.BlockingConnection(pika.URLParameters(broker.url)).channel().queue_declare("receipts", durable=True)
+        redis.from_url(server.url).incr("total")
+
+    def setup():
+        store.flushdb()
+        channel.queue_delete("receipts")
+        if not declares:
+            channel.queue_declare("receipts", durable=True)
+
+    with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+        channel = connection.channel()
+        crashes = crash_at_every_message(
+            worker, setup=setup, result=lambda: channel.queue_declare("receipts", passive=True).method.message_count
+        )
+        assert channel.is_open
+    assert "already 0" in crashes.faults[0].message
+    assert store.get("total") == b"1"  # The sweep leaves no unfinished job behind.
+
+
+def test_a_late_crash_clears_no_local_effect_if_the_result_is_read_only_afterwards(
+    broker, one_job, tmp_path, monkeypatch
+):
+    ledger = tmp_path / "ledger"
+
+    def worker():
+        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+            channel = connection.channel()
+            if delivery := channel.basic_get("jobs")[0]:
+                channel.basic_ack(delivery.delivery_tag)
+                ledger.touch()
+
+    def setup():
+        ledger.unlink(missing_ok=True)
+        one_job["setup"]()
+
+    monkeypatch.setattr(Brake, "_set_signals", lambda self: None)  # macOS has no such signals.
+    assert crash_at_every_message(worker, setup=setup, result=ledger.exists, idle_s=3).verdict != "passed"
