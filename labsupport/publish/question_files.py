@@ -1,4 +1,8 @@
-"""Decide which files beside a solved notebook go to the learners, and which only to the hidden tests."""
+"""Decide which files beside a solved notebook go to the learners, and which only to the hidden tests.
+
+A file leaves solutions/ only if the learners' notebook has its full name and the code does not write it. Its copy in
+lessons/ lasts only as long as that holds, and never replaces a file that the instructor has put there.
+"""
 
 from __future__ import annotations
 
@@ -10,11 +14,18 @@ from typing import NamedTuple
 
 from labsupport.checks import answer_files
 from labsupport.errors import LearnerError
-from labsupport.publish import conventions, conversion
-from labsupport.questions import beside, reading
+from labsupport.lessons import catalogue
+from labsupport.publish import conventions, conversion, versions
+from labsupport.questions import beside, question, reading
 from labsupport.questions.question import Question
 
 LINK = re.compile(r"""(?:\]\(|src=["'])(?:\./)?([\w./-]+)""")
+# This finds the outputs of cells that no test runs, such as a plot. A trial of the solutions finds the others.
+OUTPUT = re.compile(
+    r"""\.(?:save\w*|to_\w+)\(\s*["'](?:\./)?([^"'\n]+)"""
+    r"""|["'](?:\./)?([^"'\n]+)["'](?:\)\.write_|(?:, *|\)\.open\()(?:mode=)?["'][wax][bt+]*["'])"""
+)
+PROJECT_FILE = re.compile(r"""project_file *= *["']([^"']+)""")
 MAX_BYTES = 20_000_000  # Each run of a test cell gets a copy of the files.
 
 
@@ -25,8 +36,10 @@ class Files(NamedTuple):
     hidden: Mapping[str, Path]
     linked: Mapping[str, Path]
 
-    def without(self, names: Collection[str]) -> Files:
-        return Files(*({name: path for name, path in own.items() if name not in names} for own in self))
+    def without(self, outputs: Collection[str], lessons: Path) -> Files:
+        """Leave out the files that the solutions write, or take their initial versions from the folder `lessons`."""
+        groups = ({name: lessons / name if name in outputs else path for name, path in own.items()} for own in self)
+        return Files(*({name: path for name, path in own.items() if path.is_file()} for own in groups))
 
     def attached_to(self, questions: Sequence[Question]) -> list[Question]:
         files = beside.encoded(self.given)
@@ -34,35 +47,60 @@ class Files(NamedTuple):
         return [dataclasses.replace(one, files=files, hidden_files=keys) for one in questions]
 
 
-def find(solved: reading.Solved, cells: Sequence[conversion.Cell], root: Path) -> Files:
-    """Return the files that a notebook uses. One in solutions/ is given out only if the learners' notebook names it.
+def copies(root: Path) -> dict[str, str]:
+    """Return the digest of each file in lessons/ that ``release`` has copied there, and that is still unedited."""
+    present = beside.listed(root / "lessons")
+    return {
+        name: digest
+        for folder in (root / "lessons" / catalogue.CHECKS_FOLDER).glob("*")
+        for name, digest in question.released(folder).handed.items()
+        if name in present and versions.digest(present[name].read_bytes()) == digest
+    }
 
-    Raises:
-        LearnerError: The files are too large, or one that learners would get marks a solution or hidden tests.
-    """
+
+def outputs(cells: Sequence[conversion.Cell], folder: Path) -> set[str]:
+    """Return the files that a notebook visibly writes, and the project of the lesson in `folder`."""
+    sources = [cell["source"] for cell in cells if cell["cell_type"] == "code"]
+    module = folder / "lesson.py"
+    projects = PROJECT_FILE.findall(module.read_text("utf-8")) if module.is_file() else ()
+    return {*answer_files.written(sources), *map("".join, OUTPUT.findall("\n".join(sources))), *projects}
+
+
+def find(solved: reading.Solved, cells: Sequence[conversion.Cell], root: Path, own: Mapping[str, Path]) -> Files:
+    """Return the files that a notebook uses. `own` has those that the instructor has put into lessons/."""
     code = [cell for cell in cells if cell["cell_type"] == "code"]
     text = "\n".join(map(conversion.learners_source, cells))
     answers = "\n".join(cell["source"] for cell in code if "exercise" in conversion.tags_of(cell))
     graded = "\n".join(script.tests for script in solved.graded.values())
-    public = beside.listed(root / "lessons")
-    files = public | beside.listed(root / "solutions")
-    given = beside.named("\n".join(map(conversion.learners_source, code)), files)
-    for name, path in beside.named(answers, files).items():
-        if path == public.get(name) or (name in text and path.suffix != ".py"):
+    visible = "\n".join(map(conversion.learners_source, code))
+    private = beside.listed(root / "solutions")
+    files = {**private, **own}
+    given = beside.named(visible, files, guessed=own)
+    for name, path in beside.named(f"{answers}\n{graded}", own, guessed=own).items():
+        if name not in private:
             given[name] = path
-    hidden = {name: path for name, path in beside.named(graded, files).items() if name not in given}
-    given |= {name: hidden.pop(name) for name in list(hidden) if hidden[name] == public.get(name)}
-    linked = {name: files[name] for name in LINK.findall(text) if name in files}
-    found = Files(given, hidden, linked).without(answer_files.written(cell["source"] for cell in code))
-    sizes = {path: path.stat().st_size for path in (given | hidden).values()}
+    for name, path in beside.named(answers, files, guessed=own).items():
+        if name in own or (path.suffix != ".py" and re.search(rf"(?<![\w/-]){re.escape(name)}(?!\w)", text)):
+            given[name] = path
+    hidden = {}
+    if any(one.has_hidden for one in solved.public.questions):
+        reached = beside.named(f"{visible}\n{graded}", private | given, guessed=private)
+        hidden = {name: path for name, path in reached.items() if name not in given}
+    return Files(given, hidden, {name: files[name] for name in LINK.findall(text) if name in files})
+
+
+def require_fit(found: Files) -> None:
+    """Raise `LearnerError` if the files are too large, or one that learners would get marks a part as secret."""
+    sizes = {path: path.stat().st_size for path in (*found.given.values(), *found.hidden.values())}
     if sum(sizes.values()) > MAX_BYTES:
         largest = max(sizes, key=sizes.__getitem__)
         raise LearnerError(f"the code's files exceed {MAX_BYTES:,} bytes.", do=f"use a smaller sample of {largest}")
     for path in (*found.given.values(), *found.linked.values()):
-        source = path.read_text("utf-8", "replace") if path.suffix in (".py", ".md") else ""
-        if reading.BEGIN in source or conventions.to_tests(source):
+        source = path.read_text("utf-8", "replace")
+        is_source = path.suffix in (".py", ".md")
+        is_marked = is_source and (conventions.to_tests(source) or conventions.to_leftovers(source))
+        if is_marked or conventions.MARKER.search(source):
             raise LearnerError(
                 f"learners would receive all of {path}, which marks a solution or hidden tests.",
-                do="move that part into the notebook, or import the module only in hidden tests",
+                do="move that part into the notebook, or name the file only in hidden tests",
             )
-    return found

@@ -19,7 +19,7 @@ from labsupport.files import write_atomically
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child.fork_server import ForkServer
-from labsupport.publish import conventions, conversion, question_files
+from labsupport.publish import conventions, conversion, question_files, versions
 from labsupport.publish.question_files import Files
 from labsupport.questions import beside, driver, question, reading
 from labsupport.questions.question import Question
@@ -29,13 +29,19 @@ LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\(([\w./-]+)\)")
 RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no other notebook has"
 
 
-def outdated(root: Path) -> dict[Path, bytes]:
+def outdated(root: Path) -> dict[Path, bytes | None]:
     """Try and list the questions of the instructor's folder `root`. Return the bytes of each file that must change.
+
+    A copy that no notebook hands out any longer gets None, and is to be removed.
 
     Raises:
         LearnerError: A notebook is invalid, a solution fails its tests, or a starter passes them.
     """
-    files: dict[Path, bytes] = {}
+    lessons = root / "lessons"
+    copies = question_files.copies(root)
+    own = {name: path for name, path in beside.listed(lessons).items() if name not in copies}
+    private = beside.listed(root / "solutions")
+    files: dict[Path, bytes | None] = {lessons / name: None for name in copies}
     problems = []
     for folder in _lesson_folders(root):
         path = reading.solved_notebook(folder)
@@ -44,23 +50,31 @@ def outdated(root: Path) -> dict[Path, bytes]:
             cells = conversion.cells_of(solved.text)
             if solved.public.questions:  # A misspelled marker must not bring hidden tests into the stored file.
                 conversion.require_supported(cells)
-            used = question_files.find(solved, cells, root) if solved.public.questions else Files({}, {}, {})
+            used = question_files.find(solved, cells, root, own) if solved.public.questions else Files({}, {}, {})
+            outputs = question_files.outputs(cells, folder) & set().union(*used)
+            used = used.without(outputs, lessons)
+            question_files.require_fit(used)
         forks = ForkServer(Question.checked_by)
         with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
             trial = _Trial(cells, servers, forks)
-            outputs = trial.outputs(solved, used)
-            used = used.without([name for name in outputs if not (root / "lessons" / name).exists()])
+            outputs |= trial.outputs(solved, used)
+            used = used.without(outputs, lessons)
             public = solved.public._replace(questions=used.attached_to(solved.public.questions))
             problems += [f"In {path.name}, {problem}" for problem in trial.problems(public.questions)]
-        given = {**used.given, **used.linked}
-        files |= {root / "lessons" / name: file.read_bytes() for name, file in given.items()}
+        given = {name: file.read_bytes() for name, file in {**used.given, **used.linked}.items()}
+        files |= {lessons / name: data for name, data in given.items()}
+        public = public._replace(
+            handed={name: "" if name in own else versions.digest(given[name]) for name in sorted(given)}
+        )
         earlier = question.released(folder)
         lines = [*_listing(public.questions, earlier.questions), *solved.notes, *_missing_images(cells, root, given)]
         for words, names in {
             "learners get": given,
             "only the hidden tests get": used.hidden,
-            "delete these from lessons/, or learners get them too": used.hidden.keys()
-            & beside.listed(root / "lessons"),
+            "delete these from lessons/, or learners get them too": used.hidden.keys() & own.keys(),
+            "taken from lessons/, although solutions/ has another version": [
+                name for name in given.keys() & private.keys() if private[name].read_bytes() != given[name]
+            ],
             "left out, because your code writes to them": outputs - given.keys(),
         }.items():
             if names:
@@ -77,13 +91,13 @@ def outdated(root: Path) -> dict[Path, bytes]:
             "\n".join(["Nothing was released.", *problems]),
             do="correct the solution or the tests. They run with only the statements above them whose names they "
             "use, so put any other preparation into the test cell. If they lack a file, name it in a given cell; if "
-            "they also write to it, copy it to lessons/",
+            "they compute its name or write to it, copy it to lessons/",
         )
     return {path: text for path, text in files.items() if not path.exists() or path.read_bytes() != text}
 
 
 @contextlib.contextmanager
-def written(files: Mapping[Path, bytes]) -> Iterator[None]:
+def written(files: Mapping[Path, bytes | None]) -> Iterator[None]:
     """Write `files`, and undo that if the `with` block finds that the lessons cannot be released."""
     with contextlib.ExitStack() as undo:
         for path, text in files.items():
@@ -95,7 +109,10 @@ def written(files: Mapping[Path, bytes]) -> Iterator[None]:
                     undo.callback(write_atomically, path, path.read_bytes())
                 else:
                     undo.callback(path.unlink, missing_ok=True)
-                write_atomically(path, text)
+                if text is None:
+                    path.unlink()
+                else:
+                    write_atomically(path, text)
         yield
         undo.pop_all()
 

@@ -13,6 +13,8 @@ from labsupport.checks import answer_files
 
 IGNORED = re.compile(r"(?:^|/)(?:\.|__pycache__/)|^(?:lab_checks|production)/|\.ipynb$")
 IMPORT = re.compile(r"^[ \t]*(?:from [\w.]+(?= import\b)|import [^#\n]+)", re.MULTILINE)
+WHOLE_IMPORT = re.compile(r"^[ \t]*(?:from [\w.]+ )?import (?:\([^)]*\)|[^#\n]+)", re.MULTILINE)
+NAMES_NO_FILE = re.compile(r"^[ \t]*#.*| # [^\n]*| as \w+", re.MULTILINE)
 # This matches the fixed parts of a computed name, as in f"data/run-{n}.csv" or "data/*.csv".
 PATTERN = re.compile(r"""["'](?:\./)?([\w/-]{3,})(?:\{[^{}\n]*\}|\*)([\w-]*\.\w+)["']""")
 
@@ -23,26 +25,33 @@ def listed(folder: Path) -> dict[str, Path]:
     return {name: path for name, path in paths.items() if not IGNORED.search(name) and path.is_file()}
 
 
-def named(code: str, files: Mapping[str, Path]) -> dict[str, Path]:
-    """Return those of `files` that `code` imports or has in a string, directly or through such a module."""
+def named(code: str, files: Mapping[str, Path], guessed: Collection[str] = ()) -> dict[str, Path]:
+    """Return those of `files` that `code` imports or has in a string, directly or through such a module.
+
+    For the names in `guessed`, it is enough that a computed name fits, or that their package is imported.
+    """
     found: dict[str, Path] = {}
-    while new := {name: path for name, path in files.items() if name not in found and _names(code, name)}:
+    while True:
+        code = NAMES_NO_FILE.sub("", code)
+        new = {name: path for name, path in files.items() if name not in found and _names(code, name, name in guessed)}
+        if not new:
+            return found
         found |= new
-        code = "\n".join(path.read_text("utf-8", "replace") for path in new.values() if path.suffix == ".py")
-    return found
+        code += "".join("\n" + path.read_text("utf-8", "replace") for path in new.values() if path.suffix == ".py")
 
 
-def _names(code: str, name: str) -> bool:
+def _names(code: str, name: str, may_guess: bool) -> bool:
     if name.endswith(".py"):
-        return name.partition("/")[0].removesuffix(".py") in answer_files.imported_names(
-            "\n".join(IMPORT.findall(code))
-        )
+        top, *below = name.removesuffix(".py").split("/")
+        words = {"__init__", *re.findall(r"\w+", "\n".join(WHOLE_IMPORT.findall(code)))}
+        imported = answer_files.imported_names("\n".join(IMPORT.findall(code)))
+        return top in imported and (may_guess or words.issuperset(below))
 
     def is_quoted(text: str) -> bool:
         return bool(re.search(rf"""["'](?:\./|\{{\w+\}}/)?{re.escape(text)}/?["']""", code))
 
     is_computed = any(name.startswith(start) and name.endswith(end) for start, end in PATTERN.findall(code))
-    return is_computed or is_quoted(name) or all(map(is_quoted, filter(None, posixpath.split(name))))
+    return (may_guess and is_computed) or is_quoted(name) or all(map(is_quoted, filter(None, posixpath.split(name))))
 
 
 def encoded(files: Mapping[str, Path]) -> dict[str, str]:

@@ -92,11 +92,15 @@ class Question(Exercise):
 
 
 class Released(NamedTuple):
-    """A lesson's title, its questions, and the ID of each question that it has ever had, by the ID of its test cell."""
+    """A lesson's title, its questions, and the ID of each question that it has ever had, by the ID of its test cell.
+
+    `handed` lists the files in lessons/ that it uses, each with a digest if ``release`` copied it there, or else "".
+    """
 
     title: str
     questions: Sequence[Question]
     ids: Mapping[str, str]
+    handed: Mapping[str, str] = {}
 
     def text(self) -> str:
         """Return the text of the file, which learners receive."""
@@ -104,7 +108,7 @@ class Released(NamedTuple):
         questions = [{name: getattr(one, name) for name in names} for one in self.questions]
         shared = {name: getattr(one, name) for one in self.questions for name in ("files", "hidden_files")}
         stored = {"title": self.title, "questions": questions, "ids": self.ids, "shared": shared}
-        return json.dumps(stored, indent=1) + "\n"
+        return json.dumps(stored | {"handed": self.handed}, indent=1) + "\n"
 
     def added_to(self, lesson: Lesson) -> Lesson:
         """Return `lesson` with these questions after the exercises that its module defines."""
@@ -120,7 +124,7 @@ def released(folder: Path) -> Released:
     try:
         stored = json.loads(path.read_bytes())
         questions = [_question(one | stored.get("shared", {}), folder) for one in stored["questions"]]
-        return Released(stored["title"], questions, dict(stored["ids"]))
+        return Released(stored["title"], questions, dict(stored["ids"]), dict(stored.get("handed", {})))
     except (ValueError, LookupError, TypeError):
         raise LearnerError(f"{path} is damaged.", do="restore it from Git, or from the learners' edition") from None
 

@@ -10,6 +10,7 @@ from labsupport.checks.run import run_check
 from labsupport.errors import LearnerError
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Pristine
+from labsupport.observe.child import process
 from labsupport.observe.child.fork_server import ForkServer
 from labsupport.publish import conversion, questions
 from labsupport.questions import check, question, reading
@@ -118,6 +119,16 @@ def test_a_verdict_reveals_nothing_of_the_hidden_tests(judge, ending):
 def test_a_failure_in_a_loop_shows_the_loops_variables(judge):
     tests = "for k in [1]: pass\nfor n in range(3, 9):\n    size = majority(n)\n    assert 2 * size > n"
     assert judge([MAJORITY, tests], [WRONG]).summary.endswith("in the loop, with n = 4")
+
+
+def test_a_computing_answer_is_limited_by_its_processor_time(judge, monkeypatch):
+    monkeypatch.setattr(check, "TIME_LIMIT_S", 1.0)
+    monkeypatch.setattr(process, "BUSY_LOOP_CPU_S", 1e-6)
+    cpu_time_s = process.platforms.cpu_time_s
+    monkeypatch.setattr(process.platforms, "cpu_time_s", lambda pid: cpu_time_s(pid) / 100)  # The machine is crowded.
+    slow = "import time\nend = time.monotonic() + 2.5\nwhile time.monotonic() < end: pass"
+    verdict = judge([MAJORITY, MAJORITY_TESTS], [f"{slow}\n{MAJORITY}"])
+    assert verdict.outcome.value == "pass", verdict
 
 
 def test_an_endless_flood_is_stopped_and_located(judge, monkeypatch):

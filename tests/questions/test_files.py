@@ -1,0 +1,59 @@
+"""No file in solutions/ reaches learners by a guess, as an output of the solution, or as a leftover copy."""
+
+import base64
+
+import pytest
+
+from labsupport.errors import LearnerError
+from labsupport.publish import questions
+from labsupport.questions import beside, question
+from tests.questions.authoring import NAME, hidden, save, solution, text
+
+ESSAY = text(solution("Ours"), "points-1")
+
+
+def release(root, cells, files):
+    """Write `files` and release a notebook. Return the text of each file that learners get."""
+    save(root / "solutions" / NAME, cells)
+    for name, content in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(content)
+    with questions.written(questions.outdated(root)):
+        given = {name: path.read_text() for name, path in beside.listed(root / "lessons").items()}
+    stored = question.released(root / "lessons/lab_checks/l60_quiz").questions[0].files
+    assert {name: base64.b64decode(data).decode() for name, data in stored.items()}.items() <= given.items()
+    return given
+
+
+@pytest.mark.parametrize(
+    ("source", "public", "private"),
+    [
+        ("import helper as solved", ["helper.py"], "solved.py"),
+        ("from kit import (\n    data,\n)", ["kit/__init__.py", "kit/data.py"], "kit/solved.py"),
+        ("open('data/a.csv'), glob('data/*.csv')", ["data/a.csv"], "data/exam.csv"),
+        ("# open('key.txt')", [], "key.txt"),
+        ("plt.savefig('plot.png')", [], "plot.png"),
+        ("json.dump(q, open('q.json', 'w'))", [], "q.json"),
+    ],
+)
+def test_only_an_input_that_is_named_in_full_goes_out(tmp_path, source, public, private):
+    assert list(release(tmp_path, [source, ESSAY], {f"solutions/{name}": "" for name in (*public, private)})) == public
+
+
+def test_a_copy_follows_its_source_and_is_withdrawn_once_only_hidden_tests_use_it(tmp_path):
+    for value in "12":
+        given = release(tmp_path, ["open('data/b.txt')", ESSAY], {"solutions/data/b.txt": value})
+        assert given == {"data/b.txt": value}
+    load = "def load(name): return open(f'data/{name}.txt').read()"
+    assert release(tmp_path, [load, solution("q = '2'"), hidden("assert q == load('b')")], {}) == {}
+
+
+def test_the_instructors_version_for_learners_is_neither_replaced_nor_removed(tmp_path):
+    files = {"solutions/node.py": "solved = 1", "lessons/node.py": "starter = 1"}
+    assert release(tmp_path, ["import node", ESSAY], files) == {"node.py": "starter = 1"}
+    assert release(tmp_path, [ESSAY], {}) == {"node.py": "starter = 1"}
+
+
+def test_a_marked_file_of_any_kind_is_refused(tmp_path):
+    with pytest.raises(LearnerError, match="marks a solution"):
+        release(tmp_path, ["open('lock.lua')", ESSAY], {"solutions/lock.lua": "-- BEGIN SOLUTION"})
