@@ -57,7 +57,7 @@ def write_course(folder, lesson=LESSON, solution=SOLUTION, call=CALL, name="l50_
 def course(tmp_path_factory):
     folder = write_course(tmp_path_factory.mktemp("our-course"))
     released = labsupport("release", "--extra", folder)
-    assert released.stdout == f"wrote lessons/{NOTEBOOK}\n", released.stderr
+    assert released.stdout == f"wrote {folder}/lessons/{NOTEBOOK}\n", released.stderr
     return folder
 
 

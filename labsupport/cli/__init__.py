@@ -236,7 +236,7 @@ def _offer_instructors(command: Callable[..., argparse.ArgumentParser]) -> None:
     )
     words = "write the learners' edition, which has no solved notebooks, to DIR and DIR.zip"
     release.add_argument("--for-learners", type=Path, metavar="DIR", help=words)
-    words = "give out only the tour, or also 00 and lessons such as 01,03-05, besides those in DIR (default: all)"
+    words = "give out the tour, your questions, or 00 and lessons such as 01,03-05, besides DIR's (default: all)"
     release.add_argument("--lessons", nargs="+", metavar="tour|NN,NN", help=words)
     words = "give out the lessons of this term.toml, and label their other exercises as not assigned"
     release.add_argument("--term", type=Path, metavar="FILE", help=words)

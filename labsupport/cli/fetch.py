@@ -20,5 +20,5 @@ def main(arguments: argparse.Namespace) -> int:
         return prefetch.main(arguments)
     if prefetch.bring(catalogue.TOUR_NAME):
         return 1
-    print("Everything that the tour needs is installed.")
+    print("Everything that this edition needs is installed.")
     return 0

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from pathlib import Path
 from typing import Any
 
 from labsupport.environment import lab as jupyterlab
+from labsupport.errors import LabError
+from labsupport.lessons import catalogue
 from labsupport.notebook import progress
 from labsupport.workspace import commands
 
@@ -14,6 +17,7 @@ from labsupport.workspace import commands
 def main(arguments: argparse.Namespace) -> int:
     """Serve the lessons until Ctrl-C."""
     folder = commands.folder_for_lab()
+    _add_quizzes()
     page, greeting = progress.way_back(folder / "lessons")
     return jupyterlab.main(
         arguments,
@@ -27,8 +31,17 @@ def main(arguments: argparse.Namespace) -> int:
 
 def extend_server(server: Any, lessons: Path) -> None:
     """Prepare a plain ``jupyter lab`` for the lessons. Installed copies of jupyter_labsupport.py call this by name."""
+    _add_quizzes()
     jupyterlab.extend(server, lessons, lambda notebook: progress.map_page(lessons, notebook))
     _add_pages(server)
+
+
+def _add_quizzes() -> None:
+    try:
+        if catalogue.is_workshop():
+            catalogue.add_editions_lessons()
+    except LabError as error:  # The tour still works, so this must not lock the learner out.
+        print(error, file=sys.stderr)
 
 
 def _add_pages(server: Any) -> None:

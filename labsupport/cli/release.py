@@ -27,7 +27,7 @@ def main(arguments: argparse.Namespace) -> int:
         if files and arguments.check:
             for path in files:
                 command = f"python3 -m labsupport release --extra {root}"
-                print(f"{path.relative_to(root)} is outdated: run {command}", file=sys.stderr)
+                print(f"{path} is outdated: run {command}", file=sys.stderr)
             return 1
         with questions.written(files):
             catalogue.add_instructors_folder(arguments.extra)

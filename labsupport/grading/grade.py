@@ -47,6 +47,7 @@ from labsupport.grading.verdicts import SECRET_SEEDS, Verdicts
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause, Outcome
 from labsupport.processes import garbage
+from labsupport.questions.question import BY_HAND
 from labsupport.view.cards import Table
 
 MAX_PRINTED_CHANGES = 50
@@ -256,7 +257,9 @@ def _show(found: Results, out: Path) -> None:
     rows = []
     for learner in found.learners:
         papers = [learner.paper(lesson.number) for lesson in found.lessons]
-        total = "undecided" if learner.open else f"{learner.points:g} of {learner.of}"
+        total = f"{learner.points:g} of {learner.of}"
+        if learner.open:
+            total = f"{total} so far" if learner.open == [BY_HAND] else "undecided"
         rows.append([learner.name, *map(_cell, papers), total])
         if found.has_totals:
             rows[-1].append("" if learner.percent is None else f"{learner.percent:g}%")
@@ -281,6 +284,11 @@ def _show(found: Results, out: Path) -> None:
         print("All submissions were graded." if found.learners else f"There are no marks yet. See {out / 'term.toml'}.")
         if found.learners:
             print(f"To read the answers, give partial credit and download the exports, run: {review}")
+        return
+    if not found.unresolved and set(pages.open_by_reason(found)) == {BY_HAND}:
+        left = sum(len(paper.unmarked) for learner in found.learners for paper in learner.papers if paper.open)
+        print(f"All tests have run. Written answers left to mark: {left}.")
+        print(f"To mark them, and then download the exports, run: {review}")
         return
     print("Please review:")
     for line in found.unresolved:
@@ -308,6 +316,8 @@ def _show_changes(found: Results, out: Path) -> None:
 def _cell(paper: Paper | None) -> str:
     if paper is None:
         return ""
+    if paper.open == [BY_HAND]:
+        return f"{paper.points} of {paper.of} so far"
     if paper.open:
         return "waiting" if paper.held else "undecided"
     return "excused" if paper.excused else f"{paper.points} of {paper.of}"

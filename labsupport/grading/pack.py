@@ -31,8 +31,8 @@ from labsupport.grading.intake.contents import FileContents, FileRequest
 from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.reader import Reader
 from labsupport.grading.intake.submissions import HandIn, Owner
-from labsupport.lessons import catalogue
-from labsupport.publish import conversion, edition
+from labsupport.lessons import catalogue, route
+from labsupport.publish import conversion, edition, workshop
 from labsupport.questions.question import BY_HAND
 
 SIGNATURE = b"labsupport pack"  # This zip comment marks an archive that the command may replace.
@@ -83,6 +83,11 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
     if worse := [sentence for lesson in packed for sentence in setbacks(lesson)]:
         print("", *(f"Warning: {sentence}" for sentence in worse), sep="\n")
         print("Only the packed code earns points. If it is still broken, repair it, save, and pack again.")
+    if route.leads_with_tour():
+        catalogue.add_editions_lessons()
+        work = workshop.work(catalogue.given_lessons())
+        if left := [name for name in work.split() if name not in names]:
+            print(f"\nThis leaves out {', '.join(left)}. For the whole workshop, run: {locations.PROGRAM} pack {work}")
     is_ready = all(reports)
     print(f"\nSubmit {target}." if is_ready else "\nCorrect this, and run the command again.")
     print("Only saved changes are packed, and no check was run.")

@@ -192,11 +192,16 @@ class Paper:
             return []
         reasons = [self.held, *self.reopened]
         # A decision on the whole assignment, such as a bonus, must not turn an unread answer into a 0.
-        reasons += [one.open for one in self.marks if one.is_by_hand and not (one.change.award or one.is_excused)]
+        reasons += [one.open for one in self.unmarked]
         if not self.change and not self.is_settled:
             of_parts = [reason for part in self.parts for reason in part.open]
             reasons += [*self.review, *(of_parts if self.parts else (one.open for one in self.marks if not one.change))]
         return list(dict.fromkeys(filter(None, reasons)))
+
+    @property
+    def unmarked(self) -> list[Mark]:
+        """The written answers that the instructor has yet to mark."""
+        return [one for one in self.marks if one.is_by_hand and not (one.change.award or one.is_excused)]
 
     @property
     def is_final(self) -> bool:

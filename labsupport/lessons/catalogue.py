@@ -104,6 +104,13 @@ def add_lessons_beside_notebook() -> None:
         add_lessons(found)
 
 
+def add_editions_lessons() -> None:
+    """Add the instructor's lessons that came with the running code, and so are as trustworthy as that."""
+    checks = locations.COURSE / "lessons" / CHECKS_FOLDER
+    if extra_checks() is None and _lesson_folders(checks):
+        add_lessons(checks)
+
+
 @functools.cache
 def lesson_modules() -> tuple[str, ...]:
     """Return the names of the modules that define a lesson, in course order."""
@@ -182,9 +189,16 @@ def named(name: str) -> list[Lesson]:
     return choices[name]
 
 
+def is_quiz(lesson: Lesson) -> bool:
+    """Return whether a lesson is an instructor's notebook of questions, without a full check."""
+    folder = _own_folder(lesson.notebook)
+    has_record = folder is not None and (folder / question.FILE_NAME).is_file()
+    return has_record and all(isinstance(one, question.Question) for one in lesson.exercises)
+
+
 def is_workshop() -> bool:
-    """Return whether this copy of the course has only the tour. A complete copy imports no lesson to find out."""
-    return bool(omissions.current().lessons) and not given_lessons()
+    """Return whether this copy has only the tour and any quizzes. A complete copy imports no lesson to find out."""
+    return bool(omissions.current().lessons) and all(map(is_quiz, given_lessons()))
 
 
 def given_lessons() -> list[Lesson]:

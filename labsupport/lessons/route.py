@@ -81,9 +81,15 @@ def visits(lessons: Sequence[Lesson], term: Sequence[Assignment]) -> list[Visit]
     return found
 
 
-def text(term: Sequence[Assignment]) -> str:
+def text(term: Sequence[Assignment], leads_with_tour: bool = False) -> str:
     """Return the text of the record."""
-    return json.dumps({"assignments": [dataclasses.asdict(one) for one in term]}, indent=1) + "\n"
+    record = {"assignments": [dataclasses.asdict(one) for one in term], "leads_with_tour": leads_with_tour}
+    return json.dumps(record, indent=1) + "\n"
+
+
+def leads_with_tour(course: Path = locations.PACKAGE.parent) -> bool:
+    """Return whether an edition without a term assigns the tour, before any notebooks of the instructor's questions."""
+    return read(course) == () and bool(json.loads((course / FILE).read_bytes()).get("leads_with_tour"))
 
 
 def read(course: Path) -> tuple[Assignment, ...] | None:

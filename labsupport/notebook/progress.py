@@ -146,6 +146,9 @@ def way_back(lessons: Path) -> tuple[str, str]:
     visit = _visit_to(found["continue_at"]) if following in present else None
     entrance = visit.address if visit else ""
     first = "" if following == route.OPENING_LESSON else entrance
+    if catalogue.is_workshop():  # It lacks lesson 00, and a notebook of written answers has no visit.
+        first = next(iter([*map(address, present.values()), *stops.values()]), "")
+        entrance = entrance or first
     if stops and not tour["in_lessons"]:
         onward = first if found["lessons"] else [*stops.values()][-1]
         return stops.get(tour["continue_at"], onward), f"{TourMap(found).caption}."
@@ -237,9 +240,7 @@ def main(arguments: argparse.Namespace) -> int:
     """
     use_course_record()
     record.require_readable()
-    checks = locations.COURSE / "lessons" / catalogue.CHECKS_FOLDER  # These came with the code that is running.
-    if checks.is_dir() and not catalogue.extra_checks():
-        catalogue.add_lessons(checks)
+    catalogue.add_editions_lessons()
     found = standing()
     view = course_map(found) if found["tour"]["in_lessons"] else TourMap(found)
     print(json.dumps(found, indent=1, ensure_ascii=False) if arguments.json else view.text())

@@ -26,7 +26,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     """Return ``{"done", "of", "continue_at", "in_lessons", "stops": [{"id", "title", "notebook", "state"}]}``.
 
     "continue_at" is the ID of a stop, or "" after the tour. "in_lessons" is whether the reader has begun the lessons.
-    A further key, "is_assigned", is whether the edition's term includes the tour.
+    A further key, "is_assigned", is whether the edition assigns the tour.
     """
     entries = record.entries("check", "stage", "hint", "prediction", "activity", END, file=file)
     visits = [entry for entry in entries if _stop_of(entry)]
@@ -89,7 +89,7 @@ def _continue_at(visits: Sequence[record.Entry], passed: set[str]) -> str:
 
 
 def _is_assigned(term: Sequence[route.Assignment]) -> bool:
-    return any(one.exercises_in(stop) for one in term for stop in catalogue.TOUR)
+    return route.leads_with_tour() or any(one.exercises_in(stop) for one in term for stop in catalogue.TOUR)
 
 
 def _has_begun_lessons(entries: Sequence[record.Entry]) -> bool:
@@ -97,7 +97,7 @@ def _has_begun_lessons(entries: Sequence[record.Entry]) -> bool:
 
     A class begins in the lessons, unless its first assignment includes the tour.
     """
-    if catalogue.is_workshop():
+    if catalogue.is_workshop() and not catalogue.given_lessons():
         return False
     term = route.current()
     has_toured = False

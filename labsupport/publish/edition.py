@@ -23,13 +23,14 @@ from labsupport.publish import (
     handout,
     lineage,
     navigation,
+    question_files,
     structure,
     term,
     versions,
     workshop,
 )
 from labsupport.publish.conversion import UNEDITED
-from labsupport.questions import question
+from labsupport.questions import beside, question
 
 ROOT = locations.COURSE
 
@@ -87,18 +88,22 @@ def file_of(lesson: Lesson) -> str:
     return f"lessons/{lesson.notebook}.ipynb"
 
 
-def given_out(withheld: Collection[str] = (), plan: term.Term | None = None) -> dict[str, bytes]:
+def given_out(
+    withheld: Collection[str] = (), plan: term.Term | None = None, *, kept: Collection[str] = ()
+) -> dict[str, bytes]:
     """Return the files of the learners' edition by name. It has no tests or `withheld` notebooks.
 
     Its navigation follows the term `plan`, whose unassigned exercises stay in their notebooks, but do not count.
-    It has only the solutions that `plan` hands out.
+    It has only the solutions that `plan` hands out. A workshop is not trimmed of the `kept` files.
     """
     plan = plan or term.Term()
     omitted = structure.omissions_of(ROOT / "solutions")
     files = _files_of(ROOT, FOR_LEARNERS, locations.notebooks_in(ROOT / "solutions").values())
     if checks := catalogue.extra_checks():
         own = [one for one in catalogue.lessons() if catalogue.notebook_folder(one) == checks.parent]
-        for name, data in _files_of(checks.parents[1], ["lessons"], map(catalogue.solved_notebook, own)).items():
+        added = _own_files(checks, own, withheld)
+        kept = {*kept, *added}
+        for name, data in added.items():
             if files.setdefault(name, data) != data:
                 raise LearnerError(
                     f"{checks.parents[1] / name} would replace the course's file of that name.", do="rename your file"
@@ -112,11 +117,11 @@ def given_out(withheld: Collection[str] = (), plan: term.Term | None = None) -> 
         files[omissions.FILE] = record.encode()
     for lesson in absent:
         files.pop(file_of(lesson), None)
-        if (tests := f"{OWN_CHECKS}l{lesson.notebook}/{question.FILE_NAME}") in files:  # It quotes the notebook.
-            files[tests] = question.Released(lesson.title, (), {}).text().encode()
-    _fit_to_class(files, omitted, plan.assignments)
-    if len(absent) == len(catalogue.lessons()):
-        files = workshop.trimmed(files)
+    present = [omitted.applied_to(one) for one in catalogue.lessons() if one not in absent]
+    leads_with_tour = plan.leads_with_tour and not plan.assignments and all(map(catalogue.is_quiz, present))
+    _fit_to_class(files, omitted, plan.assignments, leads_with_tour)
+    if leads_with_tour or not present:
+        files = workshop.trimmed(files, present, kept)
     handout.add(files, plan)
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
     for lesson in (*catalogue.lessons(), *catalogue.TOUR):
@@ -133,8 +138,33 @@ def given_out(withheld: Collection[str] = (), plan: term.Term | None = None) -> 
     return {name: for_learners(name, data) for name, data in files.items()}
 
 
+def _own_files(checks: pathlib.Path, lessons: Sequence[Lesson], withheld: Collection[str]) -> dict[str, bytes]:
+    """Return the files of an instructor's lessons, without the questions and the files of the `withheld` notebooks."""
+    files = _files_of(checks.parents[1], ["lessons"], map(catalogue.solved_notebook, lessons))
+    needed: set[str] = set()
+    waiting: set[str] = set()
+    for lesson in lessons:
+        folder = checks / f"l{lesson.notebook}"
+        handed = question.released(folder).handed
+        if file_of(lesson) in withheld:
+            waiting.update(handed)
+            if (tests := f"{OWN_CHECKS}{folder.name}/{question.FILE_NAME}") in files:  # It quotes the notebook.
+                files[tests] = question.Released(lesson.title, (), {}).text().encode()
+            continue
+        needed.update(handed)
+        if not (lesson.exercises and catalogue.is_quiz(lesson)):  # Only questions have a record of their files.
+            text = "\n".join(map(versions.source_of, json.loads(files[file_of(lesson)])["cells"]))
+            listed = beside.listed(checks.parent)
+            own = listed.keys() - question_files.copies(checks.parents[1]).keys()
+            needed.update(beside.named(text, listed, guessed=own), (name for name in listed if name in text))
+    return {name: data for name, data in files.items() if name.removeprefix("lessons/") not in waiting - needed}
+
+
 def _fit_to_class(
-    files: dict[str, bytes], omitted: omissions.Omissions, assignments: tuple[route.Assignment, ...]
+    files: dict[str, bytes],
+    omitted: omissions.Omissions,
+    assignments: tuple[route.Assignment, ...],
+    leads_with_tour: bool,
 ) -> None:
     """Record the route in the files of an edition, and make its pages and notebooks follow it."""
     absent = [one for one in catalogue.lessons() if one.number in omitted.lessons]
@@ -147,8 +177,9 @@ def _fit_to_class(
             )
     if not (absent or assignments or omitted.unassigned or catalogue.extra_checks()):
         return
-    files[route.FILE] = route.text(assignments).encode()
+    files[route.FILE] = route.text(assignments, leads_with_tour).encode()
     visits = route.visits([omitted.applied_to(one) for one in present], assignments)
+    end = navigation.HAND_IN.format(work=workshop.work(present)) if leads_with_tour else navigation.END
     notebooks = {file_of(one): one for one in (*present, *catalogue.UNGRADED)}
     for name, data in files.items():
         if name.endswith(".md"):
@@ -163,7 +194,7 @@ def _fit_to_class(
             notebook = json.loads(data)
             cells = notebook["cells"]
             before = list(map(versions.source_of, cells))
-            navigation.add_directions(cells, omitted.applied_to(notebooks[name]), visits)
+            navigation.add_directions(cells, omitted.applied_to(notebooks[name]), visits, end)
             term.label_exercises(cells, notebooks[name], term.Term(assignments, omitted.unassigned))
             if list(map(versions.source_of, cells)) != before:
                 files[name] = conversion.learners_text(json.dumps(notebook)).encode()
@@ -229,7 +260,7 @@ def read_manifest(folder: pathlib.Path) -> dict[str, str]:
 def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | None = None) -> dict[str, bytes]:
     """Create or renew the learners' edition in `folder` and its zip file, and return its files.
 
-    The edition has the tour, `lessons` and those that it had before. Any numbered lesson brings the first one with it.
+    The edition has the tour, `lessons` and those that it had before. A lesson with full checks brings the first one.
     Other files in the folder are kept. By default, its `plan` is the same term as before.
 
     Raises:
@@ -239,10 +270,13 @@ def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | N
     previous = read_manifest(folder)
     if not previous:
         _require_unused(folder)
-    is_workshop = bool(lessons) and all(catalogue.is_stop(one.number) for one in lessons)
+    stops = [one for one in lessons if catalogue.is_stop(one.number)]
+    is_workshop = bool(lessons) and all(one in stops or catalogue.is_quiz(one) for one in lessons)
     optional = catalogue.lessons()[0 if is_workshop else 1 :]
     withheld = {file_of(lesson) for lesson in optional if lesson not in lessons} - previous.keys()
-    files = given_out(withheld, plan or term.of_edition(folder))
+    plan = plan or term.of_edition(folder)
+    plan = dataclasses.replace(plan, leads_with_tour=plan.leads_with_tour or bool(stops))
+    files = given_out(withheld, plan, kept=previous)
     if any(name.startswith(OWN_CHECKS) for name in previous) and not any(name.startswith(OWN_CHECKS) for name in files):
         raise LearnerError(
             f"{folder} includes your own lessons, which learners would lose, so the edition was not renewed.",

@@ -69,7 +69,7 @@ OPTIONAL_TOUR = (
     f"shows the main ideas in seven\nshort notebooks, and the {PRIMER}"
 )
 ASSIGNED_TOUR = f"In these commands, `tour` takes the place of a lesson's number. The optional\n{PRIMER}"
-HAND_IN = "To hand in your answers, save the notebooks, and run `python3 -m labsupport pack tour` in a terminal."
+HAND_IN = "To hand in your answers, save the notebooks, and run `python3 -m labsupport pack {work}` in a terminal."
 
 
 def without_links(markdown: str, lessons: Iterable[Lesson], reword: Callable[[str], str] = str) -> str:
@@ -108,15 +108,16 @@ def markdown_cell(cell_id: str, source: str) -> Cell:
     return {"cell_type": "markdown", "id": cell_id, "metadata": {}, "source": source}
 
 
-def add_directions(cells: list[Cell], lesson: Lesson, route: Sequence[Visit]) -> None:
+def add_directions(cells: list[Cell], lesson: Lesson, route: Sequence[Visit], end: str = END) -> None:
     """Make a notebook's cells lead on wherever the route leaves it, and mark where the route returns."""
     if lesson.number == catalogue.TOUR[-1].number:
-        _end_with(cells, f"**Next:** {_link(route[0], route[0].exercises, '../')}." if route else HAND_IN)
+        hand_in = HAND_IN.format(work=catalogue.TOUR_NAME)
+        _end_with(cells, f"**Next:** {_link(route[0], route[0].exercises, '../')}." if route else hand_in)
     ids = [one.id for one in lesson.exercises]
     for visit, following in itertools.zip_longest(route, route[1:]):
         if visit.lesson.number != lesson.number:
             continue
-        onward = f"Next: {_link(following, following.exercises)}." if following else END
+        onward = f"Next: {_link(following, following.exercises)}." if following else end
         last = visit.exercises[-1]
         if last == ids[-1]:
             is_whole = following and len(following.exercises) == len(following.lesson.exercises)

@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping
 from labsupport import locations
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
-from labsupport.lessons import catalogue, omissions
+from labsupport.lessons import catalogue, omissions, route
 from labsupport.publish import (
     additions,
     backups,
@@ -111,20 +111,22 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
     changes = outdated()
     if getattr(args, "check", False):
         command = f"python3 -m labsupport release{f' --extra {root}' if checks else ''}"
-        problems = [f"{path.relative_to(root)} is outdated: run {command}" for path in changes]
+        problems = [f"{_shown(path, root)} is outdated: run {command}" for path in changes]
         copies = [path for path in _own_files(root) if edition.may_hold_answers(path, root) and path not in changes]
-        problems += [f"{path.relative_to(root)} may contain answers: move it out of lessons/" for path in copies]
+        problems += [f"{_shown(path, root)} may contain answers: move it out of lessons/" for path in copies]
         if problems:
             print(*problems, sep="\n", file=sys.stderr)
             return 1
     else:
         _apply(changes, root)
     if not changes:
-        print("lessons/ is up to date")
+        print(f"{_shown(root / 'lessons', root)}/ is up to date")
     if args.for_learners:
         if getattr(args, "solutions", None) and selection is None and not term_file:
             # An edition keeps its lessons and always has the tour, so handing out solutions adds no lesson to it.
-            selection = catalogue.TOUR_NAME if edition.read_manifest(args.for_learners) else None
+            manifest = edition.read_manifest(args.for_learners)
+            present = [one.number for one in catalogue.lessons() if edition.file_of(one) in manifest]
+            selection = (",".join(present) or catalogue.TOUR_NAME) if manifest else None
         _write_edition(args.for_learners, selection, term_file, root, with_solutions)
     return 0
 
@@ -132,7 +134,7 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
 def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> None:
     """Write and remove generated files, after copying those that may contain somebody's work."""
     for path, copy in backups.back_up(edits.files_with_work(changes, root), root).items():
-        print(f"copied {path.relative_to(root)} to {copy.relative_to(root)}, because it may contain your work")
+        print(f"copied {_shown(path, root)} to {_shown(copy, root)}, because it may contain your work")
         if changes[path] is not None:
             name = path.relative_to(root / "lessons")
             source = f"solutions/{name}" if path.suffix == ".ipynb" else "the lessons' key terms in solutions/"
@@ -160,7 +162,12 @@ def _write(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
             else:
                 path.parent.mkdir(parents=True, exist_ok=True)
                 write_atomically(path, text, durable=False)
-        print(f"{'removed' if text is None else 'wrote'} {path.relative_to(root)}")
+        print(f"{'removed' if text is None else 'wrote'} {_shown(path, root)}")
+
+
+def _shown(path: pathlib.Path, root: pathlib.Path) -> pathlib.Path:
+    """Return a file's name for a message. An instructor's lessons/ must not be taken for the course's."""
+    return path.relative_to(root) if root == ROOT else path
 
 
 def _write_edition(
@@ -181,11 +188,14 @@ def _write_edition(
     print(f"wrote {len(files)} files to {folder} and {folder}.zip")
     if selection is not None or term_file:
         included = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]
-        print(f"the edition has lessons {', '.join(included)}" if included else "the edition has only the tour")
+        kind = f"{'the tour, and then ' * route.leads_with_tour(folder)}lesson{'s' * (len(included) > 1)}"
+        print(f"the edition has {kind} {', '.join(included)}" if included else "the edition has only the tour")
     if practice := omissions.read(folder).unassigned:
         print(f"these exercises are labeled as not assigned: {', '.join(sorted(practice))}")
     for name in sorted({path.relative_to(course).as_posix() for course in (ROOT, root) for path in _own_files(course)}):
-        print(f"included your {name}" if name in files else f"left out {name}, because it may contain answers")
+        is_marked = any(edition.may_hold_answers(one / name, one) for one in (ROOT, root) if (one / name).exists())
+        reason = "it may contain answers" if is_marked else "the edition lacks its lesson"
+        print(f"included your {name}" if name in files else f"left out {name}, because {reason}")
     for line in handout.summary(plan):
         print(line)
 

@@ -23,16 +23,19 @@ class Term:
 
     Attributes:
         solutions: The IDs of the exercises whose solutions the instructor hands out. See `handout`.
+        leads_with_tour: Whether the instructor has chosen the tour. It matters only in a workshop without assignments.
     """
 
     assignments: tuple[route.Assignment, ...] = ()
     unassigned: frozenset[str] = frozenset()
     solutions: frozenset[str] = frozenset()
+    leads_with_tour: bool = False
 
 
 def of_edition(folder: Path) -> Term:
     """Return the term for which the edition in `folder` was built."""
-    return Term(route.read(folder) or (), omissions.read(folder).unassigned, frozenset(catalogue.handed_out(folder)))
+    solutions = frozenset(catalogue.handed_out(folder))
+    return Term(route.read(folder) or (), omissions.read(folder).unassigned, solutions, route.leads_with_tour(folder))
 
 
 def read(path: Path) -> tuple[list[Lesson], Term]:

@@ -1,11 +1,12 @@
-"""Reduce a learners' edition without numbered lessons to a workshop: the tour, and the files that it needs."""
+"""Reduce a learners' edition to a workshop: the tour, any questions of the instructor's, and the files they need."""
 
 from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 
+from labsupport.checks.exercise import Lesson
 from labsupport.lessons import catalogue
 
 PAGES_OF_THE_FULL_COURSE = re.compile(
@@ -25,7 +26,7 @@ one small task. You need to know Python, but not distributed systems. Run these 
 python3 -m labsupport fetch        # beforehand: installs the packages, NATS, Redis and RabbitMQ
 python3 -m labsupport lab          # opens the first notebook, or the one at which you stopped
 python3 -m labsupport pytest       # checks your saved answers again, with testbook
-python3 -m labsupport pack tour    # writes tour_submission.zip, which you hand in
+python3 -m labsupport pack {work:7} # writes the zip file that you hand in
 ```
 
 You need Linux, macOS or WSL 2 with Python 3.9 or later. If a command fails, see
@@ -39,15 +40,25 @@ The code is licensed under the Apache License 2.0, and the text under CC BY 4.0.
 """
 
 
-def trimmed(edition: Mapping[str, bytes]) -> dict[str, bytes]:
+def work(quizzes: Sequence[Lesson]) -> str:
+    """Return the arguments with which ``pack`` takes the whole workshop."""
+    return " ".join([catalogue.TOUR_NAME, *(one.number for one in quizzes if one.exercises)])
+
+
+def trimmed(edition: Mapping[str, bytes], quizzes: Sequence[Lesson], kept: Collection[str]) -> dict[str, bytes]:
     """Return the files of the workshop, with a README of its own and no link to a file that was left out."""
-    files = {name: data for name, data in edition.items() if not PAGES_OF_THE_FULL_COURSE.fullmatch(name)}
+    files = {
+        name: data for name, data in edition.items() if name in kept or not PAGES_OF_THE_FULL_COURSE.fullmatch(name)
+    }
     stops = [f"{number}. [{one.title}](lessons/{one.notebook}.ipynb)" for number, one in enumerate(catalogue.TOUR, 1)]
-    files["README.md"] = README.format(stops="\n".join(stops)).encode()
-    if EXAMPLES in files:  # Only its last section, on the shop, is about a program that remains.
+    if quizzes:
+        links = ", ".join(f"[{one.number} · {one.title}](lessons/{one.notebook}.ipynb)" for one in quizzes)
+        stops.append(f"\nThen answer your instructor's questions: {links}.")
+    files["README.md"] = README.format(stops="\n".join(stops), work=work(quizzes)).encode()
+    if EXAMPLES in files and len(files) < len(edition):  # Only its last section is about a program that remains.
         files[EXAMPLES] = b"".join(files[EXAMPLES].rpartition(b"# The shop\n")[1:])
     text = b"".join(data for name, data in files.items() if name.startswith(("lessons/", "docs/")))
-    for name in [name for name in files if name.startswith(KEPT_IF_NAMED)]:
+    for name in [name for name in files if name.startswith(KEPT_IF_NAMED) and name not in kept]:
         if posixpath.basename(name).encode() not in text:
             del files[name]
     left_out = _with_folders(edition) - _with_folders(files)

@@ -300,8 +300,10 @@ class Term:
         )
 
     def _as_workshop(self, found: submitted.Submitted, files: collect.Files) -> submitted.Submitted:
-        """Return a new folder's submissions with the tour assigned, if they have no other work. Else return `found`."""
-        in_lessons = {one.hand_in.owner for one in found.submissions if _has_work(one)}
+        """Return a new folder's submissions with the tour assigned, if they are a workshop's. Else return `found`."""
+        quizzes = {number for number, one in self._lessons.items() if catalogue.is_quiz(one)}
+        begun = list(filter(_has_work, found.submissions))
+        in_lessons = {one.hand_in.owner for one in begun if one.lesson not in quizzes}
         if 2 * len(in_lessons) >= len({one.hand_in.owner for one in found.submissions}):
             return found
         with_tour = self._read(files, self._lessons)
@@ -313,6 +315,9 @@ class Term:
                 "Most learners answered only the tour. To grade that alone, use --assignment tour and a new --out."
             )
         if in_lessons or not stops or (not only_in_tour and any(one.lesson for one in found.submissions)):
+            return found
+        if 2 * len(only_in_tour) < len({one.hand_in.owner for one in begun}):
+            self._warnings.append("Few learners answered the tour. To grade it too, run again with --assignment tour.")
             return found
         self._counted = dict(self._lessons)
         return with_tour
