@@ -259,7 +259,7 @@ def _show(found: Results, out: Path) -> None:
         papers = [learner.paper(lesson.number) for lesson in found.lessons]
         total = f"{learner.points:g} of {learner.of}"
         if learner.open:
-            total = f"{total} so far" if learner.open == [BY_HAND] else "undecided"
+            total = f"{total} so far" if learner.lacks_only_written else "undecided"
         rows.append([learner.name, *map(_cell, papers), total])
         if found.has_totals:
             rows[-1].append("" if learner.percent is None else f"{learner.percent:g}%")

@@ -80,6 +80,11 @@ class Mark:
         return self.verdict.outcome is Outcome.UNKNOWN and self.verdict.summary == BY_HAND
 
     @property
+    def is_unmarked(self) -> bool:
+        """Whether this is a written answer that still needs its mark."""
+        return self.is_by_hand and not (self.change.award or self.is_excused)
+
+    @property
     def is_excused(self) -> bool:
         """Whether the exercise does not count for this learner."""
         return self.is_waived or self.change.excused
@@ -201,7 +206,7 @@ class Paper:
     @property
     def unmarked(self) -> list[Mark]:
         """The written answers that the instructor has yet to mark."""
-        return [one for one in self.marks if one.is_by_hand and not (one.change.award or one.is_excused)]
+        return [one for one in self.marks if one.is_unmarked]
 
     @property
     def is_final(self) -> bool:
@@ -372,6 +377,11 @@ class Learner:
     def is_anonymous(self) -> bool:
         """Whether the learner is known only by the participant number in an anonymous assignment."""
         return any(entry.is_anonymous for entry in self.listed)
+
+    @property
+    def lacks_only_written(self) -> bool:
+        """Whether unmarked written answers are the only reason why `points` is not final."""
+        return self.open == [BY_HAND]
 
     @property
     def percent(self) -> float | None:

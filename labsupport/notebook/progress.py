@@ -36,7 +36,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
     Each exercise also has "setback": a sentence if its latest check did worse than an earlier one, or else "".
 
     "for_class" is whether this is a class's edition. Its lessons are in the order of its term, and each has the names
-    of the "assignments" that include it.
+    of the "assignments" that include it. "uncounted" describes any assigned work that "of" leaves out.
 
     "tour" is the result of `tour_route.standing`, and its tasks count nowhere else. Two keys serve older programs:
     "on_first_pass" is whether the learner is on the tour, and "first_pass" maps the first exercise on each of the
@@ -88,7 +88,18 @@ def standing(file: Path | None = None) -> dict[str, Any]:
         "for_class": term is not None,
         "tour": tour,
         "lessons": lessons,
+        "uncounted": _uncounted(tour),
     }
+
+
+def _uncounted(tour: dict[str, Any]) -> list[str]:
+    found = []
+    assigned = {one.id for lesson in catalogue.assignable() for one in lesson.exercises} if tour["is_assigned"] else ()
+    if left := sum(stop["id"] in assigned and stop["state"] != "done" for stop in tour["stops"]):
+        found.append(f"the tour's {left} unsolved task{'s' * (left > 1)}")
+    if written := [one.number for one in catalogue.given_lessons() if len(checked(one)) < len(one.exercises)]:
+        found.append(f"the written answers in {', '.join(written)}")
+    return found
 
 
 def _visits() -> list[route.Visit]:
