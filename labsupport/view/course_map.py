@@ -125,6 +125,8 @@ class NextStep(Card):
 
 
 def _completion(standing: Fields) -> str:
+    if uncounted := standing.get("uncounted"):
+        return f"remember {' and '.join(uncounted)}"
     # A class may receive more lessons next week.
     return "nothing is left in this edition" if standing.get("for_class") else "the course is complete"
 

@@ -37,7 +37,9 @@
     if (!exercise) return revealSection(notebook, decodeURIComponent(fragment.slice(1)));
     const heading = new RegExp(`^#+ Exercise ${exercise[1]}\\.${exercise[2]}\\b`);
     const isWanted = ({ model }) => (exercise[3] ? model.id === exercise[3] : heading.test(model.sharedModel.getSource()));
-    const index = notebook.widgets.findIndex(isWanted);
+    // An instructor's question has no such heading, but its cell has a tag.
+    const isTagged = ({ model }) => model.getMetadata("tags")?.includes(`${exercise[1]}.${exercise[2]}`);
+    const index = notebook.widgets.findIndex(notebook.widgets.some(isWanted) ? isWanted : isTagged);
     if (index >= 0) holdInView(notebook, notebook.widgets[index]);
   }
 
