@@ -11,6 +11,7 @@ from labsupport.environment import lab as jupyterlab
 from labsupport.errors import LabError
 from labsupport.lessons import catalogue
 from labsupport.notebook import progress
+from labsupport.services.network import kernel_ports
 from labsupport.workspace import commands
 
 
@@ -25,7 +26,7 @@ def main(arguments: argparse.Namespace) -> int:
         page or jupyterlab.FIRST_LESSON,
         greeting,
         lambda notebook: progress.map_page(folder / "lessons", notebook),
-        _add_pages,
+        _complete,
     )
 
 
@@ -33,7 +34,7 @@ def extend_server(server: Any, lessons: Path) -> None:
     """Prepare a plain ``jupyter lab`` for the lessons. Installed copies of jupyter_labsupport.py call this by name."""
     _add_quizzes()
     jupyterlab.extend(server, lessons, lambda notebook: progress.map_page(lessons, notebook))
-    _add_pages(server)
+    _complete(server)
 
 
 def _add_quizzes() -> None:
@@ -44,7 +45,8 @@ def _add_quizzes() -> None:
         print(error, file=sys.stderr)
 
 
-def _add_pages(server: Any) -> None:
+def _complete(server: Any) -> None:
     from labsupport.cli import management_page  # Jupyter must not be imported before its variables are set.
 
     management_page.serve(server)
+    kernel_ports.reserve_from_now_on()
