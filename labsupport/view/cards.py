@@ -67,7 +67,9 @@ def folded_run(view: str, is_open: bool = False) -> str:
 
 def _line(label: str, text: str) -> str:
     if not label:
-        return f'<p class="lab-summary">{prose(text)}</p>'
+        # Further lines are a program's output, such as an assertion's values, whose alignment matters.
+        sentence, _, output = text.partition("\n")
+        return f'<p class="lab-summary">{prose(sentence)}</p>{output and listing(output)}'
     return f'<p class="lab-line"><b>{escape(label)}:</b> <span>{prose(text)}</span></p>'
 
 

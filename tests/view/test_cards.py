@@ -128,3 +128,10 @@ def test_a_hint_opens_behind_the_one_before_it_and_the_solution_comes_last():
     places = [card.html().index(words) for words in ("Hint 1 of 2", "Look.", "Hint 2 of 2", "Ask.", "ack()")]
     assert places == sorted(places)
     assert "ack()" not in VerdictCard(FAILED, hints=["Look."]).html()
+
+
+def test_an_assertions_values_keep_their_alignment_and_stay_text():
+    values = "assert '`<b>`' == '`<i>`'\n  - `<i>`\n  ?   ^"
+    page = BeautifulSoup(VerdictCard(Verdict("60.1", Outcome.FAIL, f"a test failed\n{values}")).html(), "html.parser")
+    assert page.select_one(".lab-summary").text == "A test failed"
+    assert page.select_one(".lab-summary + pre").text == values
