@@ -39,12 +39,12 @@ class CourseMap(Table):
         self._starred = starred
         exercises = [one for lesson in standing["lessons"] for one in lesson["exercises"]]
         self._setbacks = [f"{SETBACK} {one['setback']}" for one in exercises if one.get("setback")]
-        following = f"next is {standing['continue_at']}" if standing["continue_at"] else _completion(standing)
+        following = f", next is {standing['continue_at']}" if standing["continue_at"] else f". {_completion(standing)}"
         self._has_term = any(lesson.get("assignments") for lesson in standing["lessons"])
         legend = ", ".join(f"{sign} {state}" for state, sign in SIGNS.items())
         legend += "; * needs the installed course" if starred else ""
         super().__init__(
-            f"Your progress: {standing['done']} of {standing['of']} exercises, {following}",
+            f"Your progress: {standing['done']} of {standing['of']} exercises{following}",
             (*(["assignment"] if self._has_term else []), "lesson", f"exercises: {legend}"),
             [
                 (*self._assignments(lesson), _name(lesson), "  ".join(map(self._label, _tasks(lesson))))
@@ -105,7 +105,7 @@ class NextStep(Card):
     def __init__(self, course: CourseMap, current: str, entrance: str = "") -> None:
         standing = course.standing
         count = f"{standing['done']} of {standing['of']} exercises done."
-        self._text = self._html = f"{count} {_completion(standing).capitalize()}."
+        self._text = self._html = f"{count} {_completion(standing)}"
         for lesson in standing["lessons"]:
             for exercise in lesson["exercises"]:
                 if exercise["id"] != standing["continue_at"]:
@@ -126,9 +126,9 @@ class NextStep(Card):
 
 def _completion(standing: Fields) -> str:
     if uncounted := standing.get("uncounted"):
-        return f"remember {' and '.join(uncounted)}"
+        return f"Remember {' and '.join(uncounted)}."
     # A class may receive more lessons next week.
-    return "nothing is left in this edition" if standing.get("for_class") else "the course is complete"
+    return "Nothing is left in this edition." if standing.get("for_class") else "The course is complete."
 
 
 def _tasks(lesson: Fields) -> list[Fields]:

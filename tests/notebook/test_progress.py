@@ -80,7 +80,7 @@ def test_a_finished_course_is_reported_as_complete(written):
             record.add("check", exercise=one["id"], outcome="pass")
     found = progress.standing()
     assert found["next"] == "" and found["done"] == found["of"]
-    assert progress.course_map(found).caption.endswith("the course is complete")
+    assert progress.course_map(found).caption.endswith("exercises. The course is complete.")
 
 
 @pytest.mark.parametrize(

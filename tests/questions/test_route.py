@@ -84,7 +84,7 @@ def test_questions_alone_come_first_and_a_renewal_keeps_the_route_and_the_files(
         assert earlier <= files and opened(course).startswith(page), options
         earlier = files
         if page == "61_exam":
-            assert "remember the written answers in 61" in labsupport("progress", cwd=course)
+            assert "Remember the written answers in 61" in labsupport("progress", cwd=course)
 
 
 def test_a_saved_pass_goes_to_review_only_if_the_visible_tests_contradict_it(own, tmp_path):
