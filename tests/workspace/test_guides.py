@@ -46,7 +46,7 @@ def run(command, folder, status=0):
 
 
 def test_a_learner_checks_a_project_submits_and_updates(course, tmp_path):
-    lab, run_tests, starter, check, hint, pack, update, doctor = commands(DOCS / "learning.md")
+    lab, run_tests, _, starter, check, hint, pack, update, doctor = commands(DOCS / "learning.md")
     # These two start servers, so test_lab.py and test_doctor.py cover them.
     assert [lab, doctor] == [[*PROGRAM, "lab"], [*PROGRAM, "doctor"]]
     git(course, "init")
