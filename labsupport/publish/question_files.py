@@ -7,6 +7,7 @@ lessons/ lasts only as long as that holds, and never replaces a file that the in
 from __future__ import annotations
 
 import dataclasses
+import filecmp
 import re
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
@@ -48,13 +49,18 @@ class Files(NamedTuple):
 
 
 def copies(root: Path) -> dict[str, str]:
-    """Return the digest of each file in lessons/ that ``release`` has copied there, and that is still unedited."""
+    """Return the digest of each file in lessons/ that ``release`` has copied there, and that is still unedited.
+
+    A file whose source has left solutions/ may be the only one, so it counts as the instructor's own.
+    """
     present = beside.listed(root / "lessons")
+    sources = beside.listed(root / "solutions")
     return {
         name: digest
         for folder in (root / "lessons" / catalogue.CHECKS_FOLDER).glob("*")
         for name, digest in question.released(folder).handed.items()
         if name in present and versions.digest(present[name].read_bytes()) == digest
+        if name in sources or any(filecmp.cmp(present[name], path, shallow=False) for path in sources.values())
     }
 
 

@@ -75,6 +75,9 @@ def outdated(root: Path) -> dict[Path, bytes | None]:
             "taken from lessons/, although solutions/ has another version": [
                 name for name in given.keys() & private.keys() if private[name].read_bytes() != given[name]
             ],
+            "no longer used, but learners get them until you delete them from lessons/": [
+                name for name, digest in earlier.handed.items() if digest and name in own and name not in given
+            ],
             "left out, because your code writes to them": outputs - given.keys(),
         }.items():
             if names:
@@ -90,8 +93,8 @@ def outdated(root: Path) -> dict[Path, bytes | None]:
         raise LearnerError(
             "\n".join(["Nothing was released.", *problems]),
             do="correct the solution or the tests. They run with only the statements above them whose names they "
-            "use, so put any other preparation into the test cell. If they lack a file, name it in a given cell; if "
-            "they compute its name or write to it, copy it to lessons/",
+            "use, so put any other preparation into the test cell. If they lack a file, name it in full in a given "
+            "cell, or move it to lessons/",
         )
     return {path: text for path, text in files.items() if not path.exists() or path.read_bytes() != text}
 
@@ -115,6 +118,9 @@ def written(files: Mapping[Path, bytes | None]) -> Iterator[None]:
                     write_atomically(path, text)
         yield
         undo.pop_all()
+    for path, text in files.items():
+        if text is None:
+            print(f"removed {path}, because no given cell names it")
 
 
 def misplaced(solutions: Path) -> Iterator[str]:
