@@ -21,6 +21,7 @@ SAMPLE_INTERVAL_S = 2.0
 # A sample takes milliseconds, so a test phase that is shorter than this gets none of its own.
 SHORT_PHASE_S = 0.1
 TESTS_SHOWN = 10
+FOLDER_DEPTH = 2  # A folder is "tests/NAME", with everything below it.
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -84,7 +85,7 @@ class Descendants:
 
 
 class Totals:
-    """Adds up each test's time, prints the costliest tests, and writes all of them to a table."""
+    """Adds up each test's time, prints the folders' totals and the costliest tests, and writes a table of all."""
 
     def __init__(self) -> None:
         self._seconds: collections.Counter[str] = collections.Counter()
@@ -118,6 +119,19 @@ class Totals:
             lines.append(f"The time of every test is in {os.path.relpath(table)}")
         option = config.option
         # A newcomer runs the first tier, and wants to know only whether it has passed.
-        if option.quick or option.second or option.all or option.changed or option.keyword or option.file_or_dir:
-            terminalreporter.section(f"{self._seconds.total():.0f} s of processor time; the costliest tests")
+        is_selection = option.changed or option.keyword or option.file_or_dir
+        if option.quick or option.second or option.all or option.no_skips or is_selection:
+            terminalreporter.section(f"{self._seconds.total():.0f} s of processor time, by folder")
+            terminalreporter.line("\n".join(self._folders()))
+            terminalreporter.section("the costliest tests")
             terminalreporter.line("\n".join(lines))
+
+    def _folders(self) -> list[str]:
+        """Return a line for each folder of tests, with the costliest first."""
+        seconds: collections.Counter[str] = collections.Counter()
+        counts: collections.Counter[str] = collections.Counter()
+        for test, used_s in self._seconds.items():
+            folder = "/".join(test.partition("::")[0].split("/")[:-1][:FOLDER_DEPTH])
+            seconds[folder] += used_s
+            counts[folder] += 1
+        return [f"{used_s:7.0f} s {counts[folder]:6} tests  {folder}/" for folder, used_s in seconds.most_common()]

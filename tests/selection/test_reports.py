@@ -97,6 +97,15 @@ def test_the_first_tier_does_not_list_its_costliest_tests(run):
     assert "costliest tests" in run("def test_a(): pass", "--second").stdout
 
 
+def test_ci_gets_the_time_of_each_folder_with_the_costliest_first(run, tmp_path):
+    (tmp_path / "tests/busy/below").mkdir(parents=True)
+    busy = "import time\ndef test_a():\n    end = time.process_time() + 0.5\n    while time.process_time() < end: pass"
+    (tmp_path / "tests/busy/test_one.py").write_text(busy)
+    (tmp_path / "tests/busy/below/test_two.py").write_text(busy)
+    rows = re.findall(r"(\d+) s +(\d+) tests  (\S+)", run("def test_a(): pass", "--no-skips").stdout)
+    assert rows == [("1", "2", "tests/busy/"), ("0", "1", "tests/")]
+
+
 def test_every_line_of_the_sample_sizes_names_existing_tests():
     for prefix in sample.sizes():
         name, _, test = prefix.partition("[")[0].partition("::")
