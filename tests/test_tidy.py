@@ -134,12 +134,10 @@ def python_says(*words: str) -> subprocess.CompletedProcess[str]:
     [
         ["-m", "ruff", "check"],
         ["-m", "ruff", "format", "--check"],
-        pytest.param(["-m", "mypy"], marks=pytest.mark.xdist_group("mypy")),
-        # Only the second tier installs the later lessons' clients, without which mypy cannot check their calls.
-        pytest.param(["-m", "mypy"], marks=[pytest.mark.xdist_group("mypy"), pytest.mark.second]),
+        ["-m", "mypy"],  # It checks the calls to the later lessons' clients only if they are installed, as in CI.
         ["-c", "import importlinter.cli as cli; cli.lint_imports_command()", "--no-cache"],
     ],
-    ids=["ruff's rules", "ruff's format", "types", "types with all clients", "who imports whom"],
+    ids=["ruff's rules", "ruff's format", "types", "who imports whom"],
 )
 def test_a_tool_has_nothing_to_say(tool):
     if "ruff" in tool:

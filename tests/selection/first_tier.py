@@ -3,11 +3,17 @@
 Every newcomer waits for these, so a test that is not listed belongs to the second tier. So does one marked `second`.
 """
 
-# `test --quick` runs only these. They start no server or browser, and most files take a second or two.
-QUICK = (
+# These judge the course's own text and code, so they say nothing about a machine. They belong to the second tier.
+HOUSE_RULES = (
     "test_tidy.py",
-    "checkers/",
+    "test_manual.py",
     "checks/test_misconceptions.py",
+    "notebook/test_right_code.py",
+    "selection/test_changes.py",
+)
+# These start no server or browser, and most files take a second or two.
+UNITS = (
+    "checkers/",
     "grading/test_assemble.py",
     "grading/test_fingerprint.py",
     "grading/test_gradebook.py",
@@ -17,17 +23,14 @@ QUICK = (
     "grading/test_spreadsheets.py",
     "grading/test_submissions.py",
     "node/",
-    "notebook/test_right_code.py",
     "releases/test_adapters.py",
     "releases/test_moved_modules.py",
     "releases/test_progress_record.py",
-    "selection/test_changes.py",
     "sim/test_contract.py",
     "sim/test_scripted.py",
     "sim/test_world.py",
     "cli/test_cli.py",
     "test_files.py",
-    "test_manual.py",
     "view/test_by_hand.py",
     "view/test_cards.py",
     "view/test_hash_ring.py",
@@ -42,6 +45,7 @@ QUICK = (
     "workloads/test_workloads.py",
     "workspace/test_update.py",
 )
+QUICK = (*HOUSE_RULES, *UNITS)  # `test --quick` runs these, except for the tests that are marked `second` or `long`.
 
 SERVERS = ("Nats", "RabbitMQ", "Redis")  # `test` installs no others.
 LESSON = "04_nats"
@@ -57,7 +61,7 @@ ANSWERS = (
     "06.1-one_queue_for_all",
 )
 WHOLE = (
-    *QUICK,
+    *UNITS,
     "lessons/test_tour.py",
     f"lessons/test_lessons.py::test_a_lesson_runs_as_it_is_given_out_and_then_its_solutions_pass[{LESSON}]",
     *(f"checks/test_answers.py::test_a_stored_answer_gets_its_expected_verdict[{name}]" for name in ANSWERS),

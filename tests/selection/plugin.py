@@ -91,7 +91,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     """Do not import the files of other tiers, whose libraries may not be installed."""
     if collection_path.parent == TESTS and collection_path.name.endswith("_answers"):
         return True
-    if _tiers(config) != {Tier.FIRST} or TESTS not in collection_path.parents:
+    if not (config.option.quick or _tiers(config) == {Tier.FIRST}) or TESTS not in collection_path.parents:
         return None
     return not has_listed_tests(collection_path, first_tier.QUICK if config.option.quick else first_tier.WHOLE) or None
 
@@ -126,7 +126,7 @@ def _tiers(config: pytest.Config) -> set[Tier]:
     if option.second:
         return {Tier.SECOND}
     if option.quick:
-        return {Tier.FIRST}
+        return {Tier.FIRST, Tier.SECOND}
     if option.all or option.changed is not None or option.file_or_dir or option.markexpr:
         return set(Tier)
     return {Tier.FIRST, Tier.SECOND} if option.keyword else {Tier.FIRST}

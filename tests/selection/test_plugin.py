@@ -43,10 +43,12 @@ def test_a_fixture_that_all_tests_use_does_not_put_them_on_one_worker():
     assert collected("--all", "--part", "2/2", path="tests/test_files.py")
 
 
-def test_every_line_of_the_first_tier_selects_a_test():
-    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-n", "0"]
+@pytest.mark.parametrize(("options", "listed"), [([], first_tier.WHOLE), (["--quick"], first_tier.QUICK)])
+def test_every_listed_line_selects_a_test_and_only_quick_has_the_house_rules(options, listed):
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-n", "0", *options]
     printed = subprocess.check_output(command, cwd=ROOT, text=True)
-    assert [prefix for prefix in first_tier.WHOLE if f"\ntests/{prefix}" not in f"\n{printed}"] == []
+    assert [prefix for prefix in listed if f"\ntests/{prefix}" not in f"\n{printed}"] == []
+    assert ("test_a_tool_has_nothing_to_say" in printed) is bool(options)
 
 
 def test_a_judge_passes_from_file_to_file_and_stops_even_if_its_last_test_is_skipped(tmp_path):

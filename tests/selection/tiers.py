@@ -26,11 +26,12 @@ def tier_of(item: pytest.Item) -> Tier:
     """Return a test's tier. A marker decides first, and then the list in first_tier.py."""
     if item.get_closest_marker("long"):
         return Tier.LONG
-    return Tier.FIRST if is_listed(item, first_tier.WHOLE) and not item.get_closest_marker("second") else Tier.SECOND
+    return Tier.FIRST if is_listed(item, first_tier.WHOLE) else Tier.SECOND
 
 
 def is_listed(item: pytest.Item, prefixes: tuple[str, ...]) -> bool:
-    return item.nodeid.removeprefix("tests/").startswith(prefixes)
+    """Return whether a list includes a test. The marker `second` takes a slow test out of its file's entry."""
+    return item.nodeid.removeprefix("tests/").startswith(prefixes) and not item.get_closest_marker("second")
 
 
 def paths_of(prefixes: tuple[str, ...]) -> list[Path]:
