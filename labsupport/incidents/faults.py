@@ -3,6 +3,8 @@
 Each fault sets a trap in the backend, which holds the first program that reaches it with an unfinished order. The fault
 therefore lands at the same step of the work on any machine, whatever the learner's code looks like. If a large order
 caused the incident, a worker crashes or pauses during such an order, because a repair may treat it differently.
+The other faults hit small orders, and a timeout passes if it fits the incident's largest order. Dead-lettering an order
+after a temporary error passes with a remark, because the order is not lost.
 
 However a fault ends, even by the stop button, no program stays held, paused or killed, and the orders that it left
 unfinished are written off. A verdict therefore never spoils the next one.

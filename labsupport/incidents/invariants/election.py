@@ -1,4 +1,8 @@
-"""Check that one scheduler leads and renews its lease while nothing fails, and that fencing tokens only rise."""
+"""Check that one scheduler leads and renews its lease while nothing fails, and that fencing tokens only rise.
+
+The leader must keep its key for `TENURE_S`, during which a standby restarts. A standby that evicts a healthy leader
+only after a longer time can still pass.
+"""
 
 from __future__ import annotations
 

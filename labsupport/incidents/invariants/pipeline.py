@@ -1,4 +1,8 @@
-"""Check that one stable consumer group bills each order once, and commits its progress."""
+"""Check that one stable consumer group bills each order once, and commits its progress.
+
+Both consumers must stay in the group, and every billed order must be readable in the topic. A right repair still
+passes if it also sets `read_uncommitted`, because no transaction aborts.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Check that the depot ships a repeated request once, and that the dashboard still shows every product."""
+"""Check that the depot ships a repeated request once, and that the dashboard still shows every product.
+
+The depot must do so after its restart too, and a retry must keep its request ID. These can still pass: a depot that
+refuses the test order, whose deduplication is then untested; one that works around mismatched field numbers; and a
+dashboard that updates too rarely.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Check that the broker holds every valid job durably until a worker has finished it."""
+"""Check that the broker holds every valid job durably until a worker has finished it.
+
+The queues must be durable and drain, and the report must not be dropped. A retry must be published persistently, with
+confirms, before its job is acknowledged. These can still pass: discarding a message that is not a job, and any harm
+that needs a broker restart, other than a transient queue or retry.
+"""
 
 from __future__ import annotations
 
