@@ -29,8 +29,8 @@ python3 -m labsupport pytest       # checks your saved answers again, with testb
 python3 -m labsupport pack {work:7} # writes the zip file that you hand in
 ```
 
-You need Linux, macOS or WSL 2 with Python 3.9 or later. If a command fails, see
-[Installing and troubleshooting](docs/install.md).
+You need Linux, macOS or WSL 2 with Python 3.9 or later. A Mac also needs [Homebrew](https://brew.sh).
+If a command fails, see [Installing and troubleshooting](docs/install.md).
 
 {stops}
 
