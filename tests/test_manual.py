@@ -1,15 +1,21 @@
-"""The manual's commands, options and headings exist, as do the pages that other files name."""
+"""The manual's commands, options and headings exist, as do the pages that other files name. Its examples are true."""
 
 import argparse
+import datetime
 import re
 import shlex
+from xml.etree import ElementTree
 
 import pytest
+import tomlkit
 
 from labsupport import cli, formats, locations
 from labsupport.environment import ROOT
+from labsupport.grading.policy.file import PolicyFile
+from labsupport.lessons import catalogue
+from labsupport.node.verdict import Outcome
 from tests import given
-from tests.manual import CODE_BLOCK, DOCS, PAGES, code_lines
+from tests.manual import CODE_BLOCK, DOCS, PAGES, code_blocks, code_lines
 
 URL = re.compile(r"https?://\S+")
 PAGE_NAME = re.compile(r"\bdocs/[\w/-]+\.(?:md|html|toml)(?:#[\w-]+)?")
@@ -111,3 +117,32 @@ def test_only_the_page_on_upgrading_names_an_earlier_release():
 def test_the_readme_links_to_every_page():
     linked = set(re.findall(r"\(docs/([\w-]+\.md)", (ROOT / "README.md").read_text("utf-8")))
     assert linked == {path.name for path in DOCS.glob("*.md")}
+
+
+def test_the_picture_of_the_architecture_has_the_layers_that_import_linter_enforces():
+    contracts = tomlkit.parse((ROOT / "pyproject.toml").read_text("utf-8"))["tool"]["importlinter"]["contracts"]
+    layers = [set(layer.split(" | ")) for layer in contracts[0]["layers"] if layer != "__main__"]
+    rows = {}
+    for label in ElementTree.parse(ROOT / "lessons/images/architecture.svg").iterfind("{*}text[@id]"):
+        rows.setdefault(float(label.get("y")), set()).add(label.text)
+    assert [rows[height] for height in sorted(rows)] == layers
+
+
+def test_the_example_of_partial_credit_has_the_points_of_its_exercise():
+    exercise = catalogue.lesson("12").exercises[0]
+    rows = [
+        f"| {number} {stage.title} | {exercise.stages[stage.title].kind} | {stage.share * exercise.points:g} |"
+        for number, stage in enumerate(exercise._staircase.results([], Outcome.PASS), 1)
+    ]
+    assert "\n".join(["|---|---|---|", *rows, "\n"]) in (DOCS / "grading.md").read_text("utf-8")
+
+
+def test_the_example_of_a_policy_deducts_what_the_text_says(tmp_path):
+    page = DOCS / "grading.md"
+    (tmp_path / "term.toml").write_text(code_blocks(page, "toml")[0])
+    policy = PolicyFile(tmp_path).policy({lesson.number: lesson for lesson in catalogue.lessons()})
+    rules = policy.assignments[0].rules
+    example = re.search(r"earns (\d+) points .* submits (\d+) hours late gets (\d+)", page.read_text("utf-8"))
+    earned, hours, left = map(int, example.groups())
+    lateness = rules.lateness(rules.due + datetime.timedelta(hours=hours), is_flagged=False)
+    assert earned * (100 - lateness.percent) / 100 == left
