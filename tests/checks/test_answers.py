@@ -49,6 +49,8 @@ from tests.releases.stored import files_of
 
 judge = judging.judge
 observed = forwarding.observed
+# The tests of an exercise share a process, so test_climbing.py need not judge these answers a second time.
+CREDITS: dict[pathlib.Path, float] = {}
 
 
 def pytest_generate_tests(metafunc):
@@ -96,6 +98,7 @@ def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge, 
     verdict = verdict_on(path, judge, full=full, exercise=exercise)
     assert is_right(verdict, misconception(path)), VerdictCard(verdict).text()
     if misconception(path) is not None:
+        CREDITS[path] = verdict.credit
         judging.assert_names_fault_and_sentence(verdict, exercise)
         assert not judging.demands_too_early(verdict, exercise), VerdictCard(verdict).text()
         for number in (number for number, witness in witnesses(exercise.id).items() if witness == path):

@@ -8,7 +8,7 @@ from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
-from tests.checks.test_answers import verdict_on
+from tests.checks.test_answers import CREDITS, verdict_on
 from tests.climbing import EXERCISES, STAGED, WALKED, answer_with, central_mistakes, named_mistakes, steps, wrong_answer
 
 IN_SECOND_TIER = ("00.2", "01.3", "02.1", "04.2", "07.1", "12.1")
@@ -51,9 +51,11 @@ def test_a_starter_earns_nothing_without_its_raise_statements(exercise, judge):
 
 
 def credit_of(path, judge):
-    verdict = verdict_on(path, judge)
-    assert judging.is_right(verdict, judging.misconception(path)), VerdictCard(verdict).text()
-    return round(verdict.credit, 6)
+    if path not in CREDITS:
+        verdict = verdict_on(path, judge)
+        assert judging.is_right(verdict, judging.misconception(path)), VerdictCard(verdict).text()
+        CREDITS[path] = verdict.credit
+    return round(CREDITS[path], 6)
 
 
 def test_each_staged_exercise_names_its_central_mistake():
