@@ -4,12 +4,12 @@ FROM debian:13-slim
 # Cassandra needs Java 17, which Debian 13 no longer packages.
 COPY --from=eclipse-temurin:17-jdk /opt/java/openjdk /usr/lib/jvm/temurin-17
 
-# The course installs RabbitMQ and PostgreSQL from conda-forge on x86-64. Other processors get Debian's versions.
+# The course installs RabbitMQ, PostgreSQL and Valkey from conda-forge on x86-64. Other processors get Debian's builds.
 RUN apt-get update \
-    && if [ "$(uname -m)" != x86_64 ]; then rabbitmq=rabbitmq-server postgresql=postgresql; fi \
+    && if [ "$(uname -m)" != x86_64 ]; then rabbitmq=rabbitmq-server postgresql=postgresql valkey=valkey-server; fi \
     && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
         ca-certificates git python3 procps \
-        etcd-server gearman-job-server thrift-compiler ${rabbitmq:-} ${postgresql:-} \
+        etcd-server gearman-job-server nats-server thrift-compiler ${rabbitmq:-} ${postgresql:-} ${valkey:-} \
     && rm -rf /var/lib/apt/lists/*
 
 # On Linux, this must be the ID of the user who owns the mounted lessons. The image may already have it, as it has 0.

@@ -18,6 +18,7 @@ def main(arguments: argparse.Namespace) -> int:
     """Install what the notebooks need. Return 1 if a program could not be installed, and otherwise 0."""
     if not catalogue.is_workshop():
         return prefetch.main(arguments)
+    prefetch.reconsider_sources()
     if prefetch.bring(catalogue.TOUR_NAME):
         return 1
     print("Everything that this edition needs is installed.")

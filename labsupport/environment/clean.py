@@ -65,8 +65,8 @@ def downloads() -> list[Path]:
     found += _entries(user_packages.directory().parent, r"cpython-\d+-.+-[0-9a-f]{8}")
     programs = program_cache.directory()
     names = [re.escape(marker.parent.name) for marker in programs.glob(f"*/{program_cache.COMPLETE}")]
-    # An interrupted installation has no marker.
-    names += [r"[\w-]+-conda-[0-9a-f]{8}", r"python-3\.\d+-(linux|darwin)-\w+"]
+    # An interrupted or failed installation has no marker.
+    names += [r"[\w-]+-conda-[0-9a-f]{8}", r"nats-server-.+(?=\.failed)", r"python-3\.\d+-(linux|darwin)-\w+"]
     found += _entries(programs, rf"({'|'.join(names)})(\.lock|\.failed|\.partial)?")
     if not locations.INSTALLED:
         found += _entries(packages.VENV.parent, "" if _reason_to_keep_venv() else re.escape(packages.VENV.name))

@@ -38,7 +38,8 @@ def source(package: str, command: str, version_argument: str = "--version") -> S
     # Machines with different systems may share a home directory.
     name = "-".join([package, release.get("ID", "linux"), release.get("VERSION_ID", "rolling"), platform.machine()])
     build = functools.partial(_build, package, command)
-    return Source(f"the package {package}", name, build, functools.partial(_runs, command, version_argument))
+    is_intact = functools.partial(_runs, command, version_argument)
+    return Source(f"the package {package}", name, build, is_intact, is_locked=False)
 
 
 def _runs(command: str, version_argument: str, prefix: Path) -> bool:

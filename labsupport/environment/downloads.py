@@ -24,7 +24,8 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextvars import ContextVar
 from pathlib import Path
 from typing import NamedTuple
 
@@ -40,6 +41,8 @@ MAX_BACKOFF_S = 30.0
 MACOS_CERTIFICATES = "/etc/ssl/cert.pem"
 CONNECTIONS = 4  # Repositories limit the requests per address, and a classroom often shares one.
 
+_max_silence_s: ContextVar[float | None] = ContextVar("max_silence_s", default=None)
+
 
 class DownloadError(OSError):
     """A file could not be downloaded. The message names the file and the last attempt's error."""
@@ -50,6 +53,16 @@ class LockedFile(NamedTuple):
 
     path: str
     sha256: str
+
+
+@contextlib.contextmanager
+def without_retries(max_silence_s: float) -> Iterator[None]:
+    """Make the block's downloads fail at their first error or long silence, because the caller has an alternative."""
+    token = _max_silence_s.set(max_silence_s)
+    try:
+        yield
+    finally:
+        _max_silence_s.reset(token)
 
 
 def read_lock(lock: Path, program: str) -> list[LockedFile]:
@@ -103,6 +116,7 @@ def save(repository: str, files: Sequence[LockedFile], folder: Path, line: Statu
             try:
                 file, content = finished.get(timeout=cancellation.POLL_INTERVAL_S)
             except queue.Empty:
+                downloader.check_silence()
                 continue
             if isinstance(content, Exception):
                 raise content
@@ -135,16 +149,28 @@ class Downloader:
 
     def __init__(self, default_proxies: Mapping[str, str] | None = None) -> None:
         self.is_canceled = False
+        self._max_silence_s = _max_silence_s.get()
+        self._attempts = 1 if self._max_silence_s else ATTEMPTS
         settings = pip_settings.read()
         try:
             self._timeout_s = float(settings.get("timeout") or settings.get("default-timeout") or TIMEOUT_S)
             tls = _tls_context(settings)
         except (OSError, ValueError) as error:
             raise DownloadError(f"pip's setting cert, client-cert or timeout is invalid ({error})") from error
+        self._timeout_s = self._max_silence_s or self._timeout_s
         configured = {**(default_proxies or {}), **proxies()}
         by_socks = {scheme: proxy for scheme, proxy in configured.items() if socks.is_socks(proxy)}
         by_http = {scheme: proxy for scheme, proxy in configured.items() if scheme not in by_socks}
         self._opener = urllib.request.build_opener(socks.Handler(by_socks, tls), urllib.request.ProxyHandler(by_http))
+        self._received_at = time.monotonic()
+
+    def check_silence(self) -> None:
+        """Raise `DownloadError` if no thread has received data for as long as `without_retries` allows.
+
+        A socket's timeout is not enough, because it applies to each address of a host, and not to the DNS lookup.
+        """
+        if self._max_silence_s and time.monotonic() - self._received_at > self._max_silence_s:
+            raise DownloadError(f"no data arrived for {self._max_silence_s:.0f} s")
 
     def read(self, url: str, sha256: str = "") -> bytes:
         """Return the content of a URL, which may contain credentials. Verify `sha256` if it is given.
@@ -161,7 +187,7 @@ class Downloader:
             except (OSError, ValueError, http.client.HTTPException) as error:
                 if isinstance(error, urllib.error.HTTPError):
                     error.close()
-                if attempt == ATTEMPTS or self.is_canceled or not _is_temporary(error):
+                if attempt == self._attempts or self.is_canceled or not _is_temporary(error):
                     name = re.split("[/@]", url.partition("?")[0].rstrip("/"))[-1]
                     raise DownloadError(f"{name} could not be downloaded ({error})") from error
                 time.sleep(_backoff_s(attempt, error))
@@ -177,10 +203,11 @@ class Downloader:
             request.add_unredirected_header("Authorization", f"Basic {token}")
         with self._opener.open(request, timeout=self._timeout_s) as response:
             chunks = []
-            while chunk := response.read(1 << 16):
+            while chunk := response.read(1 << 14):
                 if self.is_canceled:  # Ctrl-C must not wait for the rest of a large file.
                     raise OSError("the download was canceled")
                 chunks.append(chunk)
+                self._received_at = time.monotonic()
             if getattr(response, "length", 0):
                 raise OSError("the connection closed before the end of the file")
             return b"".join(chunks)

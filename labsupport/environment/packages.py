@@ -2,7 +2,7 @@
 
 A course that the user installed, from a wheel or with ``pip install -r requirements.txt``, got its packages from the
 installer, and any version within the declared ranges will do. Any other checkout uses the Python at hand if that has
-every locked package. Otherwise it creates an empty ``.venv`` and continues there: pip installs uv, and uv installs the
+every locked package. Otherwise it creates an empty ``.venv`` and continues there: it downloads uv, which installs the
 lock. Every step can be repeated, so the next command completes an interrupted installation. Outside ``.venv``, only
 ``doctor --repair`` replaces an installed package. An unsupported Python first hands the command to a supported one.
 
@@ -22,6 +22,7 @@ import os
 import re
 import shlex
 import shutil
+import subprocess
 import sys
 import sysconfig
 import threading
@@ -46,6 +47,7 @@ from labsupport.environment.failures import VersionConflict, failure, without_li
 from labsupport.environment.requirements import BASE_LOCK, FULL_LOCK, extras, installed_version
 from labsupport.errors import SetupError
 from labsupport.processes import cancellation, orphans, proxies, user_packages
+from labsupport.processes.owned import OwnedProcess
 
 ROOT = locations.COURSE
 VENV = ROOT / ".venv"
@@ -98,6 +100,8 @@ def enter(argv: Sequence[str]) -> None:
         _continue_in(python if interpreter.works(python) else interpreter.provide(), argv)
     elif is_in_venv():
         if not _is_up_to_date():
+            if "lab" in argv[:1]:
+                _fetch_first_server()
             _install_lock()
         venv_hooks.install(VENV, PACKAGES)
     elif LOCKED_COMMANDS.isdisjoint(argv[:1]) and _is_editable_install():
@@ -183,7 +187,7 @@ def require_tested_versions(*names: str) -> None:
             raise SetupError(
                 f"This lesson's checks need {older[0].partition(';')[0]}.",
                 cause=f"your environment has version {installed_version(older[0])}, which the course does not replace",
-                do=f"restart the kernel after running: {_install_command(older)}",
+                do=f"restart the kernel after running: {install_command(older)}",
             )
 
 
@@ -310,6 +314,18 @@ def _make_venv() -> None:
         raise without_links(ROOT) or _failure(str(error)) from error
 
 
+def _fetch_first_server() -> None:
+    """Start to install the first notebook's server, in a process that ends with this one at the latest.
+
+    A thread might import a package that is half installed. If the process fails, the server's first start takes over.
+    """
+    command = [sys.executable, "-E", "-S", "-B", "-m", "labsupport.services.install.ahead"]
+    with contextlib.suppress(OSError):
+        silent = subprocess.DEVNULL
+        process = OwnedProcess(command, cwd=ROOT, stdin=silent, stdout=silent, stderr=silent)
+        threading.Thread(target=process.wait, name="first server", daemon=True).start()
+
+
 def _install_lock() -> None:
     """Install the base lock, make labsupport importable in kernels, and record that the environment is complete."""
     with _installation_lock():
@@ -322,7 +338,8 @@ def _install_lock() -> None:
             shutil.copyfile(BASE_LOCK, PACKAGES / INSTALLED_LOCK)
 
 
-def _install_command(wanted: Sequence[str]) -> str:
+def install_command(wanted: Sequence[str]) -> str:
+    """Return the shell command that installs requirements into the running Python."""
     installer = ["pip"] if installed_version("pip") else ["uv", "pip"]
     return shlex.join([sys.executable, "-m", *installer, "install", *wanted])
 
@@ -330,7 +347,7 @@ def _install_command(wanted: Sequence[str]) -> str:
 def _refusal_in_test(names: Sequence[str]) -> SetupError:
     wanted = [each.partition(";")[0] for name in names for each in extras()[name] if requirements.applies(each)]
     # The course's own environment needs the locked versions, which pip might not choose.
-    command = "python3 -m labsupport fetch" if is_in_venv() else _install_command(wanted)
+    command = "python3 -m labsupport fetch" if is_in_venv() else install_command(wanted)
     return SetupError(
         f"This test needs {' and '.join(wanted)}.",
         cause="a test that uses fault_lab never installs or replaces a package",
@@ -345,7 +362,7 @@ def _install_without_replacing(title: str, wanted: Sequence[str]) -> None:
         return SetupError(
             f"{title} were not installed, because they would replace packages in your environment.",
             cause=cause,
-            do=f"use a separate environment for the course, or replace them by running: {_install_command(wanted)}",
+            do=f"use a separate environment for the course, or replace them by running: {install_command(wanted)}",
         )
 
     relaxed = []
@@ -453,9 +470,9 @@ def _install_uv() -> None:
     try:
         listing = scratch / "requirements.txt"
         listing.write_text(f"{requirement}\n", "utf-8")
-        if uv_download.is_needed():
-            uv = uv_download.download(requirement, scratch)
-            _run_uv([uv, "pip", "install", "--python", sys.executable, "-r", listing], before_retry=_undo_interrupted)
+        if uv := uv_download.try_before_pip(requirement, scratch):
+            wanted = ["--no-index", "--find-links", scratch.as_uri(), "-r", str(listing)]
+            _run_uv([uv, "pip", "install", "--python", sys.executable, *wanted], before_retry=_undo_interrupted)
         else:
             variables = {name: value for name, value in os.environ.items() if name not in MISLEADING}
             variables["PIP_USER"] = "0"  # With "user" in its configuration, pip refuses to use a virtual environment.

@@ -39,12 +39,14 @@ class Source(NamedTuple):
         build: A function that creates the installation. It takes the installation's path, a scratch directory on the
             same file system, and the progress line.
         is_intact: A function that takes an installation's path, and returns whether it is undamaged. It can be slow.
+        is_locked: Whether the course has chosen the version. Otherwise, it depends on the machine.
     """
 
     title: str
     name: str
     build: Callable[[Path, Path, StatusLine], None]
     is_intact: Callable[[Path], bool] = Path.is_dir
+    is_locked: bool = True
 
     @property
     def prefix(self) -> Path:
@@ -58,13 +60,27 @@ class Source(NamedTuple):
         except OSError:
             return ""
 
-    def recent_failure(self) -> str:
-        """Return the reason for a failure within the last `RETRY_AFTER_S` seconds, or "" if there was none."""
-        record = directory() / f"{self.name}.failed"
+    @property
+    def _failure_record(self) -> Path:
+        return directory() / f"{self.name}.failed"
+
+    def recent_failure(self, within_s: float = RETRY_AFTER_S) -> str:
+        """Return the reason for a failure within the last `within_s` seconds, or "" if there was none."""
         with contextlib.suppress(OSError):
-            if time.time() - record.stat().st_mtime < RETRY_AFTER_S:
-                return record.read_text("utf-8")
+            if time.time() - self._failure_record.stat().st_mtime < within_s:
+                return self._failure_record.read_text("utf-8")
         return ""
+
+    def record_failure(self, reason: str) -> None:
+        """Store the reason why an installation failed, if the cache is writable."""
+        with contextlib.suppress(OSError):
+            directory().mkdir(parents=True, exist_ok=True)
+            self._failure_record.write_text(reason, "utf-8")
+
+    def forget_failure(self) -> None:
+        """Let the next use try this source again."""
+        with contextlib.suppress(OSError):
+            self._failure_record.unlink()
 
 
 def user_cache() -> Path:
@@ -120,18 +136,16 @@ def install(source: Source, title: str, verify: Callable[[Path], str]) -> None:
     """
     if source.installed_version():
         return
-    failure_record = directory() / f"{source.name}.failed"
     try:
         directory().mkdir(parents=True, exist_ok=True)
         with StatusLine(f"{title}, from {source.title}") as line, _lock(source, line):
             if not source.installed_version():  # The previous holder of the lock may have installed it.
                 _build(source, line, verify)
                 shutil.rmtree(downloads_of(source.prefix), ignore_errors=True)
-                failure_record.unlink(missing_ok=True)
+                source.forget_failure()
     except (OSError, InstallError) as error:
         cancellation.check()  # Ctrl-C also ends a program whose version is being read. That is no failure to remember.
-        with contextlib.suppress(OSError):
-            failure_record.write_text(str(error), "utf-8")
+        source.record_failure(str(error))
         raise InstallError(str(error)) from error
 
 

@@ -14,6 +14,7 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
+from labsupport import locations
 from labsupport.environment import frozen, installing, program_cache
 from labsupport.processes import cancellation, tool_launchers
 
@@ -95,8 +96,30 @@ def install_line(wanted: Sequence[SystemPackage]) -> str:
         names = [program.brew for program in wanted if program.brew]
         return f"brew install {' '.join(names)}" if names else ""
     names = [program.apt for program in wanted if program.apt]
+    if not names or not on_path("apt-get"):
+        return ""
+    apt_get = "sudo apt-get" if on_path("sudo") else "apt-get"
     # A fresh Ubuntu, in WSL for one, has no list of packages yet, and finds none of them without it.
-    return f"sudo apt-get update && sudo apt-get install --no-install-recommends {' '.join(names)}" if names else ""
+    return f"{apt_get} update && {apt_get} install --no-install-recommends {' '.join(names)}"
+
+
+def install_advice(wanted: Sequence[SystemPackage]) -> str:
+    """Return how a person can install the programs, using only what this machine has."""
+    line = install_line(wanted)
+    if not line:
+        titles = ", ".join(program.title for program in wanted)
+        return f"install {titles} with your system's package manager or from source{or_docker()}"
+    if line.startswith("brew") and not on_path("brew"):
+        return f"install Homebrew from https://brew.sh, and then run: {line}"
+    if line.startswith("apt-get") and os.geteuid() != 0:
+        return f"ask an administrator to run: {line}"
+    return f"run: {line}"
+
+
+def or_docker() -> str:
+    """Return the end of a sentence that offers Docker, or "" if this copy of the course has no files for Docker."""
+    has_files = (locations.COURSE / "docker-compose.yml").is_file()
+    return ", or run the course in Docker: docker compose up lab" if has_files else ""
 
 
 def bring(wanted: Sequence[SystemPackage], *, insist: bool = False) -> None:
@@ -121,7 +144,7 @@ def bring(wanted: Sequence[SystemPackage], *, insist: bool = False) -> None:
             memory.write_text("\n".join(sorted(names)), "utf-8")
     if absent := [program for program in missing(wanted) if not program.installs_without_root()]:
         listed = ", ".join(program.title for program in absent)
-        todo = (line_to_run := install_line(absent)) and f"To install the available packages, run: {line_to_run}"
+        todo = install_line(absent) and f"To install the available packages, {install_advice(absent)}"
         print(f"Some lessons or tests need programs that are not installed: {listed}. {todo}", file=sys.stderr)
 
 

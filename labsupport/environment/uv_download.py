@@ -1,11 +1,12 @@
-"""Download uv with the standard library, where pip cannot.
+"""Download uv with the standard library, which is several times faster than installing pip and asking it for uv.
 
-Debian and Ubuntu ship pip's bootstrap module in the package python3-venv, which only root can install. pip also cannot
-use a SOCKS proxy, and does not know the mirrors and proxies that are configured only for uv.
+Sometimes it is also the only way. Debian and Ubuntu ship pip's bootstrap module in the package python3-venv, which only
+root can install. pip cannot use a SOCKS proxy, and does not know the mirrors and proxies that are set only for uv.
 """
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import html
 import importlib.util
@@ -23,6 +24,7 @@ from labsupport.environment import downloads, pip_settings, socks, uv_settings
 from labsupport.environment.downloads import Downloader
 
 DEFAULT_INDEX = "https://pypi.org/simple/"
+MAX_SILENCE_S = 15.0  # This is also pip's default timeout.
 
 
 def is_needed() -> bool:
@@ -36,8 +38,18 @@ def is_needed() -> bool:
     return "index-url" not in pip_settings.read() and bool(uv_settings.mirrors())
 
 
+def try_before_pip(requirement: str, folder: Path) -> Path | None:
+    """Call `download`, but return None if it fails and pip might succeed."""
+    if is_needed():
+        return download(requirement, folder)
+    if "--hash=" in requirement:
+        with contextlib.suppress(OSError), downloads.without_retries(MAX_SILENCE_S):
+            return download(requirement, folder)
+    return None
+
+
 def download(requirement: str, folder: Path) -> Path:
-    """Save the uv program in `folder` and return its path.
+    """Save uv's wheel and its program in `folder`, and return the program's path.
 
     Args:
         requirement: uv's entry in the lock, with its version and its hashes.
@@ -56,6 +68,7 @@ def download(requirement: str, folder: Path) -> Path:
                 wheel = downloader.read(url)
                 if f"--hash=sha256:{hashlib.sha256(wheel).hexdigest()}" not in requirement.split():
                     raise OSError(f"Hash mismatch for uv=={version}")
+                (folder / url.partition("?")[0].rpartition("/")[2]).write_bytes(wheel)
                 return _extract_program(wheel, folder)
         except (OSError, ValueError) as error:
             problem = OSError(f"Failed to fetch uv: {error}")

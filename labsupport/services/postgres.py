@@ -65,8 +65,8 @@ CONNECTION_STRING = re.compile(r"(--dbname=|-d)?(postgres(ql)?://|(\w+ *=.* )?(h
 class _PostgresPin(Pin):
     """A pin whose Debian package the course suggests but never installs, because it starts a system cluster."""
 
-    def install_line(self) -> str:
-        return programs.install_line([dataclasses.replace(self, apt="postgresql")])
+    def _suggested(self) -> programs.SystemPackage:
+        return dataclasses.replace(self, apt="postgresql")
 
 
 class PostgreSQL(ServiceWithTool):

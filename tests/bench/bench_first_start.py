@@ -1,8 +1,7 @@
-"""Measure the time from a fresh copy of the course to the tour's first result, beside 1.4.0's to its etcd cluster.
+"""Measure the time from a fresh copy of the course to the tour's first result, beside that of release 1.5.0.
 
-Both copies start without `.venv` and with empty caches, so both download every package, and each runs one cell in a
-kernel of its JupyterLab. Two things favor the release: it skips the earlier cells of lesson 00, and it uses the
-machine's etcd if there is one. The current copy is the commit HEAD, without uncommitted changes.
+Both copies start without `.venv` and with empty caches, so both download every package, and each runs the tour's first
+cell in a kernel of its JupyterLab. The current copy is the commit HEAD, without uncommitted changes.
 """
 
 from __future__ import annotations
@@ -26,17 +25,11 @@ import websocket
 from jupyter_client.session import Session
 
 from labsupport.errors import LabBug
-from labsupport.lessons import catalogue
-from tests.bench.copies import RELEASE, export
+from tests.bench.copies import export
 
-RELEASE_NOTEBOOK = "00_start_here.ipynb"
-RELEASE_CELL = "from labsupport import Etcd; Etcd(nodes=3, partitions=True).start(external=False)"
-GOAL = 1.05  # The start must be no slower. The margin is for the difference between two starts of the same commit.
-# This maps each case to its baseline.
-CASES = {
-    "from nothing to the tour's first notebook": f"{RELEASE}, to lesson 00",
-    "from nothing to the tour's first result": f"{RELEASE}, to its running etcd cluster",
-}
+RELEASE = "6d70f25b"  # This is release 1.5.0.
+GOAL = 0.8
+CASES = ("from nothing to the tour's first notebook", "from nothing to the tour's first result")
 READY = re.compile(r"JupyterLab is ready: http://(?P<address>\S+)/lab/\S*token=(?P<token>\w+)")
 TIMEOUT_S = 600
 STOP_TIMEOUT_S = 30
@@ -45,14 +38,13 @@ STOP_TIMEOUT_S = 30
 def rows(quick: bool = False) -> Iterator[dict]:
     """Yield the times of the current commit's first start. The two starts run concurrently, under the same load."""
     with ThreadPoolExecutor() as pool:
-        tour = pool.submit(first_start_s, "HEAD", f"{catalogue.TOUR[0].notebook}.ipynb")
-        lesson = pool.submit(first_start_s, RELEASE, RELEASE_NOTEBOOK, RELEASE_CELL)
-    for case, current, release in zip(CASES, tour.result(), lesson.result(), strict=True):
+        current_times, release_times = pool.map(first_start_s, ["HEAD", RELEASE])
+    for case, current, release in zip(CASES, current_times, release_times, strict=True):
         yield {
             "case": case,
             "value": round(current, 1),
             "unit": "s",
-            "baseline": CASES[case],
+            "baseline": RELEASE,
             "baseline_value": round(release, 1),
             "ratio": round(current / release, 2),
             "goal": f"at most {GOAL} times the baseline",
@@ -60,15 +52,13 @@ def rows(quick: bool = False) -> Iterator[dict]:
         }
 
 
-def first_start_s(commit: str, notebook: str, code: str = "") -> tuple[float, float]:
-    """Run `lab` in a fresh copy of `commit`, and return the seconds until `notebook` is served and `code` has run.
-
-    By default, the code is the notebook's first code cell.
-    """
+def first_start_s(commit: str) -> tuple[float, float]:
+    """Run `lab` in a fresh copy of `commit`. Return the seconds until the tour opens, and its first cell has run."""
     with tempfile.TemporaryDirectory() as scratch:
         course = Path(scratch, "course")
         course.mkdir()
         export(commit, course)
+        [notebook] = [f"tour/{file.name}" for file in course.glob("lessons/tour/1_*.ipynb")]
         variables = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "JUPYTER"))}
         variables |= {"PATH": scratch, "UV_CACHE_DIR": f"{scratch}/uv", "PIP_CACHE_DIR": f"{scratch}/pip"}
         variables |= {"LAB_CACHE_DIR": f"{scratch}/cache", "LAB_PROGRAMS_DIR": f"{scratch}/programs"}
@@ -83,7 +73,7 @@ def first_start_s(commit: str, notebook: str, code: str = "") -> tuple[float, fl
                 cells = request(ready, f"contents/{notebook}")["content"]["cells"]
                 opened_s = time.monotonic() - began
                 first_cell = next(cell["source"] for cell in cells if cell["cell_type"] == "code")
-                run_cell(ready, notebook, code or first_cell)
+                run_cell(ready, notebook, first_cell)
                 return opened_s, time.monotonic() - began
             finally:
                 process.send_signal(signal.SIGINT)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import functools
 import hashlib
 import http.server
 import json
@@ -23,6 +24,7 @@ from importlib import metadata
 from pathlib import Path
 
 import packaging
+import psutil
 import pytest
 from packaging.requirements import Requirement
 
@@ -421,6 +423,41 @@ def test_a_python_without_ensurepip_downloads_uv_itself(course, wheels):
     assert answer(course.run("progress")) == [str(course.venv), 1]
     assert not (course.packages / "pip").exists()
     assert list((course.root / "temporary").iterdir()) == []
+
+
+def test_uv_is_downloaded_once_from_the_configured_index_without_installing_pip(course, wheels):
+    course.lock_uv(wheels)
+    assert answer(course.run("progress")) == [str(course.venv), 1]
+    assert [name.partition("-")[0] for name in course.index.downloads] == ["uv", "tiny"]
+    assert not (course.packages / "pip").exists()
+
+
+@pytest.mark.long
+def test_pip_obtains_uv_from_a_mirror_that_needs_its_settings(course, wheels):
+    course.lock_uv(wheels)
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=wheels)
+    with serving(handler, untrusted_certificate(course.root)) as port:
+        mirror = {"PIP_FIND_LINKS": f"https://localhost:{port}/", "PIP_TRUSTED_HOST": "localhost"}
+        result = course.run("progress", PIP_INDEX_URL=f"https://localhost:{port}/simple/", **mirror)
+    assert answer(result) == [str(course.venv), 1]
+    assert (course.packages / "pip").exists()
+
+
+def test_lab_fetches_the_first_server_during_the_installation_and_leaves_no_process(begun):
+    ahead = begun.root / "labsupport/services/install/ahead.py"
+    ahead.parent.mkdir()
+    ahead.write_text("import os, time\nos.mkdir(f'fetcher-{os.getpid()}')\ntime.sleep(600)\n")
+    (begun.root / "labsupport/cli/lab.py").write_text("def main(arguments): return 0\n")
+    begun.require("tiny==2")
+    begun.index.hold("tiny")
+    process = begun.start("lab")
+    until(lambda: any(begun.root.glob("fetcher-*")), "the server's download to begin")
+    [mark] = begun.root.glob("fetcher-*")
+    fetcher = psutil.Process(int(mark.name.partition("-")[2]))
+    begun.index.may_end.set()
+    process.communicate(timeout=240)
+    assert process.returncode == 0
+    until(lambda: not fetcher.is_running() or fetcher.status() == psutil.STATUS_ZOMBIE, "the download to end")
 
 
 def test_a_downloaded_uv_with_the_wrong_hash_is_not_run(course):

@@ -45,6 +45,7 @@ def machine(tmp_path, monkeypatch):
     """Simulate a Debian machine with the fake apt-get, and return its directory."""
     (tmp_path / "apt-get").write_text(FAKE.format(python=sys.executable))
     (tmp_path / "apt-get").chmod(0o755)
+    (tmp_path / "sudo").symlink_to(tmp_path / "apt-get")  # The advice mentions it, but no test runs it.
     monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
     monkeypatch.setenv("LAB_PROGRAMS_DIR", str(tmp_path / "programs"))
     monkeypatch.setattr(sys, "platform", "linux")

@@ -40,6 +40,11 @@ def test_an_installed_part_no_longer_counts(bare_machine, monkeypatch):
     assert before - prefetch.still_missing() == {"RabbitMQ from conda-forge", "Kafka from Maven Central", "spark"}
 
 
+@pytest.mark.skipif(not services.Redis.pin.sources(), reason="needs the lock of conda-forge")
+def test_valkey_counts_once_although_it_is_both_a_server_and_a_tool(bare_machine):
+    assert {part for part in prefetch.still_missing() if part.lower().startswith("redis")} == {"Redis from conda-forge"}
+
+
 @pytest.mark.parametrize(
     ("parts", "ending"),
     [

@@ -44,6 +44,7 @@ def test_the_doctor_starts_every_system_and_leaves_none_running():
 def test_the_report_lists_the_lessons_that_need_each_system():
     needs = {each.system: each.needs for each in doctor.report(start=False)}
     assert list(needs) == TITLES and needs["NATS"][0] == "04" and needs["etcd"][:2] == ("00", "08")
+    assert {system for system, lessons in needs.items() if "tour" in lessons} == {"Redis", "NATS", "RabbitMQ"}
 
 
 def test_a_missing_system_is_reported_with_its_install_command(few_systems, without_rabbitmq):

@@ -17,7 +17,7 @@ import yaml
 from labsupport import environment, services
 from labsupport.environment import programs, requirements
 from labsupport.errors import SetupError
-from labsupport.services import RabbitMQ, erlang
+from labsupport.services import RabbitMQ, erlang, thrift
 from labsupport.services.install import pins
 from labsupport.services.lifecycle import external
 from labsupport.services.lifecycle.jvm import MavenService
@@ -57,7 +57,10 @@ def pretend(directory, name, version):
 
 
 @pytest.mark.parametrize("system", NATIVE)
-def test_the_error_for_a_missing_program_includes_the_install_command(system, bare):
+def test_the_error_for_a_missing_program_includes_the_install_command(system, bare, monkeypatch):
+    monkeypatch.setattr(programs, "can_install", lambda program: False)
+    for tool in ("apt-get", "sudo"):
+        pretend(bare, tool, "1.0")
     with pytest.raises(SetupError) as caught:
         KINDS[system]().start()
     assert "not installed" in caught.value.what
@@ -72,6 +75,29 @@ def test_the_error_for_a_missing_program_includes_the_install_command(system, ba
 def test_on_macos_a_program_without_a_wheel_is_installed_with_brew(bare, monkeypatch):
     monkeypatch.setattr(sys, "platform", "darwin")
     assert RabbitMQ.pin.install_line() == "brew install rabbitmq"
+
+
+@pytest.mark.parametrize(
+    ("platform", "tools", "uid", "beginning"),
+    [
+        ("darwin", [], 501, "install Homebrew from https://brew.sh, and then run: brew install "),
+        ("darwin", ["brew"], 501, "run: brew install "),
+        ("linux", ["apt-get", "sudo"], 1000, "run: sudo apt-get update && sudo apt-get install "),
+        ("linux", ["apt-get"], 0, "run: apt-get update && apt-get install "),
+        ("linux", ["apt-get"], 1000, "ask an administrator to run: apt-get update && apt-get install "),
+        ("linux", ["sudo"], 1000, "install {title} with your system's package manager"),
+    ],
+)
+def test_the_advice_for_every_server_uses_only_what_the_machine_has(platform, tools, uid, beginning, bare, monkeypatch):
+    monkeypatch.setattr(sys, "platform", platform)
+    monkeypatch.setattr(os, "geteuid", lambda: uid)
+    for tool in tools:
+        pretend(bare, tool, "1.0")
+    for pin in [*PINS.values(), thrift.PIN]:
+        if pin.commands and not pin.comes_with_course:
+            with pytest.raises(pins.ProgramMissing) as caught:
+                pin.find()
+            assert caught.value.do.startswith(beginning.format(title=pin.title))
 
 
 @pytest.mark.parametrize("system", ON_PATH)
@@ -176,9 +202,9 @@ def test_a_systems_module_does_not_repeat_its_version(system):
     assert len(re.findall(rf"(?<![\d.]){re.escape(PINS[system].version)}(?!\d)", code)) == 1
 
 
-def test_a_program_in_a_wheel_is_found_regardless_of_path():
+def test_a_program_in_a_wheel_is_found_regardless_of_path(tmp_path):
     code = "from labsupport import Nats, Redis; print([kind.find_program().source for kind in (Nats, Redis)])"
-    environment = {**os.environ, "PATH": "/nowhere", "PYTHONPATH": str(ROOT)}
+    environment = {**os.environ, "PATH": "/nowhere", "PYTHONPATH": str(ROOT), "LAB_PROGRAMS_DIR": str(tmp_path)}
     shown = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True, env=environment)
     assert shown.stdout.count("wheel") + shown.stdout.count("PATH") == 2
 
@@ -282,6 +308,7 @@ def test_homebrews_unlinked_erlang_is_found_and_rabbitmqs_own_is_preferred(prefi
 @pytest.mark.parametrize(("offered", "helps"), [("3.9.27-0ubuntu0.2", False), ("1:3.12.1-1", True), ("(none)", True)])
 def test_docker_is_recommended_if_the_distributions_package_is_too_old(offered, helps, bare, monkeypatch):
     monkeypatch.setattr(sys, "platform", "linux")
+    pretend(bare, "apt-get", "")
     pretend(bare, "apt-cache", "").write_text(f"#!/bin/sh\necho '  Candidate: {offered}'\n")
     with pytest.raises(pins.ProgramMissing) as caught:
         PINS["rabbitmq"].find()

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 
 from labsupport import environment, services
-from labsupport.environment import conda_forge, programs
+from labsupport.environment import conda_forge, optional_download, programs
 from labsupport.environment.program_cache import Source
 from labsupport.environment.programs import SystemPackage
 from labsupport.services.install import jars, java, tools
@@ -45,7 +45,9 @@ def of_tools(pins: Sequence[Pin]) -> Iterator[str]:
     """Yield the missing command-line tools. `pins` are the servers that may include them."""
     servers = {pin.system: pin for pin in pins}
     for tool, system in TOOLS.items():
-        if not tools.installed(tool, servers.get(system)):
+        server = servers.get(system)
+        comes_with_server = server and tool.conda and tool.conda == server.conda and server.needs_download()
+        if not (comes_with_server or tools.installed(tool, server)):
             yield from _from_first(tool, tool.sources())
 
 
@@ -62,8 +64,11 @@ def of_java_systems(kinds: Iterable[type[services.Service]]) -> Iterator[str]:
         for module in modules:
             if java.is_installed(*kind.java_versions, module):
                 continue
+            source = conda_forge.source("java")
             if module:  # The wheel's runtime is minimal.
-                yield from of_system([java.SUGGESTED]) or _from_first(java.SUGGESTED, [conda_forge.source("java")])
+                yield from of_system([java.SUGGESTED]) or _from_first(java.SUGGESTED, [source])
+            elif source and optional_download.is_worth_trying(source):
+                yield name_of(java.SUGGESTED, source)
             else:
                 yield from of_extras(["jre"])
 

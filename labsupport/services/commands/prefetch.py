@@ -27,10 +27,9 @@ def packages(lesson: str = "") -> list[SystemPackage]:
     """Return the programs of one lesson, or of all, to install with apt-get or brew if the user is permitted to."""
 
     def has_better_source(pin: Pin) -> bool:
-        comes_with_course = bool(pin.wheel) and not pin.fallback_extra
         # Avoid apt-get for a program that has a recommended version and another source, because the Linux
         # distribution's package is often too old.
-        return comes_with_course or bool(pin.recommended and pin.sources())
+        return pin.comes_with_course or bool(pin.recommended and pin.sources())
 
     packaged = [pin for pin in _pins() if (pin.brew if sys.platform == "darwin" else pin.apt)]
     return [pin for pin in packaged if not has_better_source(pin) and (not lesson or lesson in pin.lessons)]
@@ -127,11 +126,17 @@ def _try_tool(name: str, install: Callable[[], object]) -> list[str]:
     return []
 
 
-def main(arguments: argparse.Namespace) -> int:
-    """Run the ``labsupport fetch`` command. Return 1 if a program could not be installed, and otherwise 0."""
+def reconsider_sources() -> None:
+    """Make the next installations replace damaged programs, and retry the sources that have failed."""
     sources = [conda_forge.source("java"), *(source for pin in _pins() for source in pin.sources())]
     for source in filter(None, sources):
         program_cache.forget_if_damaged(source)
+        source.forget_failure()
+
+
+def main(arguments: argparse.Namespace) -> int:
+    """Run the ``labsupport fetch`` command. Return 1 if a program could not be installed, and otherwise 0."""
+    reconsider_sources()
     sizes.announce("Fetching the missing servers and clients", still_missing())
     missing = bring_all()
     exceptions = f", except for {', '.join(missing)}" if missing else ""

@@ -4,7 +4,7 @@ The search order is:
 
 1. a program on PATH, if the pin accepts and recommends its version;
 2. a program that was installed into the user's cache, from the distribution's packages or from conda-forge;
-3. a program in a Python wheel that comes with the course;
+3. a program in a Python wheel that comes with the course, if the cache's sources fail or this platform has none;
 4. a fallback: an outdated but accepted program on PATH, or a wheel that is installed only as a last resort.
 
 `Pin.find` only searches. `Pin.install_program` runs at a system's first use. It tries the cache, which needs no root
@@ -19,9 +19,7 @@ import enum
 import functools
 import os
 import re
-import shlex
 import subprocess
-import sys
 import sysconfig
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -30,12 +28,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from labsupport import environment, locations
-from labsupport.environment import frozen, installing, program_cache, programs
+from labsupport.environment import frozen, installing, optional_download, packages, program_cache, programs
 from labsupport.environment.program_cache import InstallError, Source
 from labsupport.errors import SetupError
 from labsupport.processes import private_network
 
 VERSION_TIMEOUT_S = 60
+MAX_WAIT_WITH_WHEEL_S = 30.0  # A start waits this long for a download if it could use a wheel instead.
 FETCH = "labsupport fetch" if locations.INSTALLED else "python3 -m labsupport fetch"
 
 
@@ -104,6 +103,7 @@ class Pin(programs.SystemPackage):
             conda-forge have no maintained release.
         lessons: The lessons that need the system.
         note: A remark that `labsupport doctor` shows if the program's name differs from the system's.
+        conda: The program's name in environment/conda_forge.txt, if that is not `system`.
     """
 
     version: str
@@ -119,6 +119,7 @@ class Pin(programs.SystemPackage):
     image: str = ""
     lessons: tuple[str, ...] = ()
     note: str = ""
+    conda: str = ""
 
     def __post_init__(self) -> None:
         for name in ("wheel", "image"):
@@ -133,6 +134,11 @@ class Pin(programs.SystemPackage):
     def variable(self) -> str:
         """The environment variable that can hold the addresses of an external server."""
         return f"LAB_{self.title.upper()}_URL"
+
+    @property
+    def comes_with_course(self) -> bool:
+        """Whether one of the course's own dependencies is a wheel that contains the program."""
+        return bool(self.wheel) and not self.fallback_extra
 
     def addresses(self) -> list[str]:
         """Return the server addresses in this system's `LAB_*_URL` environment variable, or [] if there are none."""
@@ -171,7 +177,7 @@ class Pin(programs.SystemPackage):
 
         available = {
             Origin.DISTRIBUTION: debian.source(self.apt, self.commands[0]),
-            Origin.CONDA_FORGE: conda_forge.source(self.system),
+            Origin.CONDA_FORGE: conda_forge.source(self.conda or self.system),
         }
         return [source for origin in self.cached_from if (source := available[origin]) is not None]
 
@@ -194,14 +200,18 @@ class Pin(programs.SystemPackage):
         """Return whether starting this service would first try to download its program."""
         if _preferred(self):
             return False
+        if self.comes_with_course:
+            sources = self.sources()
+            if _from_wheel(self):
+                sources = list(filter(optional_download.is_worth_trying, sources))
+            return any(not self._unsuitable(source) for source in sources)
         if _fallback(self):
             return any(not source.recent_failure() for source in self.sources())
         return self.installs_without_root() or self._suits_system_installer()
 
     def _suits_system_installer(self) -> bool:
         """Return whether apt-get or brew could provide the program. They never replace a version that is on PATH."""
-        comes_with_course = bool(self.wheel) and not self.fallback_extra
-        if comes_with_course or _on_path(self) or not programs.can_install(self):
+        if self.comes_with_course or _on_path(self) or not programs.can_install(self):
             return False
         offered = _offered_by_apt(self)
         return not (offered and self.objection(offered))
@@ -218,6 +228,9 @@ class Pin(programs.SystemPackage):
             ProgramMissing: Every source has failed, and there is no fallback.
         """
         if _preferred(self):
+            return
+        if self.comes_with_course and _from_wheel(self):
+            self._replace_wheel(retry=retry)
             return
         failures = []
         for source in self.sources():
@@ -236,6 +249,35 @@ class Pin(programs.SystemPackage):
             _announce_fallback(self, found, "; ".join(failures))
         elif failures:
             raise _not_installed(self, failures)
+
+    def install_ahead(self, silence_s: float) -> None:
+        """Try the sources that are better than the course's wheel, before that wheel itself has been installed."""
+        for source in self.sources():
+            if not _preferred(self):
+                optional_download.install(source, self.title, self._verify, silence_s=silence_s)
+
+    def _replace_wheel(self, *, retry: bool) -> None:
+        """Try the sources that are better than the course's wheel. That works too, so only `retry` reports errors."""
+        for source in self.sources():
+            if not (retry or optional_download.is_worth_trying(source)):
+                continue
+            if reason := self._unsuitable(source):
+                source.record_failure(reason)  # Asking apt takes longer than starting the server.
+            elif retry:
+                try:
+                    program_cache.install(source, self.title, self._verify)
+                    return
+                except InstallError as error:
+                    notice = (
+                        f"{self.title} will run from the wheel {self.wheel}, because {source.title} failed: {error}"
+                    )
+                    installing.StatusLine(self.title).say(notice)
+            elif optional_download.install(source, self.title, self._verify, limit_s=MAX_WAIT_WITH_WHEEL_S):
+                return
+
+    def _unsuitable(self, source: Source) -> str:
+        """Return why a source is not known to have an accepted version, or "". Only conda-forge's version is locked."""
+        return "" if source.is_locked else self.objection(_candidate_of(self.apt))
 
     def _verify(self, prefix: Path) -> str:
         """Return the version of the program just installed in `prefix`. Raise `InstallError` if it is unusable."""
@@ -265,10 +307,14 @@ class Pin(programs.SystemPackage):
                 failures.append(f"{self.wheel}: {error.cause}")
 
     def install_line(self) -> str:
-        """Return the shell command that installs the program."""
-        if self.wheel and not self.fallback_extra:
-            return shlex.join([sys.executable, "-m", "pip", "install", self.wheel])
-        return programs.install_line([self])
+        """Return the shell command that installs the program, or "" if this machine has none."""
+        if self.comes_with_course:
+            return packages.install_command([self.wheel])
+        return programs.install_line([self._suggested()])
+
+    def _suggested(self) -> programs.SystemPackage:
+        """Return the package that a person should install."""
+        return self
 
 
 # Cache `environment.add`, which installs a pip extra. Even checking that the extra is already installed takes as long
@@ -283,12 +329,16 @@ def _preferred(pin: Pin) -> FoundProgram | None:
             return found
     for source in pin.sources():
         if version := source.installed_version():
-            return FoundProgram(str(source.prefix / "bin" / pin.commands[0]), version, source.title)
-    return None if pin.fallback_extra else _from_wheel(pin)
+            # Valkey's package has both of Redis's commands, and the later one names the program correctly.
+            files = [str(source.prefix / "bin" / command) for command in pin.commands]
+            file = next(filter(os.path.exists, reversed(files)), files[0])
+            # No version is recorded if the package was installed for its command-line tool.
+            return FoundProgram(file, version if numbers(version) else _version(pin, file), source.title)
+    return None if pin.fallback_extra or pin.cached_from else _from_wheel(pin)
 
 
 def _fallback(pin: Pin) -> FoundProgram | None:
-    """Return an installed version of the program that works but is outdated, or None if there is none."""
+    """Return an installed version of the program that works but is outdated or a third party's, or else None."""
     return next((found for found in _on_path(pin) if not pin.objection(found.version)), None) or _from_wheel(pin)
 
 
@@ -314,10 +364,10 @@ def _from_wheel(pin: Pin) -> FoundProgram | None:
 def _not_installed(pin: Pin, failures: list[str] | None = None) -> SetupError:
     causes = [f"{found.path} {pin.objection(found.version)}" for found in _on_path(pin)]
     causes = causes or [f"no {' or '.join(pin.commands)} on PATH" + (" and none in a wheel" if pin.wheel else "")]
-    do = f"run: {pin.install_line()}"
+    do = f"run: {pin.install_line()}" if pin.comes_with_course else programs.install_advice([pin._suggested()])
     if (offered := _offered_by_apt(pin)) and (objection := pin.objection(offered)):
         causes.append(f"this system's package {pin.apt} {objection}")
-        do = f"put a newer {pin.commands[0]} on PATH, or run the course in Docker: docker compose up lab"
+        do = f"put a newer {pin.commands[0]} on PATH{programs.or_docker()}"
     if failures and private_network.is_active():
         do = f"this kernel cannot download anything from its private network, so run `{FETCH}` in a terminal"
     elif failures:
@@ -329,11 +379,14 @@ def _not_installed(pin: Pin, failures: list[str] | None = None) -> SetupError:
 
 def _offered_by_apt(pin: Pin) -> str:
     """Return the version that the pin's `install_line` would get from apt-get, or "" if that is not known."""
-    if "apt-get" not in pin.install_line():
-        return ""
+    return _candidate_of(pin.apt) if "apt-get" in pin.install_line() else ""
+
+
+def _candidate_of(package: str) -> str:
+    """Return the version of a package in this machine's lists, or "" if that is not known."""
     try:
         shown = subprocess.run(
-            ["apt-cache", "policy", pin.apt],
+            ["apt-cache", "policy", package],
             env={**os.environ, "LC_ALL": "C"},
             capture_output=True,
             text=True,

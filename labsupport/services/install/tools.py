@@ -58,6 +58,8 @@ def find(tool: Tool, server: Pin | None = None) -> str:
     if found := installed(tool, server):
         return found
     do = f"put {tool.title} on PATH"
+    if sys.platform == "darwin" and tool.brew:
+        do = programs.install_advice([tool])
     if failures:
         do = f"run `{FETCH}` in a terminal with a network connection, or {do}"
     raise ProgramMissing(f"{tool.title} is not installed on this machine.", cause="; ".join(failures), do=do)
