@@ -77,6 +77,7 @@ def test_the_error_for_a_missing_compiler_includes_the_install_command(definitio
     monkeypatch.setattr(programs, "_ALSO_LOOK_IN", ())
     monkeypatch.setenv("PATH", str(definition.parent))
     monkeypatch.setattr(type(thrift.PIN), "sources", lambda pin: [])  # Otherwise the compiler would be downloaded.
+    monkeypatch.setattr(programs, "on_path", lambda name: name in ("apt-get", "sudo"))
     with pytest.raises(SetupError, match="Thrift is not installed") as caught:
         thrift.load(definition)
     assert caught.value.do == "run: sudo apt-get update && sudo apt-get install --no-install-recommends thrift-compiler"

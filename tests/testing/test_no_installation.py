@@ -44,7 +44,7 @@ def test_no_package_manager_runs(fault_lab, without_extras, monkeypatch, platfor
     monkeypatch.setattr(sys, "platform", platform)
     monkeypatch.setattr(pins, "_offered_by_apt", lambda pin: "")
     monkeypatch.setattr(programs, "as_root", lambda: [])
-    monkeypatch.setattr(programs, "on_path", lambda name: name if name == "brew" else None)
+    monkeypatch.setattr(programs, "on_path", lambda name: name if name in ("brew", "apt-get") else None)
     monkeypatch.setattr(installing, "run_uncut", lambda command, **_: pytest.fail(f"{command} ran"))
     absent = pins.Pin("Absent", version="1", commands=("absent",), apt="absent", brew="absent", fallback_extra="etcd")
     with pytest.raises(SetupError, match=r"(brew|apt-get) install.* absent"):

@@ -137,7 +137,7 @@ class Pin(programs.SystemPackage):
 
     @property
     def comes_with_course(self) -> bool:
-        """Whether one of the course's own dependencies is a wheel that contains the program."""
+        """Whether the course always installs a wheel that contains the program, by itself or with `extra`."""
         return bool(self.wheel) and not self.fallback_extra
 
     def addresses(self) -> list[str]:
