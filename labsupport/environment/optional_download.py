@@ -23,7 +23,7 @@ RETRY_AFTER_S = 7 * 24 * 3600.0
 def is_worth_trying(source: Source) -> bool:
     """Return whether this process has a network and a writable cache, and the source has not failed recently."""
     cache = program_cache.directory()
-    is_read_only = os.path.exists(cache) and not os.access(cache, os.W_OK)
+    is_read_only = not os.access(next(filter(os.path.exists, [cache, *cache.parents])), os.W_OK)
     return not (is_read_only or private_network.is_active() or source.recent_failure(RETRY_AFTER_S))
 
 

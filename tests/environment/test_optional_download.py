@@ -118,6 +118,16 @@ def test_an_isolated_kernel_neither_tries_a_download_nor_prevents_a_later_one(mi
     assert (mirror.requests, Redis.to_come()) == ([], "the server")
 
 
+def test_nothing_is_tried_where_the_cache_cannot_be_created(mirror, monkeypatch, tmp_path):
+    access = os.access
+    monkeypatch.setattr(os, "access", lambda path, mode: path != tmp_path and access(path, mode))  # Root can write.
+    monkeypatch.setattr(pins, "_candidate_of", lambda package: pytest.fail("apt was asked"))
+    for kind in (Redis, Nats):
+        kind.fetch()
+        assert kind.find_program().source.startswith("wheel")
+    assert mirror.requests == []
+
+
 def test_an_interruption_is_not_remembered_as_a_failure(mirror):
     mirror.fault = "silence"
     with pytest.raises(cancellation.Canceled), cancellation.when(lambda: bool(mirror.requests)):
