@@ -319,7 +319,7 @@ def _fetch_first_server() -> None:
 
     A thread might import a package that is half installed. If the process fails, the server's first start takes over.
     """
-    command = [sys.executable, "-E", "-S", "-B", "-m", "labsupport.services.install.ahead"]
+    command = [sys.executable, "-E", "-S", "-B", "-m", "labsupport.services.commands.ahead"]
     with contextlib.suppress(OSError):
         silent = subprocess.DEVNULL
         process = OwnedProcess(command, cwd=ROOT, stdin=silent, stdout=silent, stderr=silent)

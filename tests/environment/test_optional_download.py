@@ -157,7 +157,7 @@ def test_the_download_ahead_of_the_first_cell_needs_no_installed_package(mirror)
 import runpy
 from labsupport.environment import programs
 programs.all_on_path = lambda names: []
-runpy.run_module("labsupport.services.install.ahead", run_name="__main__")
+runpy.run_module("labsupport.services.commands.ahead", run_name="__main__")
 """
     subprocess.run([sys.executable, "-E", "-S", "-c", code], cwd=ROOT, check=True)
     assert mirror.requests and Redis.to_come() == ""

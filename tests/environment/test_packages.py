@@ -444,8 +444,7 @@ def test_pip_obtains_uv_from_a_mirror_that_needs_its_settings(course, wheels):
 
 
 def test_lab_fetches_the_first_server_during_the_installation_and_leaves_no_process(begun):
-    ahead = begun.root / "labsupport/services/install/ahead.py"
-    ahead.parent.mkdir()
+    ahead = begun.root / "labsupport/services/commands/ahead.py"
     ahead.write_text("import os, time\nos.mkdir(f'fetcher-{os.getpid()}')\ntime.sleep(600)\n")
     (begun.root / "labsupport/cli/lab.py").write_text("def main(arguments): return 0\n")
     begun.require("tiny==2")
