@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import importlib.util
 import os
 import re
 import signal
@@ -14,9 +15,12 @@ from pathlib import Path
 import pytest
 
 from labsupport import cli, environment
+from labsupport.environment.packages import EXTRA_OF_MODULE
+from labsupport.lessons import catalogue
 from labsupport.services.commands import prefetch, up
 from labsupport.services.install import jars, java, pins
 from labsupport.services.probes import http, resp
+from tests.selection.sources import libraries_of
 from tests.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -152,6 +156,21 @@ def test_prefetching_a_lesson_installs_its_dependencies(monkeypatch):
     prefetch.bring("03")
     prefetch.bring("09")
     assert brought == ["thrift", "zookeeper", "Java", "JARs of ZooKeeper"]
+
+
+@pytest.mark.parametrize("lesson", catalogue.lessons(), ids=lambda lesson: lesson.number)
+def test_prefetching_a_lesson_installs_every_library_that_its_checks_import(lesson, monkeypatch):
+    """The grader's sandbox has no network, so a check cannot install a library there."""
+    brought = set()
+    monkeypatch.setattr(prefetch.environment, "add", lambda *names: brought.update(names))
+    monkeypatch.setattr(pins.Pin, "bring", lambda pin: brought.add(pin.extra))
+    monkeypatch.setattr(pins.Pin, "install_program", lambda pin: None)
+    for kind in prefetch.services.kinds():
+        monkeypatch.setattr(kind, "fetch", kind.pin.bring)
+    prefetch.bring(lesson.number)
+    checks = [Path(importlib.util.find_spec(exercise.module).origin) for exercise in lesson.exercises]
+    imported = set().union(*map(libraries_of, checks))
+    assert {extra for library, extra in EXTRA_OF_MODULE.items() if library in imported} <= brought
 
 
 def test_postgresql_is_installed_with_homebrew_but_never_with_apt(monkeypatch):

@@ -18,6 +18,8 @@ from labsupport.services.install import tools as native_tools
 from labsupport.services.install.pins import Pin, ProgramMissing
 from labsupport.services.lifecycle.operator_tool import ServiceWithTool
 
+EXTRAS_WITHOUT_SERVER = {"16": "opentelemetry"}  # Every other extra of a lesson is the client of one of its servers.
+
 
 def _pins() -> list[Pin]:
     return [*(kind.pin for kind in services.kinds()), thrift.PIN]
@@ -48,6 +50,8 @@ def bring(lesson: str, *, tools: bool = False) -> list[ProgramMissing]:
     # existed when the sandbox started.
     with contextlib.suppress(OSError):
         program_cache.directory().mkdir(parents=True, exist_ok=True)
+    if lesson in EXTRAS_WITHOUT_SERVER:
+        environment.add(EXTRAS_WITHOUT_SERVER[lesson])
     steps = [kind.fetch for kind in services.kinds() if lesson in kind.pin.lessons]
     if lesson in thrift.PIN.lessons:
         steps += [thrift.PIN.bring, thrift.PIN.install_program]
