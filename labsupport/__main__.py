@@ -29,8 +29,10 @@ def cannot_start(version, os_name, platform, arguments=None):
             "clone the course there, and run `python3 %s` in it." % command
         )
     if tuple(version[:2]) < OLDEST:
-        install = "brew install python" if platform == "darwin" else "curl -LsSf https://astral.sh/uv/install.sh | sh"
-        python = "python3" if platform == "darwin" else "uv run --no-project --python '>=%d.%d' python" % OLDEST
+        install = "curl -LsSf https://astral.sh/uv/install.sh | sh"
+        python = "uv run --no-project --python '>=%d.%d' python" % OLDEST
+        if platform == "darwin" and any(os.path.isfile(os.path.join(path, "brew")) for path in os.get_exec_path()):
+            install, python = "brew install python", "python3"
         if os.path.isdir(os.path.join(sys.prefix, "conda-meta")):  # `python3` is conda's, whatever the system has
             install, python = "conda create -n course python && conda activate course", "python3"
         name = os.path.basename(sys.executable or "python")

@@ -43,8 +43,13 @@ def test_the_modules_that_report_an_old_python_parse_on_python_3_6(file):
     assert "from __future__ import annotations" not in (ROOT / "labsupport" / file).read_text("utf-8")
 
 
-@pytest.mark.parametrize(("platform", "install"), [("linux", "uv run"), ("darwin", "brew install")])
-def test_the_error_for_an_old_python_explains_what_to_run_instead(platform, install, monkeypatch):
+@pytest.mark.parametrize(
+    ("platform", "tool", "install"),
+    [("linux", "curl", "uv run"), ("darwin", "curl", "uv run"), ("darwin", "brew", "brew install")],
+)
+def test_the_error_for_an_old_python_explains_what_to_run_instead(platform, tool, install, monkeypatch, tmp_path):
+    (tmp_path / tool).touch()
+    monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(sys, "argv", ["labsupport"])
     what, cause, do = __main__.cannot_start((3, 8, 18), "posix", platform).splitlines()
     assert what == "The course needs Python 3.9 or newer to start, and this is Python 3.8."
