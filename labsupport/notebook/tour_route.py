@@ -58,8 +58,9 @@ def running_notebook() -> Path | None:
     if found := next(filter(task_in, paths), None):
         return found
     # A copy has another name, and testbook and nbconvert give none. The kernel's latest check then tells the stop.
+    # It also does in a hosted notebook, which runs outside the course's folders.
     tasks = [task for entry in record.own_entries() if (task := _stop_of(entry))]
-    if tasks and Path.cwd().name == locations.TOUR_FOLDER:
+    if tasks and (Path.cwd().name == locations.TOUR_FOLDER or not locations.enclosing_course()):
         return Path.cwd().parent / f"{STOPS[tasks[-1]].notebook}.ipynb"
     return None
 

@@ -15,7 +15,7 @@ import os
 import subprocess
 import sys
 import time
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from labsupport.processes import reaper
 
@@ -108,6 +108,12 @@ def is_stopped(pid: int) -> bool:
         with contextlib.suppress(OSError, IndexError):
             return _state_in(str(pid)) in STOPPED
     return False
+
+
+def sockets_of(process: psutil.Process, kind: str) -> list[Any]:
+    """Return psutil's records of a process's sockets of one kind, such as "tcp"."""
+    # A hosted notebook may have psutil 5, which knows the method only by its older name.
+    return (getattr(process, "net_connections", None) or process.connections)(kind)
 
 
 def connections_to(ports: set[int] | range) -> dict[tuple[int, int], bool]:

@@ -42,7 +42,11 @@ def _request() -> dict[str, Any]:
 
 
 def _widgets() -> dict[str, Any]:
-    return getattr(sys.modules.get("ipywidgets.widgets.widget"), "_instances", {})
+    module = sys.modules.get("ipywidgets.widgets.widget")
+    if module is None:
+        return {}
+    # A hosted notebook may have ipywidgets 7, which keeps the open widgets in their class.
+    return module._instances if hasattr(module, "_instances") else module.Widget.widgets
 
 
 def _is_widget(output: dict[str, Any]) -> bool:

@@ -202,7 +202,7 @@ class Program:
         for member in self.process.members():
             try:
                 with contextlib.suppress(psutil.NoSuchProcess):
-                    sockets = member.net_connections("tcp")
+                    sockets = platforms.sockets_of(member, "tcp")
                     if any(each.status == psutil.CONN_LISTEN and each.laddr.port == port for each in sockets):
                         return True
             except psutil.AccessDenied:  # A process that has changed its user hides its sockets.

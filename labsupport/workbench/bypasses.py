@@ -15,6 +15,7 @@ from labsupport.copying.own_modules import nested_code
 from labsupport.observe.patching import wrapping
 from labsupport.observe.rerouting import NATIVE_CLIENTS
 from labsupport.observe.wiretap.lenient import Server, running_servers
+from labsupport.processes import platforms
 from labsupport.services.network.relay import connecting_ports, relayed_descriptors
 from labsupport.workbench.client_names import client_name, members
 
@@ -31,7 +32,7 @@ def direct_connections(pid: int, ports: Collection[int]) -> list[Any]:
         return []
     relayed = relayed_descriptors()
     try:
-        connections = psutil.Process(pid).net_connections("tcp4")
+        connections = platforms.sockets_of(psutil.Process(pid), "tcp4")
     except (psutil.Error, OSError):  # The process has just exited, or a sandbox hides the connections.
         return []
     connecting = connecting_ports() if pid == os.getpid() else set()

@@ -34,7 +34,7 @@ def may_create(event: WireEvent) -> bool:
 def usage() -> dict[int, object]:
     """Return a value that differs from an earlier one if this process may have used a lasting session in between."""
     ports = session_ports()
-    connections = psutil.Process().net_connections("tcp") if ports else []
+    connections = platforms.sockets_of(psutil.Process(), "tcp") if ports else []
     return {each.laddr.port: _sent(each.fd) for each in connections if each.raddr and each.raddr.port in ports}
 
 

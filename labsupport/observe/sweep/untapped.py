@@ -82,5 +82,5 @@ def _sockets(pids: Iterable[int]) -> list[Any]:
     sockets = []
     for pid in pids:
         with contextlib.suppress(psutil.Error):  # The process has just exited.
-            sockets += psutil.Process(pid).net_connections("tcp")
+            sockets += platforms.sockets_of(psutil.Process(pid), "tcp")
     return sockets

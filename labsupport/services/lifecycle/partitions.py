@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 from labsupport.errors import LearnerError
 from labsupport.node.faults import Partition
+from labsupport.processes import platforms
 from labsupport.services import fault_log
 from labsupport.services.lifecycle.base import Service
 from labsupport.services.lifecycle.node import ServiceNode
@@ -137,7 +138,7 @@ def _owners(nodes: Sequence[ServiceNode]) -> dict[Way, str]:
     for node in nodes:
         with contextlib.suppress(psutil.Error):
             if node.pid is not None:
-                open_ = psutil.Process(node.pid).net_connections("tcp4")
+                open_ = platforms.sockets_of(psutil.Process(node.pid), "tcp4")
                 found |= {
                     (each.laddr.port, (each.raddr.ip, each.raddr.port)): node.name for each in open_ if each.raddr
                 }
