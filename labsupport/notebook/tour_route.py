@@ -58,9 +58,10 @@ def running_notebook() -> Path | None:
     if found := next(filter(task_in, paths), None):
         return found
     # A copy has another name, and testbook and nbconvert give none. The kernel's latest check then tells the stop.
-    # It also does in a hosted notebook, which runs outside the course's folders.
     tasks = [task for entry in record.own_entries() if (task := _stop_of(entry))]
-    if tasks and (Path.cwd().name == locations.TOUR_FOLDER or not locations.enclosing_course()):
+    # So it does in a hosted notebook, which runs outside the course's folders, under its own name or none.
+    is_hosted = all(task_in(Path(locations.TOUR_FOLDER, path.name)) for path in paths)
+    if tasks and (Path.cwd().name == locations.TOUR_FOLDER or (is_hosted and not locations.enclosing_course())):
         return Path.cwd().parent / f"{STOPS[tasks[-1]].notebook}.ipynb"
     return None
 

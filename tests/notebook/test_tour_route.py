@@ -172,3 +172,16 @@ def test_the_cards_of_a_task_cite_no_number_and_no_grade(lessons):
     assert passed.text().startswith("PASS T.1")
     for card in (failed, passed, labsupport.hint("T.1", rung=3)):
         assert not re.search(r"item \d|points|grade|exercise|stage", card.text())
+
+
+@pytest.mark.parametrize("name", ["", "3_publish_subscribe.ipynb"])
+def test_a_hosted_notebook_shows_the_tour_without_links_to_absent_notebooks(name, monkeypatch, tmp_path):
+    (tmp_path / "content").mkdir()
+    monkeypatch.chdir(tmp_path / "content")
+    monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "progress.jsonl"))
+    if name:
+        monkeypatch.setattr(sys.modules["__main__"], "__session__", str(Path.cwd() / name), raising=False)
+    record.add("check", exercise="T.3", outcome="pass")
+    shown = labsupport.progress()
+    assert re.search(r"✓ 3 .*you are here", shown.text())
+    assert "href" not in shown.html()
