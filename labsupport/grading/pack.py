@@ -44,7 +44,7 @@ TOP_LEVEL_IMPORT = re.compile(r"^(?:from (\w+)[\w.]* import|import (\w+))", re.M
 
 
 def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[str]]) -> int:
-    """Pack some lessons. Return 0, or 1 if one has no answer or something needs the learner's attention.
+    """Pack some lessons. Return 0, or 1 if none has an answer or something needs the learner's attention.
 
     Args:
         setbacks: Describes each exercise whose latest check did worse than an earlier one. The learner may have
@@ -79,7 +79,7 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
         write_atomically(target, _zipped(files))
     print(f"Wrote {target} with:", *map(printable, files), sep="\n  ")
     archive = _read(reader, [target])
-    reports = [_report(group, archive) for group in groups.values()]
+    is_ready = _report(list(groups.values()), archive)
     if worse := [sentence for lesson in packed for sentence in setbacks(lesson)]:
         print("", *(f"Warning: {sentence}" for sentence in worse), sep="\n")
         print("Only the packed code earns points. If it is still broken, repair it, save, and pack again.")
@@ -88,7 +88,6 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
         work = workshop.work(catalogue.given_lessons())
         if left := [name for name in work.split() if name not in names]:
             print(f"\nThis leaves out {', '.join(left)}. For the whole workshop, run: {locations.PROGRAM} pack {work}")
-    is_ready = all(reports)
     print(f"\nSubmit {target}." if is_ready else "\nCorrect this, and run the command again.")
     print("Only saved changes are packed, and no check was run.")
     return int(not is_ready)
@@ -225,17 +224,28 @@ def _zipped(files: Mapping[str, bytes]) -> bytes:
     return buffer.getvalue()
 
 
-def _report(lessons: Sequence[Lesson], archive: Mapping[HandIn, FileContents]) -> bool:
-    """Print what the grader finds for one lesson or the tour. Return whether there is an answer and no problem."""
+def _report(groups: Sequence[Sequence[Lesson]], archive: Mapping[HandIn, FileContents]) -> bool:
+    """Print what the grader finds. Return whether there is an answer and no problem. Unfinished work is no problem."""
     problems = [f"{one.name}: {one.why}" for contents in archive.values() for one in contents.refused]
     linked = list(linking.link(archive))
-    has_answer = False
+    for lessons in sorted(groups, key=lambda group: catalogue.position(group[0].number)):
+        problems += _list_answers(lessons, linked)
+    numbers = {lesson.number for group in groups for lesson in group}
+    if not any(work.is_begun for work in linked if work.parsed.lesson in numbers):
+        problems.append("no exercise has an answer; save the notebook, or name the file that has your answers")
+    for problem in dict.fromkeys(problems):
+        print(f"Warning: {printable(advice.to_learner(problem))}")
+    return not problems
+
+
+def _list_answers(lessons: Sequence[Lesson], linked: Sequence[linking.Work]) -> list[str]:
+    """Print the answers to one lesson or the tour, and return their problems."""
+    problems: list[str] = []
     if len(lessons) > 1:
         print("\nIn the tour, the grader finds:")
     for lesson in lessons:
         works = [work for work in linked if work.parsed.lesson == lesson.number]
         begun = [work for work in works if work.is_begun]
-        has_answer |= bool(begun)
         for exercise in () if works else lesson.exercises:
             print(f"  {exercise.id} {exercise.title}: no answer (its notebook is not among the files)")
         for work in begun or works[:1]:
@@ -251,11 +261,7 @@ def _report(lessons: Sequence[Lesson], archive: Mapping[HandIn, FileContents]) -
                 problems += _problems(answer)
         if len(begun) > 1:
             print("\nOf these versions, the one with the most points counts.")
-    if not has_answer:
-        problems.append("no exercise has an answer; save the notebook, or name the file that has your answers")
-    for problem in dict.fromkeys(problems):
-        print(f"Warning: {printable(advice.to_learner(problem))}")
-    return not problems
+    return problems
 
 
 def _problems(answer: Assembled) -> Iterator[str]:

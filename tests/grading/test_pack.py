@@ -59,6 +59,15 @@ def test_the_lessons_of_a_week_are_packed_together(folder, words):
     assert graded_values(folder / "00_start_here_17_raft_project_submission.zip") == [1, 1]
 
 
+@pytest.mark.parametrize(("files", "status"), [(WITH_MODULE, 0), ({"raft.py": RIGHT}, 0), ({}, 1)])
+def test_a_lesson_that_was_not_reached_is_no_problem_unless_nothing_has_an_answer(folder, capsys, files, status):
+    write(folder / "lessons", BLANK)
+    write(folder, files)
+    assert cli.main(["pack", "00", "17"]) == status
+    printed = capsys.readouterr().out
+    assert (printed.count("Warning"), "\nSubmit " in printed) == (status, not status)
+
+
 def test_only_needed_files_are_packed_and_a_second_run_replaces_the_archive(folder):
     assert cli.main(["pack", "0", "--out", "work.zip"]) == 1
     write(folder, WITH_MODULE | {"lessons/old/config.py": OUTDATED, "private.py": "KEY = 1", "raft.py": RIGHT})
