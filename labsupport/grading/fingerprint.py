@@ -20,6 +20,18 @@ def fingerprint(modules: Sequence[str]) -> str:
     Args:
         modules: The modules that hold the lessons, which may lie outside the package.
     """
+    files = code_files(modules)
+    if checks := catalogue.extra_checks():
+        for path in checks.glob(f"*/{question.FILE_NAME}"):
+            solved = reading.solved_notebook(path.parent)  # Only this file has the hidden tests.
+            keys = {key for one in question.released(path.parent).questions for key in one.hidden_files}
+            for file in filter(Path.is_file, [path, solved, *beside.with_keys(keys, solved.parent).values()]):
+                files[file.relative_to(checks.parents[1]).as_posix()] = file
+    return build.digest(files)
+
+
+def code_files(modules: Sequence[str]) -> dict[str, Path]:
+    """Return the files of the `fingerprint` that a running process cannot read again, because it has imported them."""
     files = build.code_files()
     for module in modules:
         spec = importlib.util.find_spec(module.partition(":")[0])
@@ -27,9 +39,4 @@ def fingerprint(modules: Sequence[str]) -> str:
             files[module] = Path(spec.origin)
     if checks := catalogue.extra_checks():
         files |= {path.relative_to(checks).as_posix(): path for path in checks.rglob("*.py")}
-        for path in checks.glob(f"*/{question.FILE_NAME}"):
-            solved = reading.solved_notebook(path.parent)  # Only this file has the hidden tests.
-            keys = {key for one in question.released(path.parent).questions for key in one.hidden_files}
-            for file in filter(Path.is_file, [path, solved, *beside.with_keys(keys, solved.parent).values()]):
-                files[file.relative_to(checks.parents[1]).as_posix()] = file
-    return build.digest(files)
+    return files

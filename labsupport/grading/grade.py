@@ -66,6 +66,13 @@ class Course(NamedTuple):
     def lessons(self) -> dict[str, Lesson]:
         return {number: one.lesson for number, one in self.pristine.items()}
 
+    def has_changed(self) -> bool:
+        """Return whether the course's files were edited, moved or deleted after it was loaded."""
+        try:
+            return fingerprint(self.settings.modules) != self.fingerprint
+        except FileNotFoundError:
+            return True
+
 
 def load_course(out: Path, names: Sequence[str], has_extra: bool = False) -> Course:
     """Load the lessons in the modules `names`, or else all. Unless `has_extra`, add the folder that term.toml names."""
@@ -267,7 +274,7 @@ def _show(found: Results, out: Path) -> None:
     if found.plan:
         print(Table("Create these assignments in your LMS:", summary.PLAN_HEADER, found.plan))
     if rows:
-        print(Table("", [*header, "term"] if found.has_totals else header, rows))
+        print(Table("", [*header, "total"] if found.has_totals else header, rows))
     if rows or found.changes:
         _show_changes(found, out)
     known_warnings = set(found.known_warnings).intersection(found.warnings)

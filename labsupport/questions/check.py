@@ -1,7 +1,7 @@
 """The check of every question: run its tests beside the answer, in a child process with empty servers.
 
 Hidden tests run in a second process, after the visible ones have passed. Learners read the verdict, so it has nothing
-that this process printed, and no message of an exception.
+that this process printed, and no message of an exception. Only the instructor gets those, through `GradedAnswer`.
 """
 
 from __future__ import annotations
@@ -11,16 +11,18 @@ import contextlib
 import functools
 import importlib
 import json
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from labsupport.checks.answer import Answer, Child, ChildEnded
 from labsupport.checks.assertions import FailedAssertion
 from labsupport.checks.run import Decided, Run
-from labsupport.node.verdict import Cause, Outcome
+from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.observe.child.failures import Stuck
 from labsupport.observe.child.process import result_by_cpu_time
 from labsupport.questions import beside, driver, reading
+from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.question import BY_HAND, CELLS, Question, Script, is_written
 
 TIME_LIMIT_S = 10.0
@@ -113,8 +115,26 @@ def _test_in_secret(answer: Answer, run: Run, cells: Sequence[str], script: Scri
         if not child.has_started:
             run.unknown("the process for the hidden tests did not start; the machine may be too busy")
         answer.children[-1].is_endless = child.is_endless
+        if isinstance(answer, GradedAnswer):
+            answer.hidden_failure = _in_full(run.exercise.id, ending, child)
         summary = f"the visible tests pass, but a hidden test {_how_it_failed(child)}"
         raise Decided(Outcome.FAIL, summary, cause=Cause.HIDDEN_TEST) from None
+
+
+def _in_full(question: str, ending: Decided | ChildEnded, child: Child) -> Verdict:
+    """Return the verdict on a hidden test, with the line numbers of the instructor's cell, which has no magic."""
+    if isinstance(ending, Decided):
+        summary = ending.summary
+        evidence = ending.fields.get("evidence", ())
+    elif child.failure:
+        summary = f"the answer raised {child.failure.lines[-1]}"
+        evidence = child.failure.lines
+    else:
+        summary = "the answer's process was killed"
+        evidence = ()
+    number = re.compile(rf"(?<={driver.TESTS_FILE}, line )\d+")
+    lines = tuple(number.sub(lambda found: str(int(found[0]) - 1), line) for line in evidence)
+    return Verdict(question, Outcome.FAIL, summary, evidence=lines, printed=child.printed)
 
 
 def _how_it_failed(child: Child) -> str:

@@ -14,6 +14,7 @@ from labsupport.observe.child import process
 from labsupport.observe.child.fork_server import ForkServer
 from labsupport.publish import conversion, questions
 from labsupport.questions import check, question, reading
+from labsupport.questions.hidden import GradedAnswer
 from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, code, hidden, save, solution
 
 WRONG = "def majority(n): return (n + 1) // 2"
@@ -114,6 +115,25 @@ def test_a_verdict_reveals_nothing_of_the_hidden_tests(judge, ending):
     verdict = judge(lesson, answer)
     assert verdict.outcome.value == "fail" and "line 4" in verdict.summary and verdict.credit == 0
     assert "86420" not in json.dumps(verdict.as_json())
+
+
+@pytest.mark.parametrize(
+    ("ending", "words"),
+    [("return 0", "assert 0 == 43211"), ("raise ValueError(n)", "ValueError: 86420"), ("exit()", "exited")],
+)
+def test_the_instructor_gets_the_failed_hidden_test_with_its_values(tmp_path, forks, ending, words):
+    [last] = read(
+        tmp_path, [MAJORITY, f"{MAJORITY_TESTS}\n{hidden('assert majority(86420) == 43211')}"]
+    ).public.questions
+    plain = last.answer([f"def majority(n):\n    print(n)\n    if n < 5: return n - 1\n    {ending}"])
+    answer = GradedAnswer(plain.takes, plain.kind, plain.data, launch=forks.launch)
+    verdict = run_check(last, answer, seed=1)
+    assert verdict.outcome.value == "fail" and "86420" not in json.dumps(verdict.as_json())
+    full = answer.hidden_failure
+    assert words in full.summary and "86420" in full.printed
+    if ending != "exit()":
+        assert "assert majority(86420) == 43211" in str((full.summary, full.evidence))
+    assert all("line 4," in line for line in full.evidence if line.startswith("the test cell"))
 
 
 def test_a_failure_in_a_loop_shows_the_loops_variables(judge):

@@ -89,7 +89,44 @@ def test_a_broken_answer_costs_only_its_own_question(course, tmp_path):
     for learner, reason in reasons.items():
         assert reason in str(results[learner]["60.1"])
     assert not files_with("seed=", tmp_path / "out" / "learners")
-    assert files_with("a hidden test failed", tmp_path / "out") and not files_with(".ttl(", tmp_path / "out")
+    assert files_with("a hidden test failed", tmp_path / "out" / "learners")
+    assert [path.name for path in files_with(".ttl(", tmp_path / "out")] == ["journal.jsonl"]
+    with served(tmp_path / "out") as (url, _):
+        for page in ("mark?learner=wrong", "exercise?exercise=60.2", "answer?learner=wrong&exercise=60.2"):
+            shown = request(f"{url}{page}&assignment=60")[1]
+            assert "client.ttl(" in shown and "assert 0 &lt; -1" in shown, page
+        feedback = request(f"{url}feedback?learner=wrong&assignment=60")[1]
+        assert "a hidden test failed" in feedback and ".ttl(" not in feedback
+
+
+def test_an_open_review_follows_a_corrected_question(tmp_path):
+    course = tmp_path / "own"
+    solved = course / "solutions" / NAME
+    outdated = "Another version of the course"
+    save(solved, [MAJORITY, code(f"{MAJORITY_TESTS}\n{hidden('assert majority(7) == 4')}", "points-2")])
+    labsupport("release", "--extra", course)
+    submit(tmp_path, course, {"ada": {"60.1": MAJORITY}})
+    grade(tmp_path, course)
+    with served(tmp_path / "out") as (url, _):
+
+        def exported():
+            assert request(f"{url}export", {})[0] == 200
+            return request(f"{url}export")[1]
+
+        solved.write_text(solved.read_text().replace("points-2", "points-3"))
+        labsupport("release", "--extra", course)
+        labsupport("grade", "--out", tmp_path / "out", "--regrade", "--jobs", 1)
+        assert outdated not in exported()
+        assert "3 of 3 points" in (tmp_path / "out" / "learners" / "ada.html").read_text("utf-8")
+
+        solved.write_text(solved.read_text().replace("(7) == 4", "(9) == 5"))
+        assert outdated in labsupport("grade", "--out", tmp_path / "out", "--jobs", 1)
+        assert outdated in exported()
+
+        [module] = course.glob("lessons/lab_checks/*/lesson.py")
+        module.write_text(f"{module.read_text()}# An edit\n")
+        status, message = request(f"{url}export", {})
+        assert status == 400 and "start it again" in message
 
 
 def test_nbgraders_notebooks_need_only_new_names(tmp_path):

@@ -77,6 +77,7 @@ class Judgment:
         worker: The name of the remote worker that judged the reference solution, or an empty string.
         passes_default_seed: For a failure, whether the answer passes the check as a learner runs it.
         further: The failure that a learner sees, if it is in a later stage than `verdict`.
+        hidden_failure: The failed hidden test with its values. Only the review shows it, so no `Mark` holds it.
     """
 
     verdict: Verdict
@@ -87,6 +88,7 @@ class Judgment:
     worker: str = ""
     passes_default_seed: bool = False
     further: Verdict | None = None
+    hidden_failure: Verdict | None = None
 
     @property
     def is_suspect(self) -> bool:

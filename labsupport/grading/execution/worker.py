@@ -35,6 +35,7 @@ from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
 from labsupport.observe.child.process import MAX_REPORT_BYTES, IsolatedLaunch, result_by_cpu_time
 from labsupport.processes import garbage
+from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.question import CELLS, Question
 
 DEFINE = "labsupport.grading.assembly.kernel:define"  # Only the sandbox imports this driver, which loads IPython.
@@ -146,7 +147,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         for attempt in range(TRIES):
             sandbox.clear()
             self._node_exceeded_memory = False
-            answer = Answer(
+            answer = GradedAnswer(
                 exercise.takes,
                 "pickle",
                 b"" if attempt else objects,
@@ -176,7 +177,8 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         if is_last_run:
             review = review or causes.exceeded_limit(verdict, answer.interrupted.is_set(), raised)
         if is_last_run or starved or review:
-            return Judgment(verdict, starved=starved, review=review)
+            hidden = None if answer.hidden_failure is None else _short(answer.hidden_failure)
+            return Judgment(verdict, starved=starved, review=review, hidden_failure=hidden)
         second = self._judgment(sandbox, dataclasses.replace(order, seed=DEFAULT_SEED), exercise_id, answer.data)
         review = f"with the default seed, {second.review or second.verdict.summary}" if second.is_provisional else ""
         seen = second.verdict

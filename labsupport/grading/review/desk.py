@@ -17,7 +17,7 @@ from pathlib import Path
 
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.grading import collect, grade, journal, migration, totals
+from labsupport.grading import collect, fingerprint, grade, journal, migration, totals
 from labsupport.grading.execution.pool import Pool
 from labsupport.grading.gradebook import Filed
 from labsupport.grading.intake import instructor
@@ -27,6 +27,7 @@ from labsupport.grading.options import Options
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.results import Learner, Paper, Results
+from labsupport.grading.review import listings
 from labsupport.grading.term import ledger
 from labsupport.grading.term.downloads import Downloads
 from labsupport.grading.term.record import Term
@@ -47,6 +48,7 @@ class Desk:
     Attributes:
         owners, assignments: The term's learners and assignments by name, including those without marks.
         folders, papers: The work and the marks by assignment and learner.
+        verdicts: The verdicts on record.
         notices: The results of the last complete computation, for the lines that fit no learner.
         work: Changes whenever the submissions on record do.
         exported: The results in the exported files, or None if those may be out of date.
@@ -57,7 +59,9 @@ class Desk:
         if not (out / ledger.FILE_NAME).is_file():
             raise LearnerError(f"{out} holds no graded term.", do=f"run grade SUBMISSIONS --out {out} first")
         self.out = out
-        self._course = grade.load_course(out, modules)
+        self._modules = modules
+        self._extra = PolicyFile(out).get("extra")
+        self._load_course()
         self._inputs: list[Path] = []
         self._table_state: FileStates = []
         self._record_state: FileStates | None = None
@@ -79,11 +83,30 @@ class Desk:
                 self._table_state = state
             yield
 
+    def _load_course(self) -> None:
+        self._course = grade.load_course(self.out, self._modules)
+        self._code = list(fingerprint.code_files(self._course.settings.modules).values())
+        self._code_state = _states(self._code)
+        listings.task.cache_clear()
+
+    def _follow_course(self) -> None:
+        """Use the course that ``grade`` would load now. An older one has other points, and misjudges verdicts' age."""
+        is_same_folder = PolicyFile(self.out).get("extra") == self._extra
+        if is_same_folder and not self._course.has_changed():
+            return
+        if not is_same_folder or _states(self._code) != self._code_state:
+            raise LearnerError(
+                "The course's code has changed since this review started. Your saved decisions are kept.",
+                do="stop the review with Ctrl-C, and start it again",
+            )
+        self._load_course()
+
     def _load(self, export: bool = False) -> None:
         """Read the whole record. The pool only parses files that the journal lacks; no answer is run."""
         is_outdated = self._record_state != _states(self._inputs)
         self._record_state = None
         self.exported = None
+        self._follow_course()
         course = self._course
         if is_outdated:  # Otherwise the verdicts that the journal has decoded are still valid.
             self._journal = migration.prepared(self.out)
@@ -96,11 +119,11 @@ class Desk:
             self.term.add(())
             self._digests = downloads.digests()
             self._use(self.term.read(self._files(pool), ()))
-        self._verdicts = Verdicts(course.pristine, stored, stored.get(journal.SEED, int) or 0, course.fingerprint)
+        self.verdicts = Verdicts(course.pristine, stored, stored.get(journal.SEED, int) or 0, course.fingerprint)
         self._require_verdicts(self.assignments)
         if export:
             self.term.commit()
-            self.exported = grade.write_reports(self.term, self.filed, self._verdicts, course, self.out)
+            self.exported = grade.write_reports(self.term, self.filed, self.verdicts, course, self.out)
             self.term.recall(self.filed)
             self.term.use_changes(self.term.read_changes())
         self.papers: dict[str, dict[str, Paper]] = {name: {} for name in self.assignments}
@@ -146,9 +169,9 @@ class Desk:
 
     def _require_verdicts(self, names: Collection[str]) -> None:
         part = dataclasses.replace(self.filed, folders=[pair for pair in self.filed.folders if pair[0].name in names])
-        notebooks = self.term.gradebook(self._verdicts).to_judge(part, self.filed.owners)
-        for notebook, answer in self._verdicts.answers(notebooks):
-            if not answer.missing and not self._verdicts.stored(notebook, answer.exercise):
+        notebooks = self.term.gradebook(self.verdicts).to_judge(part, self.filed.owners)
+        for notebook, answer in self.verdicts.answers(notebooks):
+            if not answer.missing and not self.verdicts.stored(notebook, answer.exercise):
                 raise LearnerError(
                     f"Some answers to {answer.exercise} have not been judged yet.",
                     cause="grading was interrupted, or term.toml or the course has changed",
@@ -156,7 +179,7 @@ class Desk:
                 )
 
     def _compute(self, names: Collection[str]) -> None:
-        found = self.term.preview(self.filed, self._verdicts, names)
+        found = self.term.preview(self.filed, self.verdicts, names)
         for name in names:
             self.papers[name] = {one.name: paper for one, paper in found.papers(self.assignments[name])}
         if len(names) == len(self.assignments):

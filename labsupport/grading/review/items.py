@@ -5,6 +5,7 @@ from __future__ import annotations
 import urllib.parse
 
 from labsupport.errors import LearnerError
+from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.collect import Notebook
 from labsupport.grading.intake.changes_table import Cells, Key
@@ -14,6 +15,7 @@ from labsupport.grading.reasons import Kind, Reason, kind_of
 from labsupport.grading.results import HoldReason
 from labsupport.grading.review.desk import Desk, scopes
 from labsupport.grading.term.submitted import short_hash
+from labsupport.node.verdict import Verdict
 from labsupport.questions.question import Question
 
 AWARD_COLUMNS = ("mark", "points", "comment")
@@ -92,9 +94,17 @@ class Item:
 
     def parts(self, exercise: str) -> tuple[Part, ...]:
         """Return the cells that were run for the answer that counts."""
+        return next((answer.parts for _, answer in self._counted(exercise)), ())
+
+    def hidden_failure(self, exercise: str) -> Verdict | None:
+        """Return how the answer that counts has failed a hidden test, if it has."""
+        stored = (self._desk.verdicts.stored(notebook, exercise) for notebook, _ in self._counted(exercise))
+        return next((one.hidden_failure for one in stored if one), None)
+
+    def _counted(self, exercise: str) -> list[tuple[Notebook, Assembled]]:
         counted = self.paper.counted if self.paper else ()
-        answers = (answer for one in self._notebooks if one.hand_in.work in counted for answer in one.exercises)
-        return next((answer.parts for answer in answers if answer.exercise == exercise), ())
+        notebooks = [one for one in self._notebooks if one.hand_in.work in counted]
+        return [(one, answer) for one in notebooks for answer in one.exercises if answer.exercise == exercise]
 
     @property
     def _notebooks(self) -> list[Notebook]:

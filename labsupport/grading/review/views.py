@@ -22,6 +22,7 @@ from labsupport.grading.review import forms, groups, items, listings
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.early_stops import stops_early
 from labsupport.grading.review.forms import Form
+from labsupport.node.verdict import Verdict
 from labsupport.view.cards import VerdictCard, as_sentence
 from labsupport.view.citations import label_and_text
 
@@ -166,6 +167,10 @@ def _verdict(mark: Mark, is_in_group: bool) -> Markup:
     return Markup(card.page(live=False))  # The card escapes the verdict's text itself.
 
 
+def _plain_card(verdict: Verdict) -> Markup:
+    return Markup(VerdictCard(verdict).page(live=False))
+
+
 @functools.cache
 def _environment() -> jinja2.Environment:
     environment = pages.environment().overlay(loader=jinja2.FileSystemLoader(TEMPLATES), trim_blocks=False)
@@ -175,6 +180,7 @@ def _environment() -> jinja2.Environment:
         "label_and_text": label_and_text,
         "described": _described,
         "verdict": _verdict,
+        "plain_card": _plain_card,
         "stops_early": stops_early,
         "cells": listings.cells,
         "numbered": listings.numbered,
