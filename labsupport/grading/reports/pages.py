@@ -163,6 +163,12 @@ def _card(mark: Mark) -> VerdictCard:
     )
 
 
+def _has_replay(learner: Learner) -> bool:
+    """Return whether one of a learner's cards has a line that repeats its check."""
+    verdicts = [mark.verdict for paper in learner.papers for mark in paper.marks]
+    return any(one.again or (one.replay and not one) for one in verdicts)
+
+
 def _card_markup(mark: Mark) -> Markup:
     return Markup(_card(mark).page(live=False))  # The card escapes the verdict's text itself.
 
@@ -203,7 +209,12 @@ def environment() -> jinja2.Environment:
         auto_reload=False,
     )
     templates.filters.update(
-        card=_card_markup, points=_points, prose=_prose_markup, seed_of=seed_of, stage_points=_stage_points
+        card=_card_markup,
+        has_replay=_has_replay,
+        points=_points,
+        prose=_prose_markup,
+        seed_of=seed_of,
+        stage_points=_stage_points,
     )
     templates.globals["style"] = Markup(Path(__file__).with_suffix(".css").read_text("utf-8"))
     return templates
