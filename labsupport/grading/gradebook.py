@@ -374,9 +374,9 @@ class Gradebook:
     ) -> Paper:
         """Return the result of the version that earns the most points, and add the warnings about it."""
         warnings = self._warnings
-        dated = {one.digest for one, _ in papers if _is_dated(one.hand_in)}
-        # A copy without a time must not make the same work count as punctual.
-        papers = [(one, paper) for one, paper in papers if _is_dated(one.hand_in) or one.digest not in dated]
+        dated = {one.digest for one, _ in papers if one.hand_in.is_dated and not one.hand_in.is_repeat}
+        # A copy without a time must not make the same work count as punctual, unless it was submitted first.
+        papers = [(one, paper) for one, paper in papers if one.hand_in.is_dated or one.digest not in dated]
         timed = {one.digest for one, _ in papers if one.hand_in.time}
         papers = [
             (one, paper) for one, paper in papers if not paper.reopened or one.hand_in.time or one.digest not in timed
@@ -547,7 +547,8 @@ def _work(folder: Folder, submissions: Sequence[Notebook | Refused]) -> Work:
     files = [one.hand_in for one in submissions if not (isinstance(one, Carried) and one.is_absent)]
     groups = tuple(sorted({file.submitted_as for file in files if file.is_shared or file.is_assigned}))
     readable = [one.hand_in for one in folder.submissions if isinstance(one, Notebook) and one.begun]
-    timed = {file.work for file in readable if file.time or (_is_dated(file) and not file.late)}
+    dated = [file for file in readable if file.is_dated and not file.is_repeat]
+    timed = {file.work for file in dated if file.time or not file.late}
     untimed = frozenset(file.work for file in readable) - timed
     present = frozenset(file.work for file in files)
     return Work(present, folder.seen, "", groups, folder.is_reconfirmed, untimed, folder.counted)
@@ -581,21 +582,13 @@ def _lateness(assignment: Assignment, file: HandIn, change: Adjustment) -> Laten
     return found
 
 
-def _is_dated(file: HandIn) -> bool:
-    """Return whether it is known if a file was on time. Canvas states no time, but flags every late file."""
-    return bool(file.time or file.late) or (file.system is System.CANVAS and not file.needs_time)
-
-
 def _is_undated(paper: Paper) -> bool:
-    if (
-        paper.lesson.rules.lms_deducts
-        or not paper.due
-        or paper.submitted
-        or paper.change.late is not None
-        or paper.open
-    ):
+    if paper.lesson.rules.lms_deducts or not paper.due or paper.change.late is not None or paper.open:
         return False
-    return not all(map(_is_dated, paper.files))
+    parts = [part for part in paper.parts or [paper] if not part.submitted]
+    if paper.submitted:  # That is the time of the latest lesson, and the others matter only if they have points.
+        parts = [part for part in parts if part.points and part.change.late is None]
+    return not all(file.is_dated for part in parts for file in part.files)
 
 
 def _report_waivers(lesson: str, papers: dict[Owner, Paper], warnings: list[str]) -> None:

@@ -3,6 +3,7 @@
 import functools
 import json
 import random
+import re
 from pathlib import Path
 
 import pytest
@@ -133,3 +134,69 @@ def test_feedback_names_the_task_that_came_late(grade):
     run = grade({"ada.zip": zipped(tour("++"))}, "--submitted", "2024-03-12")
     assert run.points == {"ada": 1.5} and "task T.2 late" in str(run.rows("moodle_tour.csv"))
     assert "Task T.2: Submitted late" in (run.out / "learners/ada.html").read_text("utf-8")
+
+
+LATE_POLICY = 'time_zone = "UTC"\nlate_percent = 10\n[assignments.tour]\ndue = "2024-03-10"\n'
+LATE = ("--submitted", "2024-03-12")
+
+
+def in_folder(folder, files):
+    return {f"{folder}/{name}": data for name, data in files.items()}
+
+
+@pytest.mark.parametrize("layout", ["renamed pack", "clone"])
+@pytest.mark.parametrize(("first", "second", "points"), [("++..", "++++", 3.8), ("++-", "+++", 2.9), ("++", "++-", 2)])
+def test_a_late_resubmission_does_not_make_the_unchanged_tasks_late(grade, layout, first, second, points):
+    def submit(folder, states, *flags, **options):
+        files = in_folder(folder, LAYOUTS[layout]("ada", states))
+        return downloads.run(out.parent, files, *flags, place=folder, modules=MODULES, **options)
+
+    out = grade(LAYOUTS[layout]("bo", "+"), "--submitted", "2024-03-09", policy=LATE_POLICY).out
+    assert submit("first", first).points["ada"] == 2
+    for run in (submit("second", second, *LATE), submit("second again", second, *LATE), grade()):
+        assert run.points["ada"] == points
+        assert "counts as on time: ada" in str(run.results.warnings)
+    # The same files with a time are no resubmission. They state when the first one arrived.
+    run = submit("first again", first, "--accept", *LATE)
+    assert run.points["ada"] == pytest.approx(0.9 * second.count("+"))
+
+
+def test_a_late_answer_to_another_assignment_does_not_make_the_tour_late(grade):
+    policy = f"{LATE_POLICY}[assignments.00]\n"
+    grade({"Ada.zip": zipped(tour("++") | {FIRST: UNTOUCHED})}, policy=policy)
+    run = grade({"Ada/late.zip": zipped(tour("++") | {FIRST: RIGHT})}, *LATE)
+    assert (run.column("lesson tour"), run.column()) == ({"Ada": "2"}, {"Ada": "5"})
+
+
+def test_removing_the_late_task_does_not_make_the_others_late(grade):
+    grade({"ada/first.zip": zipped(tour("++"))}, policy=LATE_POLICY)
+    assert grade({"ada/second.zip": zipped(tour("+++"))}, *LATE).points == {"ada": 2.9}
+    assert grade(None, "--accept", "--remove", Path(FILES[2]).name).points == {"ada": 2}
+
+
+def test_a_punctual_resubmission_dates_the_unchanged_tasks(grade):
+    grade({"ada/first.zip": zipped(tour("++"))}, policy=LATE_POLICY)
+    run = grade({"ada/second.zip": zipped(tour("+++"))}, "--submitted", "2024-03-09")
+    assert run.points == {"ada": 3} and "counts as on time" not in str(run.results.warnings)
+
+
+def test_a_copy_without_a_time_does_not_make_late_tasks_punctual(grade):
+    grade({"ada/late.zip": zipped(tour("++"))}, *LATE, policy=LATE_POLICY)
+    assert grade({"ada/copy.zip": zipped(tour("+++"))}).points == {"ada": 2.8}
+    assert grade({"ada/last.zip": zipped(tour("++++"))}, *LATE).points == {"ada": 3.7}
+
+
+def test_the_instructor_can_state_the_time_of_the_tasks_that_came_first(grade):
+    grade({"ada/first.zip": zipped(tour("++-"))}, policy=LATE_POLICY)
+    assert grade({"ada/second.zip": zipped(tour("+++"))}, *LATE).points == {"ada": 2.9}
+    assert grade(None, "--accept", lines="ada,tour,,,,,,2024-03-11").points == {"ada": 2.7}
+
+
+@pytest.mark.parametrize("weight", ["", "weight = 3\n"])
+def test_feedback_mentions_no_term_and_only_the_weights_that_matter(grade, weight):
+    run = grade(tour("+.", "ada/") | {f"ada/{FIRST}": RIGHT}, policy=f"[assignments.tour]\n{weight}[assignments.00]\n")
+    page = (run.out / "learners/ada.html").read_text("utf-8")
+    assert f"Your total is <b>{run.results.learners[0].percent:g}%" in page
+    assert not re.search(r"\bterm\b", page + run.printed.replace("term.toml", ""))
+    assert ("It counts" in page, "tour with the weight 3" in page) == (bool(weight), bool(weight))
+    assert "Run it again" not in page

@@ -141,6 +141,7 @@ class HandIn:
         time: When it was submitted, according to the LMS or the instructor.
         needs_time: Whether the LMS states a time that cannot be read, or that belongs to other work.
         unread_time: Why that time cannot be used.
+        is_repeat: Whether it is part of a late resubmission, and the same work had already arrived without a time.
         is_shared: Whether it counts for `owner` as the work of a partner or a group.
         source: The ID of its download in the term's record.
         id: The ID of one notebook or unreadable file in it, as submissions.csv shows it.
@@ -166,11 +167,17 @@ class HandIn:
     unread_time: str = ""
     is_shared: bool = False
     source: str = ""
+    is_repeat: bool = False
     id: str = dataclasses.field(default="", compare=False)
     work: str = dataclasses.field(default="", compare=False)
 
     def __hash__(self) -> int:
         return hash((self.path, self.member, self.owner.name))  # These fields already tell a term's files apart.
+
+    @property
+    def is_dated(self) -> bool:
+        """Whether it is known if the file was on time. Canvas states no time, but flags every late file."""
+        return bool(self.time or self.late) or (self.system is System.CANVAS and not self.needs_time)
 
     @property
     def export(self) -> str:

@@ -342,6 +342,7 @@ class Term:
         if not self._options.submitter:
             everything = submitted.with_doubts(everything, self._downloads, lessons)
         everything = submitted.with_times(everything, self._downloads, self.lists, self.policy)
+        everything = submitted.with_repeats(everything, found.submissions, self.policy)
         found = dataclasses.replace(found, submissions=everything)
         filing = Filing(found, self._downloads, self.lists, self._counted, self.changes, self.ledger.pinned)
         named = {one.id for one in self._named}

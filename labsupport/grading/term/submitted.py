@@ -162,6 +162,45 @@ def with_times(
     return found
 
 
+def with_repeats(everything: Sequence[Submission], on_record: Sequence[Submission], policy: Policy) -> list[Submission]:
+    """Flag the notebooks that first came without a time, and then came unchanged in a late resubmission.
+
+    A late copy of the same files, or of some of them, is no resubmission: it is how an instructor states their time.
+
+    Args:
+        on_record: Also has the removed submissions, because removing one must not make the others late.
+    """
+    if len({one.hand_in.is_dated for one in everything}) < 2:
+        return list(everything)
+    contents = collections.defaultdict(set)
+    for one in (one for one in on_record if isinstance(one, Notebook)):
+        contents[_upload(one)].add(one.digest)
+    undated: dict[tuple[Owner, str], list[Notebook]] = collections.defaultdict(list)
+
+    def is_repeat(one: Notebook) -> bool:
+        file = one.hand_in
+        earlier = [each for each in undated.get((file.owner, one.digest), ()) if each.hand_in.source != file.source]
+        if not any(contents[_upload(one)] - contents[_upload(each)] for each in earlier):
+            return False
+        rules = [each.rules for each in policy.assignments if one.lesson in each.parts]
+        return any(each.lateness(file.time, file.late).is_late for each in rules)
+
+    found = []
+    for one in everything:
+        file = one.hand_in
+        if isinstance(one, Notebook) and file.source and not (file.is_dated or file.needs_time):
+            undated[file.owner, one.digest].append(one)
+        found.append(changed(one, is_repeat=True) if isinstance(one, Notebook) and is_repeat(one) else one)
+    return found
+
+
+def _upload(one: Notebook) -> tuple[object, ...]:
+    """Return a key for what a learner submitted together: an archive, or else the loose files of one attempt."""
+    file = one.hand_in
+    archive = () if one.name == file.name else (file.path, file.member)
+    return file.owner, file.source, file.lms and file.lms.time, file.late, archive
+
+
 class _WorksheetTimes:
     """Finds times in Moodle's worksheets. A worksheet has one time per learner, which is that of the latest work."""
 
