@@ -388,11 +388,6 @@ class Learner:
         """The total for the term, or None while a mark is undecided."""
         return None if self.open else self.total.percent
 
-    @property
-    def is_weighted(self) -> bool:
-        """Whether `percent` needs more explanation than `points` out of `of`."""
-        return dict(self.total.weights) != {one.lesson.name: one.of for one in self.papers if not one.excused}
-
     @functools.cached_property
     def open(self) -> list[str]:
         """The reasons why some of this learner's marks are undecided."""

@@ -192,11 +192,9 @@ def test_the_instructor_can_state_the_time_of_the_tasks_that_came_first(grade):
     assert grade(None, "--accept", lines="ada,tour,,,,,,2024-03-11").points == {"ada": 2.7}
 
 
-@pytest.mark.parametrize("weight", ["", "weight = 3\n"])
-def test_feedback_mentions_no_term_and_only_the_weights_that_matter(grade, weight):
-    run = grade(tour("+.", "ada/") | {f"ada/{FIRST}": RIGHT}, policy=f"[assignments.tour]\n{weight}[assignments.00]\n")
+def test_feedback_mentions_neither_a_term_nor_a_line_that_it_lacks(grade):
+    run = grade(tour("+.", "ada/") | {f"ada/{FIRST}": RIGHT}, policy="[assignments.tour]\n[assignments.00]\n")
     page = (run.out / "learners/ada.html").read_text("utf-8")
     assert f"Your total is <b>{run.results.learners[0].percent:g}%" in page
     assert not re.search(r"\bterm\b", page + run.printed.replace("term.toml", ""))
-    assert ("It counts" in page, "tour with the weight 3" in page) == (bool(weight), bool(weight))
     assert "Run it again" not in page
