@@ -173,8 +173,8 @@ def with_repeats(everything: Sequence[Submission], on_record: Sequence[Submissio
     if len({one.hand_in.is_dated for one in everything}) < 2:
         return list(everything)
     contents = collections.defaultdict(set)
-    for one in (one for one in on_record if isinstance(one, Notebook)):
-        contents[_upload(one)].add(one.digest)
+    for notebook in (one for one in on_record if isinstance(one, Notebook)):
+        contents[_upload(notebook)].add(notebook.digest)
     undated: dict[tuple[Owner, str], list[Notebook]] = collections.defaultdict(list)
 
     def is_repeat(one: Notebook) -> bool:
