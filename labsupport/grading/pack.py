@@ -226,13 +226,19 @@ def _zipped(files: Mapping[str, bytes]) -> bytes:
 
 def _report(groups: Sequence[Sequence[Lesson]], archive: Mapping[HandIn, FileContents]) -> bool:
     """Print what the grader finds. Return whether there is an answer and no problem. Unfinished work is no problem."""
-    problems = [f"{one.name}: {one.why}" for contents in archive.values() for one in contents.refused]
     linked = list(linking.link(archive))
+    is_ready = True
     for lessons in sorted(groups, key=lambda group: catalogue.position(group[0].number)):
-        problems += _list_answers(lessons, linked)
+        is_ready &= _warn(_list_answers(lessons, linked))  # These warnings do not name their notebook.
+    problems = [f"{one.name}: {one.why}" for contents in archive.values() for one in contents.refused]
     numbers = {lesson.number for group in groups for lesson in group}
     if not any(work.is_begun for work in linked if work.parsed.lesson in numbers):
         problems.append("no exercise has an answer; save the notebook, or name the file that has your answers")
+    return _warn(problems) and is_ready
+
+
+def _warn(problems: Sequence[str]) -> bool:
+    """Print each problem once. Return whether there is none."""
     for problem in dict.fromkeys(problems):
         print(f"Warning: {printable(advice.to_learner(problem))}")
     return not problems

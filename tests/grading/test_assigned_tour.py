@@ -198,3 +198,14 @@ def test_feedback_mentions_neither_a_term_nor_a_line_that_it_lacks(grade):
     assert f"Your total is <b>{run.results.learners[0].percent:g}%" in page
     assert not re.search(r"\bterm\b", page + run.printed.replace("term.toml", ""))
     assert "Run it again" not in page
+
+
+@pytest.mark.parametrize("copy", ["a", "z"])
+def test_a_partial_copy_without_a_time_stays_late_when_the_late_work_is_downloaded_again(grade, copy):
+    def submit(place, states, *flags):
+        files = {f"{place}/ada.zip": zipped(tour(states))}
+        return downloads.run(out.parent, files, *flags, place=place, modules=MODULES).points["ada"]
+
+    out = grade({"bo.zip": zipped(tour("+"))}, "--submitted", "2024-03-09", policy=LATE_POLICY).out
+    assert [submit("late", "+++", *LATE), submit(copy, "++"), submit("late", "+++", *LATE)] == [2.7] * 3
+    assert submit("late", "++++", *LATE) == 3.6

@@ -68,6 +68,14 @@ def test_a_lesson_that_was_not_reached_is_no_problem_unless_nothing_has_an_answe
     assert (printed.count("Warning"), "\nSubmit " in printed) == (status, not status)
 
 
+def test_a_warning_follows_the_lesson_that_it_concerns(folder, capsys):
+    write(folder / "lessons", BLANK)
+    write(folder, {START: WITH_MODULE[START], "raft.py": RIGHT})
+    assert cli.main(["pack", "00", "17"]) == 1
+    printed = capsys.readouterr().out
+    assert printed.index("  00.1 ") < printed.index("imports config") < printed.index("  17.1 ")
+
+
 def test_only_needed_files_are_packed_and_a_second_run_replaces_the_archive(folder):
     assert cli.main(["pack", "0", "--out", "work.zip"]) == 1
     write(folder, WITH_MODULE | {"lessons/old/config.py": OUTDATED, "private.py": "KEY = 1", "raft.py": RIGHT})
