@@ -194,7 +194,7 @@ def _pull(repository: Repository, merger: Merger, head: str, upstream: str, over
     for name, change in changes.items():
         _write(merger.folder, name, change.old, change.result)
         if change.incoming is None:
-            (merger.folder.path / name).unlink()
+            merger.folder.exchange(name, change.result.data, None)
     _fast_forward(repository, target, changes)
     return target
 

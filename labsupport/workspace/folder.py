@@ -2,6 +2,9 @@
 
 Three rules make an update safe to interrupt. The record learns a version before any file of that version is written.
 An edited file is copied to backups/ before it changes. Every file is replaced atomically.
+
+JupyterLab may save a notebook at any moment, so a file is replaced or removed only while it has the content that the
+update has read.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ from labsupport import formats, locations
 from labsupport.errors import DISK_ERRORS, LearnerError, SetupError
 from labsupport.files import locked, write_atomically
 from labsupport.publish import backups, versions
-from labsupport.workspace import corrections, merge, trust
+from labsupport.workspace import corrections, merge, swap, trust
 
 
 @dataclasses.dataclass
@@ -114,8 +117,7 @@ class Folder:
         for name in sorted(self.record.applied.keys() - files.keys()):
             old = self.read(name)
             is_inside = (self.path / name).resolve().is_relative_to(self.path.resolve())
-            if old is not None and is_inside and self.is_unedited(name, old):
-                (self.path / name).unlink()
+            if old is not None and is_inside and self.is_unedited(name, old) and swap.remove(self.path / name, old):
                 self.changed += 1
             del self.record.applied[name]
         self.record.version = formats.VERSION
@@ -150,12 +152,20 @@ class Folder:
     def replace(self, name: str, old: bytes, new: bytes) -> str:
         """Back up a file whose content is `old`, replace it, and return the backup's name."""
         backup = self.back_up(name, old)
-        if self.read(name) != old:
-            raise LearnerError(f"{name} was saved during the update, and was left as it is.", do="update again")
         if name.endswith(".ipynb"):
             trust.carry(old, new)
-        self.write(name, new)
+        self.exchange(name, old, new)
         return backup
+
+    def exchange(self, name: str, old: bytes, new: bytes | None) -> None:
+        """Replace a file whose content is `old`, or remove it if `new` is None.
+
+        Raises:
+            LearnerError: Another program has saved the file since it was read.
+        """
+        path = self.path / name
+        if not (swap.remove(path, old) if new is None else swap.replace(path, old, new)):
+            raise LearnerError(f"{name} was saved during the update, and was left as it is.", do="update again")
 
     def back_up(self, name: str, data: bytes) -> str:
         """Save a copy of the file `name`, and return the copy's name."""
@@ -203,8 +213,11 @@ class Folder:
         old = self.read(name)
         if old == new:
             return
-        if old is None or self.is_unedited(name, old):
+        if old is None:
             self.write(name, new)
+            self.changed += 1
+        elif self.is_unedited(name, old):
+            self.exchange(name, old, new)
             self.changed += 1
         elif self._is_mergeable(name, old, new):
             if self.needs_merge(name, old, new):
