@@ -7,6 +7,7 @@ may also store equal texts once, and point to them. Faults must then leave exact
 
 from __future__ import annotations
 
+import ast
 import contextlib
 import functools
 from collections import Counter
@@ -41,6 +42,21 @@ def save(given: Any, tell: Any, url: str, orders: dict[str, str]) -> None:
 
 def count(given: Any, tell: Any, url: str) -> str:
     return repr(given.count_cards(connect(url)))
+
+
+def in_words(contents: list[str]) -> str:
+    """Return the result of `Counting.contents` as a card shows it."""
+
+    def readable(item: object) -> str:
+        if isinstance(item, tuple):
+            return " = ".join(map(readable, item))
+        return repr(item.decode(errors="backslashreplace") if isinstance(item, bytes) else item)
+
+    try:
+        pairs = list(map(ast.literal_eval, contents))
+    except ValueError:  # An infinite score has no literal.
+        return ", ".join(contents)
+    return "; ".join(f"the key {readable(key)} holds {readable(item)}" for key, item in pairs) or "no keys"
 
 
 class Counting(StoreStage):
@@ -184,6 +200,6 @@ class Counting(StoreStage):
                 contents in allowed,
                 misconception=diagnosis,
                 sentence=f"{history}, but Redis holds other data than after one undisturbed call for each order",
-                expected=", ".join(allowed[0]),
-                got=", ".join(contents),
+                expected=in_words(allowed[0]),
+                got=in_words(contents),
             )

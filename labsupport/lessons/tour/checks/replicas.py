@@ -76,6 +76,8 @@ class Replicating(Stage):
         names = self.run.random.sample(CUSTOMERS, len(CUSTOMERS))
         self.put({name: f"Happy birthday, {name}" for name in names} | {names[0]: ""})
         self.cards["Zoe"] = None
+        # The two unusual keys are read last, so that a general mistake is shown on an ordinary card.
+        self.cards = dict(sorted(self.cards.items(), key=lambda card: not card[1]))
         self.require_cards()
 
     @situation("the replicas are counted", requirement=2)
@@ -116,10 +118,12 @@ class Replicating(Stage):
             key, outcome = wrong
             self.story(key)
             verb = "raised" if outcome == UNREACHABLE else "returned"
+            value = self.cards[key]
+            history = {"": "after put had stored an empty string, ", None: "for a key that was never stored, "}
             self.must(
                 False,
-                misconception={"no_fallback": is_down and outcome == UNREACHABLE and self.cards[key] is not None},
-                sentence=f"get(stores, {key!r}) {verb} {outcome}{when}",
-                expected=repr(self.cards[key]),
+                misconception={"no_fallback": is_down and outcome == UNREACHABLE and value is not None},
+                sentence=f"{history.get(value, '')}get(stores, {key!r}) {verb} {outcome}{when}",
+                expected="'' (the empty string)" if value == "" else repr(value),
                 got="" if outcome == UNREACHABLE else outcome,
             )
