@@ -6,11 +6,13 @@ The lesson is read from its saved file, because a kernel receives only the cells
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 from labsupport import statements
 
@@ -73,7 +75,7 @@ def read_lesson(path: Path) -> list[Cell]:
     heading = ""
     number = 0
     try:
-        notebook = json.loads(path.read_bytes())
+        notebook = _load(path)
         if "labsupport" not in notebook["metadata"]:
             return []
         for cell in notebook["cells"]:
@@ -89,6 +91,15 @@ def read_lesson(path: Path) -> list[Cell]:
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
         return []
     return cells
+
+
+def _load(path: Path) -> Any:
+    """Return a notebook's JSON, even while Jupyter saves it, which happens whenever an edited cell runs."""
+    # Jupyter rewrites the file in place, and keeps the previous content beside it until it has finished.
+    for file in (path, path.with_name(f".~{path.name}")):
+        with contextlib.suppress(OSError, ValueError):
+            return json.loads(file.read_bytes())
+    return json.loads(path.read_bytes())
 
 
 def _sittings(cells: Sequence[Cell]) -> Iterator[Sequence[Cell]]:

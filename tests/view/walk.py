@@ -111,10 +111,11 @@ class Learner:
 
     def save(self) -> None:
         self.page.evaluate(
-            f"window.saving = ''; void {PANEL}.context.saveState.connect((_, state) => window.saving = state)"
+            f"window.saving = []; void {PANEL}.context.saveState.connect((_, state) => window.saving.push(state))"
         )
         self.page.keyboard.press("ControlOrMeta+s")
-        self.wait("window.saving === 'completed'")
+        # An automatic save of an earlier state may still be in flight.
+        self.wait("window.saving.includes('started') && window.saving.at(-1) === 'completed'")
 
     def scroll_to(self, cell_id: str) -> Locator:
         """Turn the mouse wheel until the cell is in the middle of the window."""

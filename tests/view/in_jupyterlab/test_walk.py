@@ -16,6 +16,7 @@ from playwright.sync_api import expect
 
 from labsupport import SpaceTime
 from labsupport.environment import lab
+from tests.view.in_jupyterlab import resuming
 from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.in_jupyterlab.conftest import PATIENT
 from tests.view.walk import AT_REST, PANEL, WINDOW, Learner
@@ -24,6 +25,8 @@ THEMES = {
     "light": {},
     "dark": {"@jupyterlab/apputils-extension/themes.jupyterlab-settings": {"theme": "JupyterLab Dark"}},
 }
+# Whatever reaches the disk was then saved by the course's extension, however long the test takes.
+NO_TIMED_SAVES = {"@jupyterlab/docmanager-extension/plugin.jupyterlab-settings": {"autosaveInterval": 86_400}}
 NEVER_IDLE = "window.requestIdleCallback = () => 1"
 
 
@@ -194,7 +197,7 @@ def test_a_result_moves_the_page_only_for_a_waiting_learner_and_stale_views_expl
         learner.sees("dead-panel", panel.get_by_text("the first code cell under “Sitting 2 of 2”"))
 
 
-def test_a_newcomer_starts_on_the_tour_follows_its_map_and_returns_to_the_next_stop(page, tmp_path):
+def test_a_newcomer_starts_on_the_tour_follows_its_map_and_returns_to_the_next_stop_and_to_an_exercise(page, tmp_path):
     def arrives_at(notebook):
         learner.wait(f"{PANEL}?.context?.path.startsWith('{notebook}')")
         learner.wait_for_kernel()
@@ -206,7 +209,7 @@ def test_a_newcomer_starts_on_the_tour_follows_its_map_and_returns_to_the_next_s
         learner.sees(step, card)
         learner.scroll_to("next").get_by_role("link").click()
 
-    computer = Computer(tmp_path, {})
+    computer = Computer(tmp_path, NO_TIMED_SAVES)
     learner = Learner(page, "tour")
     with computer.serve("labsupport", "lab") as address:
         page.goto(address)
@@ -226,3 +229,4 @@ def test_a_newcomer_starts_on_the_tour_follows_its_map_and_returns_to_the_next_s
         arrives_at(lab.FIRST_LESSON)
         page.get_by_role("button", name="Course map").click()
         learner.sees("course-map", page.get_by_role("dialog").get_by_role("link", name="T.7"))
+        resuming.resume_and_edit_during_updates(learner, computer.course / "lessons")

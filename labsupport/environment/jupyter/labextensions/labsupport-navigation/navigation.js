@@ -30,6 +30,7 @@
     const panel = await app.commands.execute("docmanager:open", { path });
     const exercise = EXERCISE.exec(fragment);
     if (!(exercise || SECTION.test(fragment)) || !panel) return;
+    if (exercise && app.commands.hasCommand("labsupport:resume")) app.commands.execute("labsupport:resume", { id: panel.id });
     await panel.context.ready;
     await panel.revealed;
     const notebook = panel.content;
