@@ -45,6 +45,10 @@ def resume_and_edit_during_updates(learner, lessons):
         until(lambda: text in path.read_text("utf-8"), f"{text} on disk")
         page.evaluate(f"{PANEL}.context.save()")  # No save is in flight after this one.
 
+    def set_autosave(is_on):
+        page.evaluate("window.jupyterapp.commands.execute('docmanager:toggle-autosave')")
+        learner.wait(f"window.jupyterapp.commands.isToggled('docmanager:toggle-autosave') === {json.dumps(is_on)}")
+
     def update(text):
         rewrite(path, lambda cells: cells[0].update(source=text))
 
@@ -71,12 +75,25 @@ def resume_and_edit_during_updates(learner, lessons):
     wait_until_saved("# typed but never run")
     assert "# First update" in path.read_text("utf-8")
 
-    page.keyboard.press("Escape")
+    set_autosave(False)  # A pending save would notice the update before the edit, and simply load it.
+    wait_until_saved("# typed but never run")
     update("# Second update")
     type_line("# typed after the update")
+    set_autosave(True)
+    page.keyboard.type("# more\n")
     learner.sees("conflict", page.get_by_text("your latest edits are not saved"))
     assert "# Second update" in path.read_text("utf-8")
     expect(page.locator(".jp-Dialog")).to_have_count(0)
     page.get_by_role("button", name="Choose a version").click()
     page.get_by_role("button", name="Overwrite").click()
     wait_until_saved("# typed after the update")
+
+    # The kernel has not run this cell yet, and it now defines a name.
+    page.evaluate(f"[...{PANEL}.model.cells].find(cell => cell.id === '4e5f6a7b').sharedModel.setSource('x = 1 / 0')")
+    page.get_by_role("button", name="Course map").click()
+    page.get_by_role("dialog").get_by_role("link", name="07.4").click()
+    learner.wait(f"{PANEL}.content.activeCell.model.id === 'x-07-4-text'")
+    type_line("# once more")
+    page.keyboard.press("Shift+Enter")
+    learner.sees("earlier-failure", learner.cell("4e5f6a7b").get_by_text("division by zero"))
+    assert learner.active_id() == "4e5f6a7b"

@@ -58,7 +58,7 @@
       } else if (!isEdited()) {
         await load(version);
       } else {
-        const actions = [{ label: "Choose a version", callback: () => context.save().catch(() => {}) }];
+        const actions = [{ label: "Choose a version", commandId: chooseVersion }];
         const message = `${context.contentsModel.name} has changed on disk, so your latest edits are not saved.`;
         warning ??= await notify("warning", message, { autoClose: false, actions });
       }
@@ -73,6 +73,10 @@
         const version = isEnabled() && (await foreignVersion().catch(() => null));
         return version && version !== rejectedVersion && !isEdited() ? load(version) : save();
       });
+
+    // A save shows JupyterLab's dialog, which offers both versions.
+    const chooseVersion = `labsupport:choose-version-${panel.id}`;
+    const command = app.commands.addCommand(chooseVersion, { execute: () => context.save().catch(() => {}) });
 
     // The server may have stopped, or the file may be gone. The next edit or run tries again.
     const request = () => enqueue(synchronize).catch(() => {});
@@ -94,6 +98,7 @@
     app.shell.currentChanged?.connect(onReturn);
     context.disposed.connect(() => {
       clearInterval(timer);
+      command.dispose();
       removeEventListener("focus", onReturn);
       app.shell.currentChanged?.disconnect(onReturn);
       agree(saved);
