@@ -48,6 +48,10 @@ def test_the_ranges_admit_colabs_versions():
     assert [str(each) for each in wanted if installed[each.name] not in each.specifier] == []
 
 
+def test_the_manual_gives_the_line_that_is_tested():
+    assert INSTALL in (ROOT / "docs/install.md").read_text("utf-8")
+
+
 def test_a_diagram_is_drawn_with_the_method_names_of_psutil_5(monkeypatch):
     import redis
 
