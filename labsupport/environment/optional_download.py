@@ -13,6 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from labsupport.environment import program_cache
+from labsupport.environment.installing import StatusLine
 from labsupport.environment.program_cache import InstallError, Source
 from labsupport.processes import cancellation, private_network
 
@@ -21,10 +22,11 @@ RETRY_AFTER_S = 7 * 24 * 3600.0
 
 
 def is_worth_trying(source: Source) -> bool:
-    """Return whether this process has a network and a writable cache, and the source has not failed recently."""
+    """Return whether this process has a network and a writable cache, and the source has not been tried recently."""
+    if source.installed_version() or source.recent_failure(RETRY_AFTER_S) or private_network.is_active():
+        return False
     cache = program_cache.directory()
-    is_read_only = not os.access(next(filter(os.path.exists, [cache, *cache.parents])), os.W_OK)
-    return not (is_read_only or private_network.is_active() or source.recent_failure(RETRY_AFTER_S))
+    return os.access(next(filter(os.path.exists, [cache, *cache.parents])), os.W_OK)
 
 
 def install(
@@ -41,21 +43,21 @@ def install(
 
         deadline = time.monotonic() + limit_s
 
-        def is_over() -> bool:
-            # The previous holder of the lock may just have failed.
-            return time.monotonic() > deadline or not is_worth_trying(source)
+        def build(prefix: Path, scratch: Path, line: StatusLine) -> None:
+            if reason := source.recent_failure(RETRY_AFTER_S):  # The previous holder of the lock has just failed.
+                raise InstallError(reason)
+            source.build(prefix, scratch, line)
 
         try:
             with (
                 contextlib.suppress(InstallError),
-                cancellation.when(is_over),
+                cancellation.when(lambda: time.monotonic() > deadline),
                 downloads.without_retries(max(silence_s, MAX_SILENCE_S)),
             ):
-                program_cache.install(source, title, verify)
+                program_cache.install(source._replace(build=build), title, verify)
         except cancellation.Canceled:
             cancellation.check()  # This raises again if it was the caller who gave up.
-            if is_worth_trying(source):
-                source.record_failure(f"the installation took more than {limit_s:.0f} s")
+            source.record_failure(f"the installation took more than {limit_s:.0f} s")
         except Exception as error:  # A project's tests may forbid connections with an exception of their own.
             source.record_failure(repr(error))
     return bool(source.installed_version())

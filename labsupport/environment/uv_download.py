@@ -14,6 +14,7 @@ import io
 import os
 import platform
 import re
+import subprocess
 import sys
 import urllib.parse
 import zipfile
@@ -43,8 +44,11 @@ def try_before_pip(requirement: str, folder: Path) -> Path | None:
     if is_needed():
         return download(requirement, folder)
     if "--hash=" in requirement:
-        with contextlib.suppress(OSError), downloads.without_retries(MAX_SILENCE_S):
-            return download(requirement, folder)
+        with contextlib.suppress(OSError, subprocess.CalledProcessError), downloads.without_retries(MAX_SILENCE_S):
+            program = download(requirement, folder)
+            # The temporary directory may forbid execution, or the system may have another C library.
+            subprocess.run([program, "--version"], capture_output=True, check=True)
+            return program
     return None
 
 

@@ -22,6 +22,7 @@ from labsupport.environment import (
     optional_download,
     program_cache,
     programs,
+    uv_download,
 )
 from labsupport.processes import cancellation, private_network
 from labsupport.services.commands import prefetch
@@ -150,6 +151,40 @@ def test_a_valkey_that_an_earlier_release_installed_for_its_tool_becomes_the_ser
     Redis.fetch()
     assert Redis.find_program() == (str(source.prefix / "bin/valkey-server"), "9.1.0", "conda-forge")
     assert mirror.requests == []
+
+
+@pytest.mark.parametrize("damage", [os.unlink, lambda file: os.truncate(file, 0), lambda file: os.chmod(file, 0o644)])
+def test_the_wheel_stands_in_for_a_damaged_installation(damage, mirror):
+    [source] = Redis.pin.sources()
+    install_stand_in(source.prefix, "valkey-server", version="9.1.0")
+    (source.prefix / program_cache.COMPLETE).write_text("9.1.0")
+    damage(source.prefix / "bin/valkey-server")
+    Redis.fetch()
+    assert Redis.find_program().source.startswith("wheel")
+    assert (mirror.requests, Redis.to_come()) == ([], "")
+
+
+def test_the_download_ahead_survives_an_earlier_failure_and_a_start_that_stops_waiting(monkeypatch):
+    def build(prefix, scratch, line):
+        impatient = threading.Thread(target=Redis.fetch)
+        impatient.start()
+        impatient.join()
+        cancellation.check()
+        install_stand_in(prefix, "redis-server", version="9.1.0")
+
+    source = program_cache.Source("a slow mirror", "valkey", build)
+    source.record_failure("the proxy was not set")
+    monkeypatch.setattr(pins.Pin, "sources", lambda pin: [source])
+    monkeypatch.setattr(pins, "MAX_WAIT_WITH_WHEEL_S", 0.1)
+    Redis.pin.install_ahead(silence_s=3600)
+    assert Redis.find_program().source == source.title
+
+
+def test_a_uv_that_does_not_run_here_is_left_to_pip(monkeypatch, tmp_path):
+    (tmp_path / "uv").touch()
+    monkeypatch.setattr(uv_download, "is_needed", lambda: False)
+    monkeypatch.setattr(uv_download, "download", lambda requirement, folder: folder / "uv")
+    assert uv_download.try_before_pip("uv==1 --hash=sha256:0", tmp_path) is None
 
 
 def test_the_download_ahead_of_the_first_cell_needs_no_installed_package(mirror):

@@ -254,6 +254,7 @@ class Pin(programs.SystemPackage):
         """Try the sources that are better than the course's wheel, before that wheel itself has been installed."""
         for source in self.sources():
             if not _preferred(self):
+                source.forget_failure()  # The user may have repaired the network since an installation failed.
                 optional_download.install(source, self.title, self._verify, silence_s=silence_s)
 
     def _replace_wheel(self, *, retry: bool) -> None:
@@ -332,8 +333,9 @@ def _preferred(pin: Pin) -> FoundProgram | None:
             # Valkey's package has both of Redis's commands, and the later one names the program correctly.
             files = [str(source.prefix / "bin" / command) for command in pin.commands]
             file = next(filter(os.path.exists, reversed(files)), files[0])
-            # No version is recorded if the package was installed for its command-line tool.
-            return FoundProgram(file, version if numbers(version) else _version(pin, file), source.title)
+            # Ask the program itself if a wheel can stand in for a damaged installation.
+            if version := _version(pin, file) if pin.comes_with_course else version:
+                return FoundProgram(file, version, source.title)
     return None if pin.fallback_extra or pin.cached_from else _from_wheel(pin)
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
+import math
 import os
 import re
 import threading
@@ -74,7 +75,7 @@ class JavaService(Service):
     @classmethod
     def fetch(cls) -> None:
         super().fetch()
-        cls.find_java()
+        java.find(*cls.java_versions, cls.pin.title, cls.java_module, math.inf)
 
     def _jars(self) -> list[Path]:
         """Return the JAR files on the system's class path."""
