@@ -209,3 +209,16 @@ def test_a_partial_copy_without_a_time_stays_late_when_the_late_work_is_download
     out = grade({"bo.zip": zipped(tour("+"))}, "--submitted", "2024-03-09", policy=LATE_POLICY).out
     assert [submit("late", "+++", *LATE), submit(copy, "++"), submit("late", "+++", *LATE)] == [2.7] * 3
     assert submit("late", "++++", *LATE) == 3.6
+
+
+@pytest.mark.parametrize("is_term", [False, True])
+def test_the_pages_mention_a_penalty_or_a_class_list_only_if_there_is_one(grade, small_course, is_term):
+    options = {"policy": LATE_POLICY, "listed": "learner\nada\n"} if is_term else {}
+    out = grade(tour("+-", "ada/"), **options).out
+    review = Review(out, MODULES)
+    review.post("export")
+    assert ("your last class list" in review.page("export")) is is_term
+    assert ("Late penalties" in review.page("exercise", assignment="tour", exercise="T.2")) is is_term
+    assert "<h2>The tour</h2>" in review.page("exercises")
+    index = (out / "index.html").read_text("utf-8")
+    assert index.index('<table id="marks"') < index.index('id="statistics"')

@@ -104,6 +104,11 @@ class Assignment(Lesson):
     is_assigned: bool = True
 
     @property
+    def heading(self) -> str:
+        """Its name and title, such as "04 · NATS". The tour's title already contains its name."""
+        return self.title if self.name in self.title.split() else f"{self.name} · {self.title}"
+
+    @property
     def part_name(self) -> str:
         """What feedback calls one of an assignment's `parts`, such as "lesson 04" or "task T.3"."""
         number = min(self.parts)

@@ -22,7 +22,7 @@ from labsupport.grading.review.items import Item, link
 from labsupport.node.verdict import Cause, Outcome
 
 UNDIAGNOSED: dict[Outcome | Cause, str] = {
-    Outcome.FAIL: "Failed without a diagnosis",
+    Outcome.FAIL: "Failed",
     Cause.UNFINISHED: "In progress",
     Outcome.UNKNOWN: "Could not be judged",
     Outcome.NOT_STARTED: "Not started",
@@ -157,6 +157,8 @@ def of_exercise(desk: Desk, assignment: str, exercise: str) -> list[Group]:
                         assignment, mark.exercise, name, "Written answers" if mark.is_by_hand else title
                     )
                 found[name].answers.append(Answer(Item(desk, learner, assignment), mark))
+    if Outcome.FAIL.name in found and any(group.is_diagnosed for group in found.values()):
+        found[Outcome.FAIL.name].title = "Other failures"
     ranks = {outcome.name: rank for rank, outcome in enumerate(UNDIAGNOSED, 1)}
     return sorted(found.values(), key=lambda one: (ranks.get(one.name, 0), -len(one.answers), one.name))
 

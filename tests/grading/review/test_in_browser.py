@@ -102,7 +102,7 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
         enter(page, "1 day", then="Cy")
         enter(page, " ", then="No mark needs a decision")
         follow(page, page.get_by_role("link", name="Exercises"), then="Answers by mistake")
-        follow(page, page.get_by_role("link", name="Failed without a diagnosis"), then="00.1")
+        follow(page, page.get_by_role("link", name="Failed"), then="00.1")
         enter(page, "1", "Nearly", then="Answers by mistake")
         follow(page, page.get_by_role("link", name="Learners"), then="Learners")
         enter(page, "gus", "", then="Gus")

@@ -86,7 +86,7 @@ def test_the_class_page_links_to_each_learners_page(results, offline, tmp_path, 
     offline.goto((tmp_path / "index.html").as_uri())
     assert offline.locator("h1").inner_text() == "2 learners"
     captions = offline.locator("caption").all_inner_texts()
-    assert captions == ["Exercises", "Misconceptions", "Similar answers (not proof of copying)", "Marks"]
+    assert captions == ["Marks", "Exercises", "Misconceptions", "Similar answers (not proof of copying)"]
     assert "not idempotent" in offline.locator("main").inner_text()
     screenshot(offline, "grades_class", full_page=True)
     offline.locator("#marks").get_by_role("link", name="Bob").click()
