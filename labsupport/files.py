@@ -50,10 +50,10 @@ def write_atomically(path: Path, content: str | bytes, *, durable: bool = True) 
         partial.unlink(missing_ok=True)
         raise
     if durable:
-        _sync_folder(path.parent)
+        sync_folder(path.parent)
 
 
-def _sync_folder(folder: Path) -> None:
+def sync_folder(folder: Path) -> None:
     """Flush a folder's entries where the file system allows it, so that a backup is stored before later writes."""
     with contextlib.suppress(OSError):
         descriptor = os.open(folder, os.O_RDONLY)

@@ -14,7 +14,7 @@ import zlib
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from labsupport.files import _sync_folder, write_atomically
+from labsupport.files import sync_folder, write_atomically
 
 
 def replace(path: Path, old: bytes, new: bytes) -> bool:
@@ -27,7 +27,7 @@ def replace(path: Path, old: bytes, new: bytes) -> bool:
                 shutil.copy(path, staged)
         write_atomically(staged, new)
         is_replaced = _if_unchanged(path, old, lambda: os.replace(staged, path))
-    _sync_folder(path.parent)
+    sync_folder(path.parent)
     return is_replaced
 
 
