@@ -45,7 +45,7 @@ def test_a_mistake_gets_its_diagnosis(task, requirement, misconception, symptom,
     assert is_right(verdict, misconception) and symptom in verdict.summary, VerdictCard(verdict).text()
     assert verdict.requirement == catalogue.find(task).cite(requirement)
     # A card shows the check's values readably, and an empty one only with its origin, to the mistake that needs it.
-    assert verdict.expected != "''" and "b'" not in verdict.expected, verdict.expected
+    assert verdict.expected != "''" and not re.search(r"\bb'", verdict.expected), verdict.expected
     assert ("empty string" in verdict.summary) == ("empty string" in symptom), verdict.summary
     # These answers have no Python slip, so the only line that a card may blame is one that the mistake has changed.
     assert not [line for line in blamed_lines(verdict) if line in source_of(task, {})], verdict.summary
