@@ -49,6 +49,11 @@ def resume_and_edit_during_updates(learner, lessons):
         page.evaluate("window.jupyterapp.commands.execute('docmanager:toggle-autosave')")
         learner.wait(f"window.jupyterapp.commands.isToggled('docmanager:toggle-autosave') === {json.dumps(is_on)}")
 
+    def wait_for_history():
+        """The kernel replies in order, so it has then told the extension which cells it has run."""
+        session = f"{PANEL}.sessionContext"
+        page.evaluate(f"{session}.ready.then(() => {session}.session.kernel.requestKernelInfo()).then(() => null)")
+
     def update(text):
         rewrite(path, lambda cells: cells[0].update(source=text))
 
@@ -56,6 +61,7 @@ def resume_and_edit_during_updates(learner, lessons):
     page.get_by_role("dialog").get_by_role("link", name="07.4").click()
     learner.sees("resume", page.get_by_role("heading", name="Exercise 07.4"))
     learner.wait_for_kernel()
+    wait_for_history()
     ran = f"[...{PANEL}.model.cells].filter(cell => cell.executionCount).map(cell => cell.id)"
     assert page.evaluate(ran) == []
 
@@ -93,7 +99,10 @@ def resume_and_edit_during_updates(learner, lessons):
     page.get_by_role("button", name="Course map").click()
     page.get_by_role("dialog").get_by_role("link", name="07.4").click()
     learner.wait(f"{PANEL}.content.activeCell.model.id === 'x-07-4-text'")
+    wait_for_history()
     type_line("# once more")
     page.keyboard.press("Shift+Enter")
     learner.sees("earlier-failure", learner.cell("4e5f6a7b").get_by_text("division by zero"))
     assert learner.active_id() == "4e5f6a7b"
+    setup = f"[...{PANEL}.model.cells].find(cell => cell.id === 'sitting-3-setup')"
+    assert page.evaluate(f"{setup}.executionCount") == 1  # It has not run a second time.

@@ -9,20 +9,24 @@
   const JUDGES = /^(\s*#.*\n)*\s*(check|check_activity|hint|saw|what_you_saw|outage\.resolve)\(/;
   const LEARNERS_ID = /^[0-9a-f]{8}(-[0-9a-f-]{27})?$/;
   const DEFINES = /^((async +)?def |class |import |from |\w[\w, ]*(:[^=\n]+)?=(?!=))/m;
-  const arrivals = new WeakSet();
-  const histories = new WeakMap();
+  // This holds, for each session that has run no cell since a link led to it, the sources that its kernel has run.
+  const arrivals = new WeakMap();
   let sharedModules;
 
-  // Return the IDs of the cells that this page has run without an error in the notebook's current kernel.
-  function historyOf({ sessionContext }) {
-    if (!histories.has(sessionContext)) {
-      const ids = new Set();
-      histories.set(sessionContext, ids);
-      sessionContext.kernelChanged.connect(() => ids.clear());
-      sessionContext.statusChanged.connect((_, status) => status.endsWith("restarting") && ids.clear());
-    }
-    return histories.get(sessionContext);
+  // Only the kernel knows what it has run, because it outlives a reload of the page.
+  async function noteArrival({ sessionContext }) {
+    const arrival = {};
+    arrivals.set(sessionContext, arrival);
+    await sessionContext.ready;
+    sessionContext.kernelChanged.connect(forgetSources);
+    sessionContext.statusChanged.connect(noteRestart);
+    const request = { hist_access_type: "range", session: 0, start: 1, raw: true, output: false };
+    const { content } = await sessionContext.session.kernel.requestHistory(request);
+    arrival.sources = new Set(content.history.map(([, , source]) => source.trim()));
   }
+
+  const forgetSources = (sessionContext) => arrivals.get(sessionContext)?.sources?.clear();
+  const noteRestart = (sessionContext, status) => status.endsWith("restarting") && forgetSources(sessionContext);
 
   // A learner's own cell may do anything, so it runs unasked only if it defines a name that their answer could use.
   function isPreparation({ model }) {
@@ -30,12 +34,13 @@
     return model.type === "code" && !JUDGES.test(source) && (!LEARNERS_ID.test(model.id) || DEFINES.test(source));
   }
 
-  function missingCells(panel, cell) {
+  function missingCells(panel, cell, sources) {
+    const hasRun = ({ model }) => sources.has(model.sharedModel.getSource().trim());
     const cells = panel.content.widgets;
     const end = cells.indexOf(cell);
     const isStart = ({ model }) => model.getMetadata("tags")?.includes("sitting") || NEEDS_NOTHING_ABOVE.test(model.id);
     const start = Math.max(0, cells.slice(0, end + 1).findLastIndex(isStart));
-    return cells.slice(start, end).filter((one) => isPreparation(one) && !historyOf(panel).has(one.model.id));
+    return cells.slice(start, end).filter((one) => isPreparation(one) && !hasRun(one));
   }
 
   async function runFirst(app, NotebookActions, panel, cells) {
@@ -61,18 +66,18 @@
 
   async function activate(app) {
     app.commands.addCommand("labsupport:resume", {
-      execute: ({ id }) => void arrivals.add([...app.shell.widgets("main")].find((panel) => panel.id === id) ?? {}),
+      execute: ({ id }) => noteArrival([...app.shell.widgets("main")].find((panel) => panel.id === id)).catch(() => {}),
     });
     const [library] = Object.values(sharedModules["@jupyterlab/notebook"]);
     const { NotebookActions } = (await library.get())();
     NotebookActions.executionScheduled.connect((_, { notebook, cell }) => {
       const panel = notebook.parent;
-      if (!panel?.sessionContext || cell.model.type !== "code") return;
-      const missing = arrivals.delete(panel) ? missingCells(panel, cell) : [];
+      const arrival = arrivals.get(panel?.sessionContext);
+      if (!arrival || cell.model.type !== "code") return;
+      arrivals.delete(panel.sessionContext);
+      // A kernel that has not replied may be running those cells, and they must not be sent twice.
+      const missing = arrival.sources ? missingCells(panel, cell, arrival.sources) : [];
       if (missing.length) runFirst(app, NotebookActions, panel, missing);
-    });
-    NotebookActions.executed.connect((_, { notebook, cell, success }) => {
-      if (success && notebook.parent?.sessionContext) historyOf(notebook.parent).add(cell.model.id);
     });
   }
 
