@@ -44,9 +44,15 @@ def test_a_view_recovers_from_a_failed_lookup_far_below_the_window(new_context, 
         late = LOOKUP + LATE_LOOKUP % view._widget.model_id
         route.fulfill(response=response, body=response.text().replace(LOOKUP, late))
 
+    def render_nothing(route):
+        """The course's extension would add the distant cells, although the browser is never idle."""
+        response = route.fetch()
+        route.fulfill(response=response, body=response.text().replace("notebook.update();", ""))
+
     with new_context(viewport=WINDOW) as context, computer.serve("labsupport", "lab") as address:
         context.add_init_script(f"{PATIENT};{NEVER_IDLE}")
         context.route("**/jupyterlab-manager/static/**", delay)
+        context.route("**/navigation.js*", render_nothing)
         page = context.new_page()
         page.goto(address_of(lab.FIRST_LESSON, address))
         learner = Learner(page, "saved-views")
