@@ -6,17 +6,20 @@ cell can be skipped, repeated, or run after a kernel restart.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from labsupport.compat.old_names import old_name
 from labsupport.compat.reworded_options import REWORDED_OPTIONS
 from labsupport.errors import LearnerError
-from labsupport.notebook import record, tour_route
+from labsupport.notebook import record, sittings, tour_route
 from labsupport.problems.dice import Dice
 from labsupport.view.cards import Table
 from labsupport.view.panels.live import Choices
 
+RESULT = "prediction's result"  # The kind of the progress entry that keeps a row of `_seen` for later sittings.
 # This maps the name of each prediction made since the notebook's kernel started to its question, the observed result
 # and the explanation.
 _seen: dict[str, dict[str, str]] = {}
@@ -103,14 +106,14 @@ def saw(name: str, actual: object, because: str = "") -> Table:
     (no prediction)  no      The link drops it.
     """
     _seen.setdefault(name, {}).update(actual=str(actual), because=because)
-    return Table(
-        "", ("your prediction", "result", "explanation"), [(_guess(name) or "(no prediction)", str(actual), because)]
-    )
+    if guess := _guess(name):
+        record.add(RESULT, name=name, **_seen[name])
+    return Table("", ("your prediction", "result", "explanation"), [(guess or "(no prediction)", str(actual), because)])
 
 
 def what_you_saw() -> Table:
-    """Return a table of the questions that `predict` has asked since the notebook's kernel started. Each row shows the
-    learner's prediction and the actual result.
+    """Return a table of the questions that `predict` has asked since the notebook's kernel started, and of those that
+    the learner answered in the lesson's earlier sittings. Each row shows the prediction and the actual result.
 
     >>> from labsupport import predict, saw, what_you_saw
     >>> question = predict("demo-order", "Is the order preserved?", ["yes", "no"])
@@ -118,6 +121,9 @@ def what_you_saw() -> Table:
     >>> what_you_saw().rows[-1]
     ('Is the order preserved?', '(no prediction)', 'no', 'Delays vary.')
     """
+    seen = _earlier_results()
+    for name, one in _seen.items():
+        seen[name] = seen.get(name, {}) | one
     rows = [
         (
             one.get("question", "(the question's cell was not run)"),
@@ -125,10 +131,24 @@ def what_you_saw() -> Table:
             one.get("actual", "(not run yet)"),
             one.get("because", ""),
         )
-        for name, one in _seen.items()
+        for name, one in seen.items()
     ]
     caption = "Your predictions" if rows else "You have run no prediction since this kernel started"
     return Table(caption, ("question", "your prediction", "result", "explanation"), rows)
+
+
+def _earlier_results() -> dict[str, dict[str, str]]:
+    """Return the stored results of this lesson, whose number begins its file's name and its predictions' names."""
+    namespace = vars(sys.modules["__main__"])
+    files = [Path(str(namespace[variable])).name for variable in sittings.PATH_VARIABLES if variable in namespace]
+    lessons = {*(file.partition("_")[0] for file in files), *(name.partition("-")[0] for name in _seen)}
+    results: dict[str, dict[str, str]] = {}
+    for entry in record.entries(RESULT):
+        name = str(entry.get("name"))
+        if name.partition("-")[0] in lessons:
+            fields = {key: str(entry[key]) for key in ("question", "actual", "because") if key in entry}
+            results[name] = results.get(name, {}) | fields
+    return results
 
 
 def _guess(name: str) -> str:

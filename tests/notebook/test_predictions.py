@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+
 import pytest
 
 from labsupport.errors import LearnerError
@@ -44,6 +46,25 @@ def test_the_overview_says_why_it_is_empty_in_a_fresh_kernel():
     assert "no prediction since this kernel started" in predictions.what_you_saw().text()
     choose("one")
     assert predictions.what_you_saw().caption == "Your predictions"
+
+
+@pytest.mark.parametrize("is_asked_again", [False, True])
+def test_the_overview_has_the_lessons_results_from_earlier_sittings(monkeypatch, is_asked_again):
+    choose("one")
+    predictions.saw("00-x", 2, because="both count")
+    record.add("prediction", name="01-y", guess="yes")
+    predictions.saw("01-y", "no")
+    predictions._seen.clear()  # The kernel restarts.
+    if is_asked_again:
+        predictions.predict("00-x", "How many?", ["one", "two"])
+    else:
+        monkeypatch.setattr(sys.modules["__main__"], "__session__", "/course/00_start_here.ipynb", raising=False)
+    assert predictions.what_you_saw().rows == [("How many?", "one", "2", "both count")]
+
+
+def test_a_result_without_a_prediction_leaves_no_file():
+    predictions.saw("00-x", 2)
+    assert not record.path().exists()
 
 
 def test_rerunning_a_question_keeps_the_prediction():
