@@ -144,9 +144,9 @@ def _last_place(file: Path | None) -> tuple[str, str]:
 def way_back(lessons: Path) -> tuple[str, str]:
     """Return the URL, relative to `lessons`, at which the learner continues, and a line about their progress.
 
-    Until the learner begins the lessons, the URL is the top of a stop of the tour. In a lesson, it is that of the
-    latest exercise, even after a pass, because the text that follows it prepares the next one. Once a lesson is done,
-    it is where the route enters the next one. An empty URL stands for lesson 00.
+    Until the learner begins the lessons, the URL is the top of a stop of the tour, or its task if they have tried that.
+    In a lesson, it is that of the latest exercise, even after a pass, because the text that follows it prepares the
+    next one. Once a lesson is done, it is where the route enters the next one. An empty URL stands for lesson 00.
     """
     file = record.path_in(lessons)
     found = standing(file)
@@ -162,7 +162,9 @@ def way_back(lessons: Path) -> tuple[str, str]:
         entrance = entrance or first
     if stops and not tour["in_lessons"]:
         onward = first if found["lessons"] else [*stops.values()][-1]
-        return stops.get(tour["continue_at"], onward), f"{TourMap(found).caption}."
+        tried = {stop["id"] for stop in tour["stops"] if stop["state"] != "to do"} & stops.keys()
+        fragment = "#cell-id=task" if tour["continue_at"] in tried else ""
+        return stops.get(tour["continue_at"], onward) + fragment, f"{TourMap(found).caption}."
     number, exercise_id = _last_place(file)
     if not number:
         return first, ""

@@ -46,7 +46,7 @@ def targets(html: str, folder: Path) -> list[Path]:
 
 
 def opened(lessons: Path) -> str:
-    return progress.way_back(lessons)[0] or PAGES[-1]
+    return progress.way_back(lessons)[0].removesuffix("#cell-id=task") or PAGES[-1]
 
 
 def work(rng: random.Random, index: int) -> bool:
@@ -120,6 +120,12 @@ def test_a_reader_who_solves_each_task_after_run_all_finishes_the_tour(lessons):
     shown = last_cell(lessons / PAGES[2])
     assert shown.caption == "You have finished the tour: 7 of 7 tasks done"
     assert shown.text().endswith(ROUTE[-1].title)
+
+
+@pytest.mark.parametrize(("outcome", "fragment"), [("not started", ""), ("fail", "task"), ("pass", "task")])
+def test_a_reader_who_has_tried_a_task_returns_to_it(lessons, outcome, fragment):
+    record.add("check", exercise="T.2", outcome=outcome)
+    assert progress.way_back(lessons)[0].partition("#cell-id=")[::2] == (PAGES[1], fragment)
 
 
 def test_checking_a_finished_stop_again_does_not_move_the_reader_back(lessons):

@@ -4,7 +4,7 @@
 // This file imports nothing, so it needs no build: its last lines provide what JupyterLab expects of a bundle.
 (() => {
   const NAME = "labsupport-navigation";
-  const EXERCISE = /^#cell-id=(?:x-(\d+)-(\d+)|((?:a|resume)-\d+-\w+))$/; // The second form is the ID of a cell.
+  const EXERCISE = /^#cell-id=(?:x-(\d+)-(\d+)|((?:a|resume)-\d+-\w+|task))$/; // The second form is the ID of a cell.
   const SECTION = /^#[^=]+$/;
   const SETTLE_MS = 120_000;
   const POLL_INTERVAL_MS = 100;
