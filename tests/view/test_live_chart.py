@@ -5,12 +5,15 @@ from __future__ import annotations
 import re
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
+import grpc
 import pika
 import pytest
 
 from labsupport import LiveChart, RabbitMQ
 from labsupport.view.charts import live_chart, live_picture
+from labsupport.view.charts.readings import described
 from tests.waiting import until
 
 
@@ -93,3 +96,16 @@ def test_a_chart_of_a_real_queue_shows_its_jobs_and_stops_with_the_broker():
     until(lambda: not chart._thread.is_alive(), "the chart to notice the end")
     until(lambda: set(threading.enumerate()) <= before, "its threads to end")
     assert re.search(r"^RabbitMQ · jobs after \d+\.\d s: ", chart.summary)
+
+
+def test_a_handlers_exception_is_named_beside_the_status_that_hides_it():
+    handler = grpc.method_handlers_generic_handler("S", {"M": grpc.unary_unary_rpc_method_handler(lambda *_: 1 / 0)})
+    server = grpc.server(ThreadPoolExecutor(1), [handler])
+    port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    try:
+        with grpc.insecure_channel(f"127.0.0.1:{port}") as channel:
+            errors = [channel.unary_unary(f"/S/{method}").future(b"").exception() for method in ("M", "Absent")]
+    finally:
+        server.stop(None).wait()
+    assert list(map(described, errors)) == ["UNKNOWN: the server raised an exception", "UNIMPLEMENTED"]

@@ -17,6 +17,7 @@ MIN_INTERVAL_S = 0.2
 MAX_INTERVAL_S = 0.6
 REST_FACTOR = 30  # Within those limits, a function rests for this many times as long as it has taken.
 MAX_AGE_S = 2.0  # An older value no longer describes the system.
+HANDLER_RAISED = "Exception calling application"  # A gRPC server begins the details of an unhandled exception so.
 
 Reading = Callable[[], Any]
 
@@ -124,5 +125,6 @@ def name_of(function: Callable[..., Any]) -> str:
 def described(error: BaseException) -> str:
     """Return an exception's type and the first line of its message, or the status of a failed gRPC call."""
     if type(error).__module__.startswith("grpc") and hasattr(error, "code"):
-        return error.code().name
+        is_unhandled = HANDLER_RAISED in str(error)  # The status is then UNKNOWN, which says nothing by itself.
+        return f"{error.code().name}: the server raised an exception" if is_unhandled else error.code().name
     return masked(": ".join([type(error).__name__, *str(error).strip().splitlines()[:1]]))
