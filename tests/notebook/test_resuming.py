@@ -25,6 +25,16 @@ def test_no_cell_that_is_left_out_defines_a_name_and_every_check_is_left_out():
     assert pattern("LEARNERS_ID").match(nbformat.v4.new_code_cell().id)
 
 
+def test_no_later_cell_needs_a_name_that_only_the_last_live_experiment_defines():
+    for path in given.lessons().rglob("[0-9]*.ipynb"):
+        cells = sittings.read_lesson(path)
+        for live in [cell for cell in cells if re.match(r"live(?!-helpers)\b", cell.id)][-1:]:
+            others = "\n".join(cell.source for cell in cells if cell is not live)
+            later = [each for cell in cells[cells.index(live) + 1 :] for each in statements.statements(cell.source)]
+            used = {name for each in later for name in each.uses_now | each.uses_later}
+            assert used & statements.bound(live.source) <= statements.bound(others), path.name
+
+
 def test_a_lesson_can_be_read_while_jupyter_saves_it(tmp_path):
     lesson = given.lessons() / "07_key_value.ipynb"
     (tmp_path / f".~{lesson.name}").write_bytes(lesson.read_bytes())

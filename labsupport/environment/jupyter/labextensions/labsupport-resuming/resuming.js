@@ -40,7 +40,10 @@
     const end = cells.indexOf(cell);
     const isStart = ({ model }) => model.getMetadata("tags")?.includes("sitting") || NEEDS_NOTHING_ABOVE.test(model.id);
     const start = Math.max(0, cells.slice(0, end + 1).findLastIndex(isStart));
-    return cells.slice(start, end).filter((one) => isPreparation(one) && !hasRun(one));
+    // Running a live experiment again would erase the reader's result. Only a second experiment may build on it.
+    const isLive = ({ model }) => model.type === "code" && /^live(?!-helpers)\b/.test(model.id);
+    const isNeeded = (one) => isPreparation(one) && one !== cells.findLast(isLive);
+    return cells.slice(start, end).filter((one) => isNeeded(one) && !hasRun(one));
   }
 
   async function runFirst(app, NotebookActions, panel, cells) {
