@@ -40,6 +40,8 @@ class Prediction(Choices):
         notebook = tour_route.running_notebook()
         stop = {"exercise": tour_route.task_in(notebook)} if notebook else {}
         record.add("prediction", name=self.name, guess=option, **stop)
+        if "actual" in _seen.get(self.name, {}):  # After Run All, the result precedes the prediction.
+            record.add(RESULT, name=self.name, **_seen[self.name])
 
     actual = ""
     because = ""

@@ -97,8 +97,9 @@ def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: E
 def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge, observed):
     verdict = verdict_on(path, judge, full=full, exercise=exercise)
     assert is_right(verdict, misconception(path)), VerdictCard(verdict).text()
-    if misconception(path) is not None:
+    if not full:
         CREDITS[path] = verdict.credit
+    if misconception(path) is not None:
         judging.assert_names_fault_and_sentence(verdict, exercise)
         assert not judging.demands_too_early(verdict, exercise), VerdictCard(verdict).text()
         for number in (number for number, witness in witnesses(exercise.id).items() if witness == path):

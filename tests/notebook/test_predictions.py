@@ -62,9 +62,13 @@ def test_the_overview_has_the_lessons_results_from_earlier_sittings(monkeypatch,
     assert predictions.what_you_saw().rows == [("How many?", "one", "2", "both count")]
 
 
-def test_a_result_without_a_prediction_leaves_no_file():
+def test_a_result_is_stored_only_once_it_has_a_prediction():
     predictions.saw("00-x", 2)
     assert not record.path().exists()
+    choose("one")
+    predictions._seen.clear()  # The kernel restarts.
+    predictions.predict("00-x", "How many?", ["one", "two"])
+    assert predictions.what_you_saw().rows == [("How many?", "one", "2", "")]
 
 
 def test_rerunning_a_question_keeps_the_prediction():

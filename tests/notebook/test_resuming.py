@@ -29,10 +29,14 @@ def test_no_later_cell_needs_a_name_that_only_the_last_live_experiment_defines()
     for path in given.lessons().rglob("[0-9]*.ipynb"):
         cells = sittings.read_lesson(path)
         for live in [cell for cell in cells if re.match(r"live(?!-helpers)\b", cell.id)][-1:]:
-            others = "\n".join(cell.source for cell in cells if cell is not live)
-            later = [each for cell in cells[cells.index(live) + 1 :] for each in statements.statements(cell.source)]
-            used = {name for each in later for name in each.uses_now | each.uses_later}
-            assert used & statements.bound(live.source) <= statements.bound(others), path.name
+            [sitting] = [one for one in sittings._sittings(cells) if live in one]
+            missing = set(statements.bound(live.source))
+            for index, cell in enumerate(sitting):
+                if cell is not live:
+                    missing -= statements.bound(cell.source)
+                if index > sitting.index(live):
+                    used = [each.uses_now | each.uses_later for each in statements.statements(cell.source)]
+                    assert not missing & set().union(*used), (path.name, cell.id)
 
 
 def test_a_lesson_can_be_read_while_jupyter_saves_it(tmp_path):
