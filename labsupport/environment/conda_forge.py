@@ -124,8 +124,9 @@ def _create(installer: str, prefix: Path, explicit: Path, line: StatusLine) -> N
 def _download_micromamba(scratch: Path, line: StatusLine) -> str:
     [package] = _download(locked_packages("micromamba"), scratch / "channel", line)
     program = scratch / "micromamba"
+    # Looking the program up by its name would decompress the whole archive, and then again up to the program.
     with tarfile.open(package) as archive:
-        member = archive.extractfile("bin/micromamba")
+        member = archive.extractfile(next(each for each in archive if each.name == "bin/micromamba"))
         assert member is not None  # The checksum has identified the archive.
         program.write_bytes(member.read())
     program.chmod(0o755)
