@@ -100,6 +100,7 @@ class Page:
     def __init__(self, client: BlockingKernelClient) -> None:
         self.client = client
         self.states = {}
+        self.captured = []  # An output widget has a request's ID only while that request's callback runs.
 
     def find(self, name: str, text: str) -> str:
         """Wait for an open widget that has the text in one of its attributes, and return the latest one's ID."""
@@ -116,7 +117,9 @@ class Page:
             content = message["content"]
             assert message["msg_type"] != "error", content
             if message["msg_type"] in ("comm_open", "comm_msg"):
-                self.states.setdefault(content["comm_id"], {}).update(content["data"].get("state", {}))
+                state = content["data"].get("state", {})
+                self.states.setdefault(content["comm_id"], {}).update(state)
+                self.captured += filter(None, [state.get("msg_id")])
             elif message["msg_type"] == "comm_close":
                 self.states.pop(content["comm_id"], None)
 
@@ -185,7 +188,8 @@ def test_a_callbacks_output_is_captured_with_ipywidgets_7(host, tmp_path):
     ):
         kernel.run(cell, cell_id="a")
         page.send(page.find("description", "Go"), CLICK)
-        assert page.find("msg_id", page.client.session.session)
+        [request] = until(lambda: page.receive() or page.captured, "an output widget to capture the click")
+        assert request.startswith(page.client.session.session)
 
 
 @pytest.mark.long
