@@ -192,7 +192,7 @@ def test_stop_ends_the_driver_and_removes_the_files(cluster):
 
 def test_a_java_without_the_required_modules_is_rejected(monkeypatch):
     monkeypatch.setattr(java, "_modules", lambda path: "java.base")
-    monkeypatch.setattr(java, "_all", lambda newest, complete: iter([java.Java("/small/java", "17.0.2")]))
+    monkeypatch.setattr(java, "_all", lambda newest, complete, limit_s: iter([java.Java("/small/java", "17.0.2")]))
     with pytest.raises(SetupError, match="full installation of Java 17 to 25") as caught:
         Spark.find_java()
     assert "17.0.2 at /small/java" in caught.value.cause and "openjdk" in caught.value.do
