@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 from labsupport.compat.old_names import old_name
@@ -141,9 +140,8 @@ def what_you_saw() -> Table:
 
 def _earlier_results() -> dict[str, dict[str, str]]:
     """Return the stored results of this lesson, whose number begins its file's name and its predictions' names."""
-    namespace = vars(sys.modules["__main__"])
-    files = [Path(str(namespace[variable])).name for variable in sittings.PATH_VARIABLES if variable in namespace]
-    lessons = {*(file.partition("_")[0] for file in files), *(name.partition("-")[0] for name in _seen)}
+    paths = sittings.notebook_paths(vars(sys.modules["__main__"]))
+    lessons = {*(path.name.partition("_")[0] for path in paths), *(name.partition("-")[0] for name in _seen)}
     results: dict[str, dict[str, str]] = {}
     for entry in record.entries(RESULT):
         name = str(entry.get("name"))

@@ -48,6 +48,11 @@ class Cell:
         return {name for each in statements.statements(self.source) if each.is_import for name in each.binds}
 
 
+def notebook_paths(namespace: Mapping[str, object]) -> list[Path]:
+    """Return the paths of the notebook that editors have stored among a kernel's variables."""
+    return [Path(str(namespace[variable])) for variable in PATH_VARIABLES if variable in namespace]
+
+
 def cells_to_run(name: str, source: str, cell_id: str, namespace: Mapping[str, object]) -> list[Cell]:
     """Return the cell from which to run the lesson so that `name` is defined.
 
@@ -58,7 +63,7 @@ def cells_to_run(name: str, source: str, cell_id: str, namespace: Mapping[str, o
         source, cell_id: The cell that failed. The ID is "" if the editor sent none.
         namespace: The kernel's variables.
     """
-    paths = [Path(str(namespace[variable])) for variable in PATH_VARIABLES if variable in namespace]
+    paths = notebook_paths(namespace)
     known = [path for path in paths if path.is_file()][:1]  # The path is outdated after the notebook was renamed.
     lessons = list(filter(None, map(read_lesson, known or sorted(Path().glob("*.ipynb")))))
     candidates = _cells_above(lessons, source, cell_id)

@@ -53,8 +53,7 @@ def standing(file: Path | None = None) -> dict[str, Any]:
 
 def running_notebook() -> Path | None:
     """Return the notebook of the tour that this kernel runs, or None if it runs another."""
-    namespace = vars(sys.modules["__main__"])
-    paths = [Path(str(namespace[variable])) for variable in sittings.PATH_VARIABLES if variable in namespace]
+    paths = sittings.notebook_paths(vars(sys.modules["__main__"]))
     if found := next(filter(task_in, paths), None):
         return found
     # A copy has another name, and testbook and nbconvert give none. The kernel's latest check then tells the stop.
