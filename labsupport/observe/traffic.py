@@ -11,10 +11,11 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from labsupport.observe.kernel_tap import kernel_tap
+from labsupport.observe.patching import wrapping
 from labsupport.observe.rerouting import Router, rerouting
 from labsupport.observe.wiretap import WireEvent
 from labsupport.observe.wiretap.lenient import running_servers
@@ -68,6 +69,8 @@ class Traffic(Router):
         self._tap.observers.append(self._see_message)
         self._hooks.callback(self._tap.observers.remove, self._see_message)
         self._hooks.enter_context(rerouting(self, (), {}))
+        for method in ("send", "sendall"):
+            self._hooks.enter_context(wrapping(socket.socket, method, self._send))
         if "grpc" in sys.modules:
             from labsupport.observe.rpc.client import reporting_clients
 
@@ -77,13 +80,22 @@ class Traffic(Router):
         self._hooks.close()
 
     @contextlib.contextmanager
-    def acting_as(self, name: str) -> Iterator[None]:
-        """Attribute this thread's new connections and its gRPC calls to the part `name`."""
+    def acting_as(self, name: str, sockets: set[socket.socket]) -> Iterator[None]:
+        """Attribute this thread's new connections and its gRPC calls to the part `name`.
+
+        The sockets on which it sends are added to `sockets`.
+        """
         self._thread.client = name
+        self._thread.sockets = sockets
         try:
             yield
         finally:
-            del self._thread.client
+            vars(self._thread).clear()
+
+    def _send(self, original: Callable[..., Any], connection: socket.socket, *arguments: Any) -> Any:
+        if hasattr(self._thread, "sockets"):
+            self._thread.sockets.add(connection)
+        return original(connection, *arguments)
 
     @property
     def _client(self) -> str:

@@ -5,15 +5,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import copy
-import inspect
 import signal
 import threading
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from labsupport.errors import LearnerError
+from labsupport.processes import user_functions
 
 CALL_TIMEOUT_S = 120.0
 MIN_PATIENCE_S = 5.0
@@ -110,13 +109,8 @@ def is_same(one: Any, other: Any) -> bool:
 def call(function: Callable[[], Any], timeout_s: float = CALL_TIMEOUT_S) -> Any:
     """Call a plain or an async function. The caller's thread may be in an event loop, as a notebook's is."""
     value = function()
-    if not inspect.iscoroutine(value):
-        return value
-    thread = ThreadPoolExecutor(1)
-    future = thread.submit(asyncio.run, asyncio.wait_for(value, timeout_s))
-    thread.shutdown(wait=False)
     try:
-        return future.result()
+        return user_functions.awaited(value, timeout_s)
     except (asyncio.TimeoutError, RuntimeError) as error:
         raise LearnerError(
             f"{value.__name__}() raised {error!r}.",

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import math
 import numbers
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any
 
 from labsupport.errors import LearnerError
 from labsupport.node.text import masked
+from labsupport.processes import user_functions
 
 MIN_INTERVAL_S = 0.2
 MAX_INTERVAL_S = 0.6
@@ -36,6 +38,8 @@ class _Result:
 class Readings:
     """The latest results of functions that each return a value, or a dict of named values.
 
+    A name that an earlier function has is numbered, as in "lambda 2".
+
     Args:
         on_demand: Whether `latest` calls the functions itself. A simulation needs this, because it is not thread-safe.
 
@@ -54,6 +58,9 @@ class Readings:
         self.is_resting = False
         self._results = [_Result()] * len(listed)
         self._names: list[dict[str, None]] = [{} for _ in listed]
+        # This holds the names that each function has returned. Until its first result, it reserves its own.
+        self._returned: list[dict[str, None] | None] = [None] * len(listed)
+        self._own_names = list(map(name_of, listed))
         self._closed = threading.Event()
         self._on_demand: list[Any] = listed if on_demand else []
         for arguments in () if on_demand else enumerate(listed):
@@ -65,12 +72,12 @@ class Readings:
     @property
     def names(self) -> list[str]:
         """The names that have had a number, in the order of the functions."""
-        return list(dict.fromkeys(name for names in self._names for name in names))
+        return [name for group in self.groups for name in group]
 
     @property
     def groups(self) -> list[list[str]]:
         """The `names` of each function."""
-        return list(map(list, self._names))
+        return [[labels[name] for name in names] for names, labels in zip(self._names.copy(), self._labels(), strict=True)]
 
     @property
     def errors(self) -> list[str]:
@@ -79,14 +86,37 @@ class Readings:
 
     def latest(self) -> dict[str, Any]:
         """Return the current values by name, without those that cannot be read now."""
-        if self._on_demand:
-            self._results = list(map(_read, self._on_demand))
-        current = [result.values for result in self._results if result.is_valid]
-        return {name: value for values in current for name, value in values.items() if value is not None}
+        for index, function in enumerate(self._on_demand):
+            self._keep(index, _read(function))
+        return {name: value for name, value in self._current().items() if value is not None}
 
     def lacks(self, name: str) -> bool:
         """Return whether all functions work, and none of them returns this name."""
-        return name not in self.names and all(each.is_valid and name not in each.values for each in self._results)
+        return name not in self.names and all(each.is_valid for each in self._results) and name not in self._current()
+
+    def _current(self) -> dict[str, Any]:
+        labeled = zip(self._results.copy(), self._labels(), strict=True)
+        return {labels[name]: value for each, labels in labeled if each.is_valid for name, value in each.values.items()}
+
+    def _labels(self) -> list[dict[str, str]]:
+        """Return, for each function, the distinct label of each of its names."""
+        taken: set[str] = set()
+        all_labels = []
+        for own_name, returned in zip(self._own_names, self._returned, strict=True):
+            labels = {}
+            for name in [own_name] if returned is None else returned:
+                labels[name] = numbered(name, taken)
+                taken.add(labels[name])
+            all_labels.append(labels)
+        return all_labels
+
+    def _keep(self, index: int, result: _Result) -> None:
+        """Store a result. The names come first, so that another thread never sees a value without its label."""
+        if not result.error:
+            self._returned[index] = (self._returned[index] or {}) | dict.fromkeys(result.values)
+        plotted = (name for name, value in result.values.items() if is_number(value))
+        self._names[index] = self._names[index] | dict.fromkeys(plotted)
+        self._results[index] = result
 
     def numbers(self) -> dict[str, Any]:
         """Return the current values that can be plotted."""
@@ -97,16 +127,13 @@ class Readings:
         while not self._closed.wait(interval_s):
             began = time.monotonic()
             if not self.is_resting:
-                result = _read(function)
-                plotted = (name for name, value in result.values.items() if is_number(value))
-                self._names[index] = self._names[index] | dict.fromkeys(plotted)
-                self._results[index] = result
+                self._keep(index, _read(function))
             interval_s = min(max(MIN_INTERVAL_S, REST_FACTOR * (time.monotonic() - began)), MAX_INTERVAL_S)
 
 
 def _read(function: Reading) -> _Result:
     try:
-        value = function()
+        value = user_functions.call(function)
         named = value if isinstance(value, Mapping) else {name_of(function): value}
         return _Result(time.monotonic(), {str(name): each for name, each in named.items()})
     except Exception as error:
@@ -120,6 +147,12 @@ def is_number(value: object) -> bool:
 def name_of(function: Callable[..., Any]) -> str:
     """Return a function's name as a label, such as "queue length"."""
     return getattr(getattr(function, "func", function), "__name__", "value").strip("<>").replace("_", " ")
+
+
+def numbered(name: str, taken: Container[str]) -> str:
+    """Return `name`, or the first of "name 2", "name 3" and so on that is not taken."""
+    candidates = itertools.chain([name], (f"{name} {number}" for number in itertools.count(2)))
+    return next(candidate for candidate in candidates if candidate not in taken)
 
 
 def described(error: BaseException) -> str:

@@ -11,6 +11,7 @@ from html import escape
 from typing import Any
 
 from labsupport.errors import LearnerError
+from labsupport.processes import user_functions
 from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
 from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.charts.live_chart import LiveChart
@@ -37,7 +38,7 @@ class Challenge:
     def observe(self, seen: Mapping[str, Any], is_simultaneous: bool = False) -> None:
         """Run the test. It must hold twice in a row, unless all the readings were taken at the same moment."""
         if not self.is_met:
-            is_true = bool(self.test(seen))
+            is_true = bool(user_functions.call(self.test, seen))
             self.is_met = is_true and (self.was_true or is_simultaneous)
             self.was_true = is_true
 

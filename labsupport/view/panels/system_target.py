@@ -17,7 +17,7 @@ from labsupport.processes import widget_callbacks
 from labsupport.services.lifecycle.base import Service, running_services
 from labsupport.services.lifecycle.node import ServiceNode
 from labsupport.services.network.proxy import Proxy
-from labsupport.view.charts.readings import MAX_AGE_S
+from labsupport.view.charts.readings import MAX_AGE_S, numbered
 from labsupport.view.panels.cluster_map import Row
 from labsupport.view.panels.panel_targets import HEARTBEAT_BYTES, VITALS_INTERVAL_S, Target
 from labsupport.view.panels.parts import ClientPart, Part, ProcessPart, ProxyPart, ServerPart
@@ -25,7 +25,7 @@ from labsupport.view.panels.system_map import Box, Dot, SystemMap, Wire
 
 DOT_LIFETIME_S = 0.8
 LABEL_LIFETIME_S = 3.0
-CLIENT_TIMEOUT_S = 5.0  # When an experiment ends, a call that is in progress gets this long to finish.
+CLIENT_TIMEOUT_S = 0.5  # When a panel closes, a call that is in progress gets this long to finish.
 
 _open: list[SystemTarget] = []
 _dot_numbers = itertools.count()
@@ -103,8 +103,7 @@ class SystemTarget(Target):
             )
 
     def _place(self, part: Part, column: int, row: float) -> None:
-        numbered = (f"{part.name} {number}" for number in itertools.count(2))
-        part.name = next(name for name in itertools.chain([part.name], numbered) if name not in self.parts)
+        part.name = numbered(part.name, self.parts)
         if isinstance(part, ServerPart | ProxyPart):
             self._seen.servers[part.subject.port] = part.name
         # Other threads iterate over these dictionaries, so they are replaced and not changed.
@@ -268,11 +267,21 @@ class SystemTarget(Target):
     def close(self) -> None:
         self._closed.set()
         _open.remove(self)
-        self._seen.close()
         for part in self.parts.values():
             part.close()
+        with contextlib.closing(self._seen):
+            self._end_clients()
         for part in self._of(ProcessPart):  # A restart that is in progress must not outlive `clean_up`.
             part.thread.join()
+
+    def _end_clients(self) -> None:
+        deadline = time.monotonic() + CLIENT_TIMEOUT_S
+        try:
+            for part in self._of(ClientPart):
+                part.thread.join(max(0.0, deadline - time.monotonic()))
+        finally:
+            for part in self._of(ClientPart):
+                part.abort()
 
     def discard_hidden(self) -> None:
         """Stop the processes whose cards have given way to their boxes."""
@@ -290,5 +299,3 @@ class SystemTarget(Target):
         for service in self._services:
             if service in running_services():
                 service.recover()
-        for part in self._of(ClientPart):
-            part.thread.join(CLIENT_TIMEOUT_S)
