@@ -24,9 +24,9 @@ from labsupport.view.cards import VerdictCard
 from labsupport.view.panels import by_hand, network_picture, node_states
 from labsupport.view.panels.by_hand import HandView, Sliders
 from labsupport.view.panels.cluster_map import LEADS, Row
-from labsupport.view.panels.experiment import Performance
 from labsupport.view.panels.live import Choices
 from labsupport.view.panels.panel import Panel
+from labsupport.view.panels.performance import Performance
 from labsupport.view.player import CONTROLS, sources
 
 STYLE = Path(__file__).with_suffix(".css").read_text("utf-8")

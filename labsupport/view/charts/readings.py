@@ -77,7 +77,9 @@ class Readings:
     @property
     def groups(self) -> list[list[str]]:
         """The `names` of each function."""
-        return [[labels[name] for name in names] for names, labels in zip(self._names.copy(), self._labels(), strict=True)]
+        return [
+            [labels[name] for name in names] for names, labels in zip(self._names.copy(), self._labels(), strict=True)
+        ]
 
     @property
     def errors(self) -> list[str]:

@@ -19,8 +19,9 @@ from labsupport.view.diagrams.log_rows import log_of, row_of
 from labsupport.view.diagrams.logs import Logs, log_table, variables
 from labsupport.view.looks import NO_MATH
 from labsupport.view.panels import network_picture, node_states, panel_page
-from labsupport.view.panels.experiment import Challenge, Experiment, keep_knobs_in_view
+from labsupport.view.panels.experiment import Challenge, Experiment
 from labsupport.view.panels.live import Live, button
+from labsupport.view.panels.performance import keep_knobs_in_view
 from labsupport.view.spacetime.picture import SpaceTime
 
 STEPS = 20  # A slider for a float divides its range into this many steps. A slider for an int has steps of 1.

@@ -1,28 +1,19 @@
-"""Hold what turns a `Panel` into an experiment: its readings, its challenges and the reader's knobs."""
+"""Hold what turns a `Panel` into an experiment: its readings and its challenges."""
 
 from __future__ import annotations
 
-import contextlib
-import contextvars
 import dataclasses
 import time
 from collections.abc import Callable, Mapping, Sequence
 from html import escape
 from typing import Any
 
-from labsupport.errors import LearnerError
 from labsupport.processes import user_functions
-from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
-from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.charts.live_chart import LiveChart
 from labsupport.view.charts.readings import Reading, Readings, described, is_number
-from labsupport.view.player import sources
 
 UNATTENDED_S = 180.0
-HEAD_START_S = 0.7  # After Run All, the first picture is also the last, so it should have messages and readings.
 SAME_TURN_S = 1.5  # The changes of one knob within this time get a single mark.
-
-_playing: list[Any] = []
 
 
 @dataclasses.dataclass
@@ -133,83 +124,3 @@ class Experiment:
     def close(self) -> None:
         if self.chart:
             self.chart.close()
-
-
-class Performance:
-    """A panel below its knobs in a cell's output, until the next cell runs. A still then takes their place."""
-
-    def __init__(self, panel: Any, experiment: Experiment, knobs: Sequence[Any]) -> None:
-        import ipywidgets
-        from IPython.display import display
-
-        self.panel = panel
-        self._undo = contextlib.ExitStack()
-        for knob in knobs:
-            if not isinstance(knob, ipywidgets.Widget):
-                raise LearnerError(f"{knob!r} is not a widget.", do="pass each knob, as in panel.play(slider, button)")
-            self._follow(knob, experiment)
-        row = ipywidgets.HBox(knobs, layout={"flex_flow": "row wrap", "grid_gap": "0 12px"})
-        column = ipywidgets.VBox([row, panel.widget]).add_class("lab-experiment")
-        self._view = column.get_view_spec()
-        for widget in (row, row.layout, column, column.layout, panel.widget):
-            self._undo.callback(widget.close)
-        self._handle: Any = None
-        # With the cell's context, the last update belongs to this cell. nbclient fails on it otherwise.
-        self._context = contextvars.copy_context()
-        shell = ipython_shell()
-        if hasattr(shell, "kernel"):
-            keep_knobs_in_view()
-            if not experiment.is_simulated:
-                time.sleep(HEAD_START_S)
-            self._handle = display(self, display_id=True)
-            shell.events.register("pre_run_cell", _end_all)  # IPython registers a function only once.
-            _playing.append(panel)
-            self._undo.callback(_playing.remove, panel)
-
-    def _follow(self, knob: Any, experiment: Experiment) -> None:
-        def turned(change: Any) -> None:
-            old, new = (f"{value:g}" if is_number(value) else value for value in (change.old, change.new))
-            if isinstance(change.new, bool):
-                new = "on" if change.new else "off"
-            if new != old:  # A slider reports a rounding error when it appears.
-                experiment.attend(f"{getattr(knob, 'description', '')} {new}", knob)
-
-        def clicked(button: Any) -> None:
-            experiment.attend(button.description)
-
-        if hasattr(knob, "on_click"):
-            knob.on_click(clicked)
-            self._undo.callback(knob.on_click, clicked, remove=True)
-        elif hasattr(knob, "value") and hasattr(knob, "disabled"):  # A label has a value too, but takes no input.
-            knob.observe(turned, "value")
-            self._undo.callback(knob.unobserve, turned, "value")
-            if getattr(getattr(knob, "style", None), "description_width", None) == "":
-                knob.style.description_width = "initial"  # By default, ipywidgets cuts a description off.
-        for child in getattr(knob, "children", ()):
-            self._follow(child, experiment)
-
-    def _still(self) -> dict[str, str]:
-        return {"text/html": self.panel.page(), "text/plain": self.panel.text()}
-
-    def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
-        return {WIDGET_MIME: self._view, **self._still()}
-
-    def end(self) -> None:
-        """Replace the widgets with the panel's last picture, which needs no kernel."""
-        if self._handle:
-            self._context.run(self._handle.update, self._still(), raw=True)
-        self._undo.close()
-
-
-def keep_knobs_in_view() -> None:
-    """Make the notebook scroll to the widget that the running cell is about to display."""
-    if running_cell_id():
-        from IPython.display import display
-
-        script = f"<script data-for-widget>{sources('keep_in_view.js')}</script>"
-        display(HIDDEN | {"text/html": HIDDEN["text/html"] + script}, raw=True)
-
-
-def _end_all(cell: object = None) -> None:
-    for panel in _playing.copy():
-        panel.close()

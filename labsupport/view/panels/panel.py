@@ -24,9 +24,10 @@ from labsupport.view.cards import Table
 from labsupport.view.charts.readings import is_number, name_of
 from labsupport.view.panels import panel_page
 from labsupport.view.panels.cluster_map import BETWEEN, LINK, Row, drawing
-from labsupport.view.panels.experiment import Challenge, Experiment, Performance
+from labsupport.view.panels.experiment import Challenge, Experiment
 from labsupport.view.panels.live import Live, button
 from labsupport.view.panels.panel_targets import HEARTBEAT_BYTES, Direction, ServiceTarget, WorldTarget, target_for
+from labsupport.view.panels.performance import Performance, ending
 
 POLL_INTERVAL_S = 0.25
 SIGNS = {"running": "● running", "paused": "‖ paused", "stopped": "✗ down", "starting": "○ starting"}
@@ -184,15 +185,23 @@ class Panel(Live):
         """Show a goal above the map, and tick it once ``test(readings)`` is true. The test must not block."""
         self._experiment.challenges.append(Challenge(text, test))
 
-    def play(self, *knobs: Any) -> None:
+    def play(self, *knobs: Any, keep_running: bool = False) -> None:
         """Display the panel below a row of ipywidgets, as an experiment that lasts until you run another cell.
 
-        The panel then stops its processes and proxies, repairs its servers, and leaves its last picture.
+        The panel then stops its processes and proxies, repairs its servers, and leaves its last picture. Its button
+        *End* does the same.
+
+        Args:
+            knobs: The widgets.
+            keep_running: Whether the cells that you add in JupyterLab run beside the experiment, so that they can query
+                the system. A process that they spawn gets a box. A cell of the course or another `play` ends it.
         """
         if self._closed or self._performance:
             raise LearnerError("This experiment has already been played.", do="run the cell that makes its panel again")
         open_views.add(self, if_cell_fails=self._abandon)
-        self._performance = Performance(self, self._experiment, knobs)
+        self._performance = Performance(self, self._experiment, knobs, keep_running)
+        if self._system:
+            self._system.takes_any_process = keep_running
 
     # Commands
 
@@ -223,6 +232,13 @@ class Panel(Live):
 
     def close(self) -> None:
         """Stop updating the panel and remove its buttons. Unless you have called `play`, the system stays as it is."""
+        with ending:
+            self._close()
+
+    def _close(self, successor: Panel | None = None) -> None:
+        """Close the panel, and leave running whatever `successor` also shows."""
+        if self._system and successor and successor._system:
+            self._system.hand_over(successor._system)
         with self._lock:
             if self._closed:
                 return
@@ -251,6 +267,8 @@ class Panel(Live):
             self.chosen = "" if name == self.chosen else name
         elif action == panel_page.CONTINUE:
             self._experiment.attend()
+        elif action == panel_page.END:
+            self.close()
         else:
             self.order(action, name)
 
@@ -343,11 +361,15 @@ class Panel(Live):
         """
         if self._last_views:
             return self._last_views[0]
+        end = button("End", panel_page.END) if self._performance else ""
         if self._system:
-            return panel_page.of_system(self._system, self._experiment, is_live=True, failure=self._failure)
-        if self._has_readings or self._experiment.challenges:
+            notice = button("Restart everything", panel_page.RESTART_EVERYTHING) + end
+            return panel_page.of_system(self._system, self._experiment, True, notice, failure=self._failure)
+        if self._has_readings or self._experiment.challenges or self._performance:
             errors = self._experiment.errors
-            return panel_page.framed(self._cluster_controls(), self._experiment, is_live=True, errors=errors)
+            return panel_page.framed(
+                self._cluster_controls(), self._experiment, is_live=True, notice=end, errors=errors
+            )
         return self._cluster_controls()
 
     def _cluster_controls(self) -> str:

@@ -13,6 +13,7 @@ from labsupport.view.player import sources
 
 RESTART_EVERYTHING = "restart everything"
 CONTINUE = "continue"
+END = "end"
 ENDED = "Ended. Run this cell to play again."
 STYLE = f"<style>{sources('panels/system.css')}</style>"
 
@@ -31,7 +32,7 @@ def of_system(system: Any, experiment: Experiment, is_live: bool = False, notice
         system.picture(boxes, clickable=is_live),
         experiment,
         is_live=is_live,
-        notice=button("Restart everything", RESTART_EVERYTHING) if is_live else notice,
+        notice=notice,
         errors=[failure, *errors],
         boxes=[box.name for box in boxes],
         footer=tracebacks,

@@ -173,6 +173,10 @@ class ClientPart(Part):
                 connection.shutdown(socket.SHUT_RDWR)
 
     def _serve(self) -> None:
+        with contextlib.suppress(SystemExit):  # `abort` raises this.
+            self._call_when_due()
+
+    def _call_when_due(self) -> None:
         due = 1.0  # This is the part of the next call that the elapsed time has paid for.
         previous = time.monotonic()
         while not self._closed:

@@ -34,16 +34,17 @@ _dot_numbers = itertools.count()
 def offer(process: Any) -> bool:
     """Give a new process to the open panels, and return whether its box replaces its card.
 
-    It takes over the boxes with its name. If a widget's callback has spawned it, it may get a new box.
+    It takes over the boxes with its name. Otherwise it gets a new box, if a widget's callback has spawned it, or a cell
+    that runs beside an experiment. Such a cell also shows the card.
     """
     takers = [target for target in _open.copy() if isinstance(target.parts.get(process.name), ProcessPart)]
     for target in takers:
         target.parts[process.name].subject = process
-    if not widget_callbacks.is_running():
-        return False
-    if not takers and _open:
-        _open[-1].add(process)
-    return bool(_open)
+    is_from_callback = widget_callbacks.is_running()
+    hosts = [target for target in _open.copy() if is_from_callback or target.takes_any_process]
+    if hosts and not takers:
+        hosts[-1].add(process)
+    return is_from_callback and bool(hosts)
 
 
 class SystemTarget(Target):
@@ -52,6 +53,8 @@ class SystemTarget(Target):
     def __init__(self, system: Sequence[Any]) -> None:
         super().__init__(system)
         self.parts: dict[str, Part] = {}
+        self.takes_any_process = False
+        self._handed_over: list[Any] = []
         self._places: dict[str, tuple[int, float]] = {}
         self._labeled: set[str] = set()  # A request in these boxes would be mistaken for their reading.
         self._seen = Traffic()
@@ -275,12 +278,13 @@ class SystemTarget(Target):
             part.thread.join()
 
     def _end_clients(self) -> None:
+        clients = [part for part in self._of(ClientPart) if part.thread is not threading.current_thread()]
         deadline = time.monotonic() + CLIENT_TIMEOUT_S
         try:
-            for part in self._of(ClientPart):
+            for part in clients:
                 part.thread.join(max(0.0, deadline - time.monotonic()))
         finally:
-            for part in self._of(ClientPart):
+            for part in clients:
                 part.abort()
 
     def discard_hidden(self) -> None:
@@ -289,11 +293,17 @@ class SystemTarget(Target):
             if part.subject._is_in_panel:
                 part.subject._discard()
 
+    def hand_over(self, successor: SystemTarget) -> None:
+        """Leave the processes and proxies that another panel also shows to that panel."""
+        self._handed_over = [part.subject for part in successor.parts.values()]
+
     def reset(self) -> None:
         for part in self._of(ProcessPart):
-            part.subject._discard()
+            if part.subject not in self._handed_over:
+                part.subject._discard()
         for part in self._of(ProxyPart):
-            part.subject.close()
+            if part.subject not in self._handed_over:
+                part.subject.close()
         for part in self._of(ServerPart):
             part.thread.join()
         for service in self._services:

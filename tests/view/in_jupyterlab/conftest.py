@@ -140,7 +140,10 @@ class NotebookPage:
 def write_notebook(file: pathlib.Path, cells) -> None:
     kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
     metadata = nbformat.from_dict({"kernelspec": kernel})
-    nbformat.write(new_notebook(cells=[new_code_cell(cell) for cell in cells], metadata=metadata), file)
+    named = [
+        new_code_cell(cell, id=f"cell-{number}") for number, cell in enumerate(cells)
+    ]  # The course names its cells.
+    nbformat.write(new_notebook(cells=named, metadata=metadata), file)
 
 
 names = (f"a_notebook_{number}" for number in itertools.count())

@@ -48,10 +48,11 @@ MOVED_CONTROLS = """view => {
 }"""
 
 
-def cells_of(number):
+def cells_of(number, kind=None):
     """Return the sources of a solved notebook's cells by ID. 7 is a stop of the tour, and "07" is a lesson."""
     lesson = catalogue.lesson(number) if isinstance(number, str) else catalogue.TOUR[number - 1]
-    return {cell.id: cell.source for cell in nbformat.read(catalogue.solved_notebook(lesson), 4).cells}
+    cells = nbformat.read(catalogue.solved_notebook(lesson), 4).cells
+    return {cell.id: cell.source for cell in cells if kind in (None, cell.cell_type)}
 
 
 class Player:

@@ -1,0 +1,137 @@
+"""Display a `Panel` below its knobs, and decide which later cell ends that experiment.
+
+Any cell ends it, unless it was played with ``keep_running=True``. A cell that the reader has added then runs beside
+it. Such a cell has an ID that the editor generated, whereas the course names its cells.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import re
+import threading
+import time
+from collections.abc import Sequence
+from typing import Any
+
+from labsupport.errors import LearnerError
+from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
+from labsupport.processes.widget_callbacks import WIDGET_MIME
+from labsupport.view.charts.readings import is_number
+from labsupport.view.panels.experiment import Experiment
+from labsupport.view.player import sources
+
+HEAD_START_S = 0.7  # After Run All, the first picture is also the last, so it should have messages and readings.
+GENERATED_CELL_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f-]{27})?")  # JupyterLab makes a UUID, and nbformat its first part.
+
+_playing: list[Performance] = []
+# A click may be handled in a thread of its own. A cell waits for this lock until the servers have been repaired.
+ending = threading.RLock()
+
+
+class Performance:
+    """A panel below its knobs in a cell's output, until the experiment ends. A still then takes their place."""
+
+    def __init__(self, panel: Any, experiment: Experiment, knobs: Sequence[Any], keep_running: bool) -> None:
+        import ipywidgets
+        from IPython.display import display
+
+        self.panel = panel
+        self._experiment = experiment
+        self._keeps_running = keep_running
+        self._cell = running_cell_id()
+        self._undo = contextlib.ExitStack()
+        for knob in knobs:
+            if not isinstance(knob, ipywidgets.Widget):
+                raise LearnerError(f"{knob!r} is not a widget.", do="pass each knob, as in panel.play(slider, button)")
+            self._follow(knob, experiment)
+        row = ipywidgets.HBox(knobs, layout={"flex_flow": "row wrap", "grid_gap": "0 12px"})
+        column = ipywidgets.VBox([row, panel.widget]).add_class("lab-experiment")
+        self._view = column.get_view_spec()
+        for widget in (row, row.layout, column, column.layout, panel.widget):
+            self._undo.callback(widget.close)
+        self._handle: Any = None
+        # With the cell's context, the last update belongs to this cell. nbclient fails on it otherwise.
+        self._context = contextvars.copy_context()
+        shell = ipython_shell()
+        if hasattr(shell, "kernel"):
+            self._replace_earlier()
+            keep_knobs_in_view()
+            if not experiment.is_simulated:
+                time.sleep(HEAD_START_S)
+            self._handle = display(self, display_id=True)
+            shell.events.register("pre_run_cell", before_cell)  # IPython registers a function only once.
+            shell.events.register("post_run_cell", after_cell)
+            _playing.append(self)
+            self._undo.callback(_playing.remove, self)
+
+    def _follow(self, knob: Any, experiment: Experiment) -> None:
+        def turned(change: Any) -> None:
+            old, new = (f"{value:g}" if is_number(value) else value for value in (change.old, change.new))
+            if isinstance(change.new, bool):
+                new = "on" if change.new else "off"
+            if new != old:  # A slider reports a rounding error when it appears.
+                experiment.attend(f"{getattr(knob, 'description', '')} {new}", knob)
+
+        def clicked(button: Any) -> None:
+            experiment.attend(button.description)
+
+        if hasattr(knob, "on_click"):
+            knob.on_click(clicked)
+            self._undo.callback(knob.on_click, clicked, remove=True)
+        elif hasattr(knob, "value") and hasattr(knob, "disabled"):  # A label has a value too, but takes no input.
+            knob.observe(turned, "value")
+            self._undo.callback(knob.unobserve, turned, "value")
+            if getattr(getattr(knob, "style", None), "description_width", None) == "":
+                knob.style.description_width = "initial"  # By default, ipywidgets cuts a description off.
+        for child in getattr(knob, "children", ()):
+            self._follow(child, experiment)
+
+    def _replace_earlier(self) -> None:
+        """End the experiments of other cells, whose clients and faults would disturb this one."""
+        with ending:
+            for other in _playing.copy():
+                if other._cell != self._cell:
+                    other.panel._close(successor=self.panel)
+
+    def _runs_beside(self, cell: str) -> bool:
+        return self._keeps_running and cell != self._cell and bool(GENERATED_CELL_ID.fullmatch(cell))
+
+    def _still(self) -> dict[str, str]:
+        return {"text/html": self.panel.page(), "text/plain": self.panel.text()}
+
+    def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
+        return {WIDGET_MIME: self._view, **self._still()}
+
+    def end(self) -> None:
+        """Replace the widgets with the panel's last picture, which needs no kernel."""
+        if self._handle:
+            self._context.run(self._handle.update, self._still(), raw=True)
+        self._undo.close()
+
+
+def keep_knobs_in_view() -> None:
+    """Make the notebook scroll to the widget that the running cell is about to display."""
+    if running_cell_id():
+        from IPython.display import display
+
+        script = f"<script data-for-widget>{sources('keep_in_view.js')}</script>"
+        display(HIDDEN | {"text/html": HIDDEN["text/html"] + script}, raw=True)
+
+
+def before_cell(cell: object = None) -> None:
+    """End the experiments that the running cell does not run beside, and wake the others."""
+    with ending:
+        for performance in _playing.copy():
+            if performance._runs_beside(running_cell_id()):
+                performance._experiment.attend()
+            else:
+                performance.panel.close()
+
+
+def after_cell(result: object = None) -> None:
+    """Redraw the simulations, which a cell may have changed. A real system has a thread for that."""
+    for performance in _playing.copy():
+        if performance._experiment.is_simulated:
+            performance._experiment.poll()
+            performance.panel.show()

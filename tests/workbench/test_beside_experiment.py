@@ -1,0 +1,185 @@
+"""A reader's cell runs beside a live experiment, any other cell ends it, and nothing of it outlives its end."""
+
+import asyncio
+import random
+import threading
+import time
+import uuid
+
+import nbformat
+import pytest
+import redis
+
+from labsupport import Node, Panel, Sliders, World
+from labsupport.view import open_views
+from labsupport.view.charts.readings import Readings
+from labsupport.view.panels.performance import GENERATED_CELL_ID
+from tests.kernels import lab_variables, started_kernel
+from tests.lessons.kernel import ROOT
+from tests.waiting import until
+
+SETUP = """
+import time, redis, ipywidgets
+from labsupport import Node, Panel, Redis, World, spawn
+server = Redis().start(external=False)
+processes = []
+def start(name):
+    processes.append(spawn(time.sleep, 600, name=name))
+    return processes[-1]
+def play(**options):
+    global panel
+    panel = Panel([server, start("worker")])
+    panel.play(**options)
+def kill():
+    panel.order("kill", "Redis")
+    while server.nodes[0].state != "stopped":
+        time.sleep(0.02)
+def report():
+    boxes = [] if panel._closed else [row.name for row in panel.rows()[1:]]
+    print(server.nodes[0].state, sorted(each.name for each in processes if each.running), sorted(boxes))
+"""
+ADDED = [str(uuid.UUID(int=7)), "0123abcd"]
+OTHERS = ["cleanup", "x-T-1", "", "vscode-notebook-cell:/tour.ipynb#W3sZmlsZQ%3D%3D"]
+
+
+@pytest.fixture(autouse=True)
+def _close_views():
+    yield
+    open_views.close_all()
+
+
+@pytest.fixture(scope="module")
+def kernel(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("beside")
+    with started_kernel(folder, lab_variables(folder)) as kernel:
+        assert not kernel.run(SETUP, "setup").error
+        yield kernel
+
+
+@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 8))])
+def test_the_system_is_as_the_rule_says_after_any_sequence_of_cells(kernel, seed):
+    choice = random.Random(seed)
+    owner, keeps_running, state, names = None, False, "running", []
+    for step in range(14):
+        cell = choice.choice([*ADDED * 5, "live", *OTHERS]) if step else "live"
+        if not (keeps_running and cell in ADDED and cell != owner):
+            owner, keeps_running, state, names = None, False, "running", []
+        action = choice.choice(["play", "kill", "kill", "spawn", "spawn", "look", "end"] if names else ["play", "look"])
+        if action == "play" or not step:
+            owner, keeps_running, state, names = cell, choice.random() < 0.8, "running", ["worker"]
+            code = "play(keep_running=True)" if keeps_running else "play()"
+        elif action == "kill":
+            code, state = "kill()", "stopped"
+        elif action == "spawn":
+            code, names = f"start('extra-{step}')", sorted([*names, f"extra-{step}"])
+        elif action == "end":
+            code = "panel.act('end', None)"
+            owner, keeps_running, state, names = None, False, "running", []
+        else:
+            code = "pass"
+        output = kernel.run(f"{code}\nreport()", cell)
+        assert (output.error, output.stdout) == ("", f"{state} {names} {names}\n"), (step, cell, code)
+
+
+def test_a_cell_waits_until_a_click_in_another_thread_has_repaired_the_servers(kernel):
+    kernel.run("play(keep_running=True); kill()", "live")
+    click = "import threading; threading.Thread(target=panel.act, args=('end', None)).start()"
+    kernel.run(f"{click}\nwhile not panel._closed: time.sleep(0.001)", ADDED[0])
+    assert kernel.run("print(redis.Redis.from_url(server.url).ping())", "next").stdout == "True\n"
+
+
+def test_a_readers_cell_wakes_a_resting_experiment_and_redraws_a_simulation(kernel):
+    kernel.run("play(keep_running=True); panel._experiment._attended_at -= 1000", "live")
+    assert kernel.run("print(panel._experiment.is_resting)", ADDED[0]).stdout == "False\n"
+    kernel.run(
+        "world = World(Node); panel = Panel(world, [lambda: {'now': world.now_s}])\npanel.play(keep_running=True)", "a"
+    )
+    kernel.run("world.run(until_s=7.5)", ADDED[0])
+    assert kernel.run("print('7.5' in panel._widget.page)", ADDED[0]).stdout == "True\n"
+
+
+def test_the_course_names_all_its_cells_and_its_experiments_keep_running():
+    cells = [cell for path in (ROOT / "solutions").rglob("[!.]*.ipynb") for cell in nbformat.read(path, 4).cells]
+    assert [cell.id for cell in cells if GENERATED_CELL_ID.fullmatch(cell.id)] == []
+    plays = [line for cell in cells for line in cell.source.splitlines() if line.strip().startswith("panel.play(")]
+    assert plays and all("keep_running=True" in line for line in plays)
+
+
+@pytest.mark.parametrize("design", ["own", "shared", "persistent", "async", "sleepy"])
+def test_a_client_ends_with_its_experiment(server, design):
+    store = redis.Redis.from_url(server.url, socket_timeout=None)
+    store.ping()
+    asleep, woken = threading.Event(), threading.Event()
+
+    def own():
+        redis.Redis.from_url(server.url, socket_timeout=None).blpop("jobs")
+
+    def persistent():
+        while True:
+            try:
+                own()
+            except Exception:
+                time.sleep(0.01)
+
+    async def awaiting():
+        await redis.asyncio.Redis.from_url(server.url, socket_timeout=None).blpop("jobs")
+
+    def sleepy():
+        asleep.set()
+        woken.wait()
+        store.lpop("jobs")
+
+    designs = {"own": own, "shared": lambda: store.blpop("jobs"), "persistent": persistent, "async": awaiting}
+    client = designs.get(design, sleepy)
+    observer = redis.Redis.from_url(server.url)
+    panel = Panel([client, server])
+    panel.repeat(client)
+    panel.play()
+    until(lambda: asleep.is_set() or observer.info("clients")["blocked_clients"], "the client to block")
+    panel.close()
+    until(lambda: not observer.info("clients")["blocked_clients"], "the server to drop the client")
+    store.rpush("jobs", 1)
+    woken.set()
+    until(lambda: not panel._system.client(client).thread.is_alive(), "the client's thread to end")
+    assert store.lpop("jobs") == b"1"
+
+
+def test_async_readings_and_challenges_are_awaited(server):
+    async def depth():
+        await asyncio.sleep(0)
+        return 7
+
+    async def is_seven(seen):
+        return seen["depth"] == 7
+
+    async def is_eight(seen):
+        return seen["depth"] == 8
+
+    for panel in (Panel([server], readings=[depth]), Panel(World(Node), readings=[depth])):
+        panel.challenge("eight", is_eight)
+        panel.challenge("seven", is_seven)
+        until(lambda panel=panel: panel.order("run 1 s") or "✓ seven" in panel.text())
+        assert "○ eight" in panel.text()
+    sliders = Sliders(lambda size: (World(Node), {"depth": size}), size=(7, 8))
+    sliders.challenge("eight", is_eight)
+    assert "○ eight" in sliders.text()
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_no_reading_hides_another(seed):
+    choice = random.Random(seed)
+    functions, values = [], set()
+    for number in range(0, 60, 10):
+        named = {name: number + index for index, name in enumerate(choice.sample(["a", "a 2", "lambda"], 2))}
+        result = choice.choice([number, named, None])
+        functions.append(lambda result=result: 1 / 0 if result is None else result)
+        values |= set() if result is None else set(named.values()) if result is named else {number}
+    readings = Readings(functions, on_demand=True)
+    first = readings.latest()
+    assert set(first.values()) == values
+    assert readings.latest() == first and readings.names == list(first)
+
+
+def test_a_reading_keeps_its_number_while_its_namesake_fails():
+    assert Readings([lambda: 1 / 0, lambda: 3], on_demand=True).latest() == {"lambda 2": 3}
+    assert Readings([lambda: {"a": 1}, lambda: 3], on_demand=True).latest() == {"a": 1, "lambda": 3}
