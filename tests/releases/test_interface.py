@@ -146,7 +146,7 @@ def test_the_comparison_reports_each_kind_of_loss():
     recorded = {"labsupport:Gone": {}, "labsupport:World": {"": ["seed", "gone"], "run": ["until_s"], "gone": []}}
     assert missing_names(recorded) == ["labsupport:Gone", "labsupport:World(gone=)", "labsupport:World.gone"]
     assert missing_commands({"gone": [], "progress": ["--json", "--js"]}) == ["gone", "progress --js"]
-    assert {"6e69fdb", "998f4f2", "aa70063", "090d672", "308d9e2d", "57ba8c3f", "26eb0237", "6d70f25b"} <= {*INTERFACES}
+    assert {*INTERFACES} == {path.parent.name for path in ROOT.glob("tests/releases/*/points.json")} != set()
 
 
 def test_the_package_and_pyproject_state_the_same_version():

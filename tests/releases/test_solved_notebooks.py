@@ -31,11 +31,10 @@ TOTAL_POINTS = {
     "57ba8c3f": 306,
     "26eb0237": 306,
     "6d70f25b": 306,
+    "e0ac5953": 306,
 }
 NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
-PRIMERS = [
-    files_of(release) / "primer.ipynb" for release in ("090d672", "308d9e2d", "57ba8c3f", "26eb0237", "6d70f25b")
-]
+PRIMERS = [path for release in TOTAL_POINTS for path in files_of(release).glob("primer.ipynb")]
 TOURS = [path for release in TOTAL_POINTS for path in tour_of(release)]
 
 every_release = pytest.mark.parametrize("release", TOTAL_POINTS)
@@ -61,7 +60,7 @@ def test_every_exercise_of_the_release_is_worth_the_same_points(release):
     assert {exercise[:2] for exercise in points} == {path.name[:2] for path in files_of(release).glob("[0-9]*.ipynb")}
 
 
-@pytest.mark.parametrize("release", ["aa70063", "090d672", "57ba8c3f", "26eb0237", "6d70f25b"])
+@pytest.mark.parametrize("release", ["aa70063", "090d672", "57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953"])
 def test_every_released_misconception_id_still_exists(release):
     for exercise, names in recorded(release, "misconceptions").items():
         assert set(names) <= set(catalogue.find(exercise).misconceptions), exercise
@@ -81,7 +80,7 @@ def test_a_released_cell_keeps_its_id_unless_its_passage_was_cut(path):
 
 @pytest.mark.parametrize(
     "path",
-    [path for path in (*NOTEBOOKS, *TOURS) if release_of(path) in ("57ba8c3f", "26eb0237", "6d70f25b")],
+    [path for path in (*NOTEBOOKS, *TOURS) if release_of(path) in ("57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953")],
     ids=label_of,
 )
 def test_an_update_keeps_what_a_learner_typed_into_a_cut_cell(path):
@@ -111,7 +110,7 @@ def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []
 
 
-@each_notebook(TOURS, by_default=("6d70f25b/tour/3",))
+@each_notebook(TOURS, by_default=("e0ac5953/tour/3",))
 @pytest.mark.usefixtures("scratch")
 def test_a_released_notebook_of_the_tour_runs_and_passes_its_check(path, tmp_path):
     shutil.copytree(ROOT / "lessons" / "idl", tmp_path / "lessons" / "idl")
@@ -126,6 +125,7 @@ def test_a_released_notebook_of_the_tour_runs_and_passes_its_check(path, tmp_pat
 # In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones. So the
 # grader gets only one notebook of each release, and each lesson's oldest notebook, which differs most from today's.
 ONE_OF_EACH_RELEASE = (
+    "e0ac5953/00",
     "6d70f25b/00",
     "26eb0237/00",
     "57ba8c3f/00",
@@ -138,7 +138,7 @@ OLDEST = {path.name: path for path in reversed(NOTEBOOKS)}.values()
 GRADED = [path for path in NOTEBOOKS if path in OLDEST or f"{path.parent.name}/{path.name[:2]}" in ONE_OF_EACH_RELEASE]
 
 
-@each_notebook(GRADED, by_default=ONE_OF_EACH_RELEASE)
+@each_notebook(GRADED, by_default=tuple(name for name in ONE_OF_EACH_RELEASE if name != "6d70f25b/00"))
 def test_a_released_notebook_gets_full_marks(path, tmp_path):
     assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
 
