@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import os
+import re
 import sys
 from pathlib import Path
 
@@ -19,6 +20,7 @@ class Output:
     stdout: str = ""
     stderr: str = ""
     error: str = ""
+    traceback: str = ""  # This has no color codes.
 
 
 class Kernel:
@@ -42,6 +44,7 @@ class Kernel:
                 setattr(output, content["name"], getattr(output, content["name"]) + content["text"])
             elif message["msg_type"] == "error":
                 output.error = content["ename"]
+                output.traceback = re.sub(r"\x1b\[[\d;]*m", "", "\n".join(content["traceback"]))
             elif content.get("execution_state") == "idle":
                 return output
             if output.stdout.count("stop me\n") > presses:

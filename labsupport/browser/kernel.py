@@ -9,6 +9,7 @@ from typing import Any
 from labsupport.browser import recordings
 from labsupport.browser.cell_filter import CellFilter, Handling
 from labsupport.browser.recordings import Notice, Recordings
+from labsupport.kernel import hooks
 from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 
 NOTICES = {
@@ -48,7 +49,7 @@ def install() -> None:
     """Make the running IPython shell filter every cell."""
     shell = ipython_shell()
     cells = BrowserCells(shell, Recordings())
-    shell.events.register("pre_run_cell", cells.before_cell)
+    hooks.add(shell, hooks.BeforeCell.BROWSER_FILTER, cells.before_cell)
     shell.ast_transformers.append(cells)
     # Search the notebook's folder last, because each access to it is a slow request to the page.
     sys.path.sort(key=lambda entry: not entry.startswith("/lib/"))

@@ -11,6 +11,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.in_process import InProcessAnswer
 from labsupport.errors import LabError
+from labsupport.kernel import hooks
 from labsupport.lessons import catalogue
 from labsupport.node.trace import Trace
 from labsupport.node.verdict import Outcome, Verdict
@@ -44,7 +45,7 @@ def open_after_cell(exercise: Exercise, verdict: Verdict, answer: Answer) -> Non
     def show(result: Any) -> None:
         from IPython.display import display
 
-        shell.events.unregister("post_run_cell", show)
+        hooks.remove(shell, hooks.AfterCell.FAILING_RUN, show)
         # Show nothing for a check whose verdict is not the cell's value, such as one of many in a loop.
         card = getattr(result, "result", None)
         if all(getattr(one, "verdict", None) is not verdict for one in (card, getattr(card, "production", None))):
@@ -53,7 +54,7 @@ def open_after_cell(exercise: Exercise, verdict: Verdict, answer: Answer) -> Non
             if view := view_failure(exercise, verdict, answer):
                 display(view)
 
-    shell.events.register("post_run_cell", show)
+    hooks.add(shell, hooks.AfterCell.FAILING_RUN, show)
 
 
 def view_failure(exercise: Exercise, verdict: Verdict, answer: Answer) -> RunViewer | NoRecording | None:

@@ -1,8 +1,13 @@
-"""Print the remedy below the traceback of two errors that are caused by how notebooks work.
+"""Print advice below the traceback of a failed cell. The exception itself is left as it is.
 
-One is a `NameError` in a kernel that has not run the sitting's setup cell. The other is a call of `asyncio.run`, which
-fails because the kernel already runs an event loop. The exception itself is left as it is. Every kernel of the course
-imports this module when it starts, so the modules that analyze a notebook are imported only after an error.
+There is advice for three errors:
+
+- A `NameError` in a kernel that has not run the sitting's setup cell.
+- A call of `asyncio.run`, which fails because the kernel already runs an event loop.
+- A connection error or a timeout while one of the notebook's servers is down. A client library's frames would push this
+  advice off the screen, so they are folded.
+
+Every kernel of the course imports this module when it starts, so the analyses are imported only after an error.
 """
 
 from __future__ import annotations
@@ -15,6 +20,7 @@ import traceback
 from types import FrameType
 from typing import Any
 
+from labsupport.kernel import hooks, tracebacks
 from labsupport.processes.notebook_kernel import running_cell_id
 
 NESTED_LOOP_MESSAGES = (
@@ -32,11 +38,12 @@ def install(shell: Any) -> None:
         if error is not None and (text := advice(error, result.info.raw_cell, shell.user_global_ns)):
             print(text, file=sys.stderr, flush=True)
 
-    shell.events.register("post_run_cell", advise)
+    hooks.add(shell, hooks.AfterCell.ERROR_ADVICE, advise)
+    tracebacks.fold_when(shell, lambda error: bool(_for_outage(error, shell.user_global_ns)))
 
 
 def advice(error: BaseException, source: str, namespace: dict[str, Any]) -> str:
-    """Return the likely cause and the remedy of an error that the cell `source` raised, or "" for an ordinary error."""
+    """Return the advice for an error that the cell `source` raised, or "" for an ordinary error."""
     stack = list(traceback.walk_tb(error.__traceback__))
     in_notebook = [(frame, line) for frame, line in stack if frame.f_globals is namespace]
     if not in_notebook:
@@ -45,7 +52,16 @@ def advice(error: BaseException, source: str, namespace: dict[str, Any]) -> str:
         return _for_missing_name(error.name, source, namespace)
     if type(error) is RuntimeError and any(message in str(error) for message in NESTED_LOOP_MESSAGES):
         return _for_nested_loop(*in_notebook[-1])
-    return ""
+    return _for_outage(error, namespace)
+
+
+def _for_outage(error: BaseException, namespace: dict[str, Any]) -> str:
+    services = sys.modules.get("labsupport.services.lifecycle.base")
+    if services is None:  # This kernel has started neither a service nor a process.
+        return ""
+    from labsupport.notebook import outages
+
+    return outages.advice(error, services.running_services(), namespace)
 
 
 def _for_missing_name(name: str, source: str, namespace: dict[str, Any]) -> str:

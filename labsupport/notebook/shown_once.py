@@ -14,6 +14,7 @@ import sys
 import weakref
 from typing import Any
 
+from labsupport.kernel import hooks
 from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 from labsupport.view.cards import Card
 from labsupport.view.player import sources
@@ -64,7 +65,7 @@ class ShownOnce(Card):
 @functools.cache
 def _register(shell: Any) -> None:
     if shell:
-        shell.events.register("post_run_cell", _show_pending)
+        hooks.add(shell, hooks.AfterCell.UNSHOWN_RESULTS, _show_pending)
     else:
         atexit.register(_show_pending)
 

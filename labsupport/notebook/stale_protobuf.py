@@ -10,6 +10,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from labsupport.kernel import hooks
+
 
 def install(shell: Any) -> None:
     """Make an IPython kernel compare the generated modules before and after each cell that mentions `protoc`."""
@@ -30,8 +32,8 @@ def install(shell: Any) -> None:
                     flush=True,
                 )
 
-    shell.events.register("pre_run_cell", remember)
-    shell.events.register("post_run_cell", advise)
+    hooks.add(shell, hooks.BeforeCell.GENERATED_MODULES, remember)
+    hooks.add(shell, hooks.AfterCell.GENERATED_MODULES, advise)
 
 
 def _generated_sources(info: Any) -> dict[str, bytes]:

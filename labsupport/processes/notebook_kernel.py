@@ -27,3 +27,9 @@ def running_cell_id() -> str:
         return ipython_shell().kernel.get_parent()["metadata"]["cellId"] or ""
     except (AttributeError, KeyError, TypeError):
         return ""
+
+
+def this_run() -> tuple[str, int]:
+    """Return the ID of the running notebook cell and its execution count, or ("", 0) if they are unknown."""
+    cell = running_cell_id()
+    return (cell, ipython_shell().execution_count) if cell else ("", 0)

@@ -25,6 +25,8 @@ import time
 from types import FrameType
 from typing import Any
 
+from labsupport.kernel import hooks
+
 GRACE_S = 0.5  # The time that a cell gets to end by cancellation.
 PROBES = 20
 PROBE_INTERVAL_S = 0.25
@@ -42,7 +44,7 @@ def install(shell: Any) -> None:
         if cell := asyncio.current_task():
             signal.signal(signal.SIGINT, _StopHandler(cell, shell.user_global_ns))
 
-    shell.events.register("pre_run_cell", take_over)
+    hooks.add(shell, hooks.BeforeCell.STOP_BUTTON, take_over)
     take_over()
 
 

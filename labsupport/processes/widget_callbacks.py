@@ -13,6 +13,7 @@ import weakref
 from collections.abc import Callable
 from typing import Any
 
+from labsupport.kernel import hooks
 from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
 
 WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
@@ -31,9 +32,9 @@ def is_running() -> bool:
 def install(shell: Any) -> None:
     """Capture the callbacks' output in an IPython kernel."""
     capture = _Capture()
-    shell.events.register("post_run_cell", capture.add_output)
-    shell.events.register("pre_execute", capture.begin)  # Every message from a widget triggers these two events.
-    shell.events.register("post_execute", capture.end)
+    hooks.add(shell, hooks.AfterCell.CALLBACK_OUTPUT, capture.add_output)
+    hooks.add(shell, hooks.BeforeRequest.CALLBACK_OUTPUT, capture.begin)
+    hooks.add(shell, hooks.AfterRequest.CALLBACK_OUTPUT, capture.end)
 
 
 def _request() -> dict[str, Any]:

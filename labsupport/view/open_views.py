@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from labsupport.kernel import hooks
 from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 
 _open: dict[Any, tuple[str, int]] = {}  # This holds the ID and the execution count of each view's cell.
@@ -21,7 +22,7 @@ def add(view: Any, if_cell_fails: Callable[[], None] | None = None) -> None:
     _open[view] = (cell, run)
     if cell and if_cell_fails:
         _if_cell_fails.append(if_cell_fails)
-        ipython_shell().events.register("post_run_cell", _after_cell)  # IPython registers a function only once.
+        hooks.add(ipython_shell(), hooks.AfterCell.ABANDONED_VIEWS, _after_cell)
 
 
 def _after_cell(result: Any) -> None:

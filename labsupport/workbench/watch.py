@@ -12,6 +12,7 @@ import time
 from collections.abc import Iterator
 from types import FrameType
 
+from labsupport.kernel import hooks as kernel_hooks
 from labsupport.observe.child import Child
 from labsupport.observe.idleness import IdleTimer, is_work
 from labsupport.observe.kernel_tap import kernel_tap
@@ -112,7 +113,7 @@ class Watch:
         self._is_in_callback = widget_callbacks.is_running()
         _active.append(self)
         if shell := ipython_shell():
-            shell.events.register("post_run_cell", _end_active)
+            kernel_hooks.add(shell, kernel_hooks.AfterCell.WATCHED_MESSAGES, _end_active)
 
     def __enter__(self) -> Watch:
         return self

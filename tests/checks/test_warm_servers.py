@@ -14,7 +14,7 @@ from labsupport.node.verdict import Outcome
 from labsupport.observe.child.failures import Interrupted, Stuck
 from labsupport.services import Cassandra, Redis, running_services
 from labsupport.services.cassandra import open_session
-from labsupport.services.lifecycle import notebook_errors
+from labsupport.services.lifecycle import base
 from tests.waiting import until
 
 
@@ -145,8 +145,8 @@ def test_an_external_server_is_never_lent_or_reset(pool, resets, monkeypatch):
 
 
 def test_rerunning_the_cell_does_not_stop_a_kept_server(pool, resets, monkeypatch):
-    monkeypatch.setattr(notebook_errors, "this_run", lambda: ("check-cell", 1))
+    monkeypatch.setattr(base, "this_run", lambda: ("check-cell", 1))
     first = server_of_a_check(pool)
-    monkeypatch.setattr(notebook_errors, "this_run", lambda: ("check-cell", 2))
+    monkeypatch.setattr(base, "this_run", lambda: ("check-cell", 2))
     with Redis():
         assert first in running_services()

@@ -45,6 +45,7 @@ TESTED_IN = {
     "labsupport/browser/": "publish/site",
     "labsupport/compat/": "releases",
     "labsupport/environment/jupyter/": "notebook/test_error_advice.py",
+    "labsupport/kernel/tracebacks.py": "notebook/test_outages.py",
     "labsupport/notebook/stale_protobuf.py": "lessons/test_rerun_rpc.py",
     "labsupport/processes/supervisor.py": "testing",
     "labsupport/processes/tree.py": "testing",

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from labsupport.notebook import outages
 from labsupport.services import Cassandra
 from labsupport.services.cassandra import open_session
-from labsupport.services.lifecycle import notebook_errors
 from tests.services.owners import listeners_of
 
 
@@ -42,8 +42,8 @@ def test_acknowledged_writes_survive_a_kill_and_a_restart(service, table):
     # The driver has several exception classes for a lost connection.
     with pytest.raises(Exception) as caught:
         client.execute(f"SELECT v FROM {table}")
-    shown = notebook_errors.explanation(caught.value, [service], {"store": service})
-    assert "cassandra-0 of Cassandra is not running" in shown.what and "store.nodes[0].restart()" in shown.do
+    shown = outages.advice(caught.value, [service], {"store": service})
+    assert "cassandra-0 is not running" in shown and "store.nodes[0].restart()" in shown
     client.cluster.shutdown()
     service.nodes[0].restart(timeout_s=300)  # The restart competes with other tests for the processor.
     client = open_session(service.url)

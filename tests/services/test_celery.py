@@ -11,9 +11,9 @@ import pytest
 
 from labsupport import environment
 from labsupport.errors import LearnerError, ServiceError
+from labsupport.notebook import outages
 from labsupport.processes import platforms
 from labsupport.services import CeleryWorkers, RabbitMQ, Redis, running_services, start_all
-from labsupport.services.lifecycle import notebook_errors
 from tests.waiting import until
 
 WAIT_S = 90.0
@@ -158,8 +158,8 @@ def test_paused_workers_run_no_tasks_until_they_are_resumed(workers, tasks):
     result = tasks.add.delay(1, 2)
     with pytest.raises(celery.exceptions.TimeoutError) as caught:
         result.get(timeout=0.2)
-    shown = notebook_errors.explanation(caught.value, [workers], {"workers": workers})
-    assert "worker-0 of Celery is paused" in shown.what and "workers.nodes[0].resume()" in shown.do
+    shown = outages.advice(caught.value, [workers], {"workers": workers})
+    assert "worker-0 is paused" in shown and "workers.nodes[0].resume()" in shown
     for node in workers.nodes:
         node.resume()
     assert result.get(timeout=WAIT_S) == 3

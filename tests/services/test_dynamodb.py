@@ -8,8 +8,8 @@ import botocore.exceptions
 import pytest
 
 from labsupport.errors import LearnerError, ServiceError
+from labsupport.notebook import outages
 from labsupport.services import DynamoDB
-from labsupport.services.lifecycle import notebook_errors
 
 ONCE = botocore.config.Config(retries={"total_max_attempts": 1})
 IMPATIENT = ONCE.merge(botocore.config.Config(read_timeout=1))
@@ -86,8 +86,8 @@ def test_a_killed_server_restarts_empty_on_the_same_port(service, client, table)
     service.nodes[0].kill()
     with pytest.raises(botocore.exceptions.EndpointConnectionError) as caught:
         client.list_tables()
-    shown = notebook_errors.explanation(caught.value, [service], {"dynamodb": service})
-    assert "it was killed in this notebook" in shown.what and "dynamodb.nodes[0].restart()" in shown.do
+    shown = outages.advice(caught.value, [service], {"dynamodb": service})
+    assert "it was killed in this notebook" in shown and "dynamodb.nodes[0].restart()" in shown
     service.nodes[0].restart()
     assert service.port == port and client.list_tables()["TableNames"] == []
     client.create_table(

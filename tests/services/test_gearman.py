@@ -11,8 +11,8 @@ import pytest
 
 from labsupport import environment
 from labsupport.errors import ServiceError
+from labsupport.notebook import outages
 from labsupport.services import Gearman
-from labsupport.services.lifecycle import notebook_errors
 from labsupport.services.probes import NotYet
 from tests.waiting import until
 
@@ -132,8 +132,8 @@ def test_the_explanation_of_a_client_error_names_the_killed_server():
         service.nodes[0].kill()
         with pytest.raises(gearman.errors.GearmanError) as caught:
             client.submit_job("reverse", b"in vain", poll_timeout=WAIT_S)
-        shown = notebook_errors.explanation(caught.value, [service], {"gearmand": service})
-        assert "gearman-0 of Gearman is not running" in shown.what and "gearmand.nodes[0].restart()" in shown.do
+        shown = outages.advice(caught.value, [service], {"gearmand": service})
+        assert "gearman-0 is not running" in shown and "gearmand.nodes[0].restart()" in shown
 
 
 @pytest.mark.parametrize("durable", [False, True])

@@ -11,10 +11,9 @@ import pytest
 
 import labsupport
 from labsupport import services
-from labsupport.notebook import doctor
+from labsupport.notebook import doctor, outages
 from labsupport.services import running_services
 from labsupport.services.commands import prefetch
-from labsupport.services.lifecycle import notebook_errors
 
 GUIDE = Path(__file__).resolve().parents[2] / "docs" / "contributing.md"
 
@@ -40,8 +39,8 @@ def test_the_pages_stay_available_when_one_server_is_killed(web_servers):
             assert answer.read() == b"hello"
         with pytest.raises(urllib.error.URLError) as caught:
             urllib.request.urlopen(url)
-        shown = notebook_errors.explanation(caught.value, running_services(), {"web": web})
-        assert "web-0 of Web is not running" in shown.what and shown.do.startswith("run web.nodes[0].restart()")
+        shown = outages.advice(caught.value, running_services(), {"web": web})
+        assert "web-0 is not running" in shown and "web.nodes[0].restart()" in shown
         first.restart()
         with urllib.request.urlopen(url) as answer:
             assert answer.read() == b"hello"

@@ -14,9 +14,9 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from confluent_kafka.admin import AdminClient
 
 from labsupport.errors import LearnerError, ServiceError
+from labsupport.notebook import outages
 from labsupport.services import Kafka
 from labsupport.services.kafka import FEATURES
-from labsupport.services.lifecycle import notebook_errors
 from labsupport.services.probes import NotYet, kafka
 from tests.services.owners import joined, listeners_of
 from tests.waiting import until
@@ -153,8 +153,8 @@ def test_a_paused_broker_responds_after_it_is_resumed(single):
     with pytest.raises(KafkaException) as caught:
         produce(single, topic, "in vain", message_timeout_ms=1000)
     assert caught.value.args[0].code() == KafkaError._MSG_TIMED_OUT
-    shown = notebook_errors.explanation(caught.value, [single], {"kafka": single})
-    assert "kafka-0 of Kafka is paused" in shown.what and "kafka.nodes[0].resume()" in shown.do
+    shown = outages.advice(caught.value, [single], {"kafka": single})
+    assert "kafka-0 is paused" in shown and "kafka.nodes[0].resume()" in shown
     single.nodes[0].resume()
     produce(single, topic, "at last")
 

@@ -8,7 +8,7 @@ import pytest
 
 from labsupport import Nats, running_services
 from labsupport.errors import ServiceError
-from labsupport.services.lifecycle import notebook_errors
+from labsupport.services.lifecycle import base
 
 
 def interrupt_restart(node, monkeypatch):
@@ -49,9 +49,9 @@ def test_a_healthy_node_is_left_alone_and_a_stopped_service_is_refused():
 
 
 def test_a_setup_cell_that_was_stopped_between_two_servers_keeps_the_first(monkeypatch):
-    monkeypatch.setattr(notebook_errors, "this_run", lambda: ("setup", 1))
+    monkeypatch.setattr(base, "this_run", lambda: ("setup", 1))
     with Nats() as first:
-        monkeypatch.setattr(notebook_errors, "this_run", lambda: ("setup", 2))
+        monkeypatch.setattr(base, "this_run", lambda: ("setup", 2))
         first.start()
         with Nats():
             assert first in running_services()

@@ -10,8 +10,8 @@ from kazoo.client import KazooClient
 from kazoo.handlers.threading import KazooTimeoutError
 
 from labsupport.errors import ServiceError
+from labsupport.notebook import outages
 from labsupport.services import ZooKeeper
-from labsupport.services.lifecycle import notebook_errors
 from tests.services.owners import listeners_of
 from tests.waiting import until
 
@@ -70,8 +70,8 @@ def test_a_paused_server_responds_after_it_is_resumed(single):
         single.nodes[0].pause()
         with pytest.raises(KazooTimeoutError) as caught:
             session.get_async("/").get(timeout=0.3)
-        shown = notebook_errors.explanation(caught.value, [single], {"zookeeper": single})
-        assert "zookeeper-0 of ZooKeeper is paused" in shown.what and "zookeeper.nodes[0].resume()" in shown.do
+        shown = outages.advice(caught.value, [single], {"zookeeper": single})
+        assert "zookeeper-0 is paused" in shown and "zookeeper.nodes[0].resume()" in shown
         single.nodes[0].resume()
         assert session.retry(session.exists, "/zookeeper")
 

@@ -34,8 +34,9 @@ from labsupport.compat.old_names import ClassProperty, old_keywords, old_name, o
 from labsupport.environment import frozen
 from labsupport.errors import LearnerError, ServiceError, SetupError, disk_errors_explained
 from labsupport.processes import cancellation, orphans
+from labsupport.processes.notebook_kernel import this_run
 from labsupport.services.install.pins import FoundProgram, Pin
-from labsupport.services.lifecycle import cluster_state, diagnosis, display, notebook_errors, records
+from labsupport.services.lifecycle import cluster_state, diagnosis, display, records
 from labsupport.services.lifecycle.diagnosis import PORT_TAKEN as PORT_TAKEN
 from labsupport.services.lifecycle.diagnosis import StartAgain as StartAgain
 from labsupport.services.lifecycle.display import without_password as without_password
@@ -98,7 +99,7 @@ class Service:
     pin: Pin  # This describes the server program: its accepted versions, and where to get it.
     scheme = ""  # The URL scheme. It defaults to the system's name.
     default_port = 0
-    # These are the package names of the system's Python client libraries. The `notebook_errors` module uses them to
+    # These are the package names of the system's Python client libraries. `notebook.outages` uses them to
     # tell whether a connection error came from one of this system's clients.
     clients: tuple[str, ...] = ()
     starts_without_extra = True  # Whether the server and its probe work without the Python packages of `pin.extra`.
@@ -130,7 +131,7 @@ class Service:
         self._fixed_port = port
         self._life = threading.RLock()
         self._phase = "not started"  # The later phases are "starting", "running" and "stopped".
-        self._cell, self._run = notebook_errors.this_run()
+        self._cell, self._run = this_run()
         self._is_from_cell = is_called_from_cell()
         self._is_incident = False
         self._offered_at = 0.0
@@ -264,7 +265,7 @@ class Service:
         """
         with self._life:
             if self._phase == "running":
-                cell, run = notebook_errors.this_run()
+                cell, run = this_run()
                 if cell == self._cell:
                     self._run = run  # The cell is reusing this service, so its next service must not stop it below.
                 return self
@@ -300,7 +301,6 @@ class Service:
             _registry.add(self)
             if self._is_from_cell:
                 self.offer_to_tools()
-        notebook_errors.install(running_services)
         return self
 
     def _start_ours(self) -> None:

@@ -33,3 +33,19 @@ def test_the_stop_button_ends_a_waiting_await_each_time(open_notebook, screensho
         expect(cell.locator(".jp-InputPrompt")).to_have_text(f"[{number}]:")
     expect(run_cell(page, "def main")).to_contain_text("with `await main()`")
     screenshot(page, "stopped-await")
+
+
+@pytest.mark.long
+def test_the_readers_line_the_exception_and_the_advice_fit_on_one_screen(open_notebook, screenshot):
+    start = "import redis\nfrom labsupport import Redis\nserver = Redis().start()\nstore = redis.from_url(server.url)"
+    page = open_notebook(start, "server.nodes[0].kill()", "store.ping()").page
+    page.set_viewport_size({"width": 1280, "height": 720})
+    for text in ("import redis", "kill()", "store.ping()"):
+        cell = run_cell(page, text)
+    outputs = cell.locator(".jp-OutputArea-output")
+    expect(outputs.last).to_contain_text("run `server.nodes[0].restart()`")
+    expect(outputs.first).to_contain_text("----> 1 store.ping()")
+    expect(outputs.first).to_contain_text("ConnectionError: Error")
+    cell.scroll_into_view_if_needed()
+    screenshot(page, "killed-redis")
+    expect(cell).to_be_in_viewport(ratio=0.99)

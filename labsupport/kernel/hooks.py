@@ -1,0 +1,95 @@
+"""Run the course's hooks before and after each cell, in the order in which this file lists them.
+
+No other module registers with IPython's events. A module adds its function to one of the slots below, so the order does
+not depend on which feature a notebook happens to use first. A hook that fails is reported, and the rest still run.
+"""
+
+from __future__ import annotations
+
+import enum
+import functools
+import sys
+import traceback
+from collections.abc import Callable
+from typing import Any
+
+Hook = Callable[..., None]
+
+
+class Slot(enum.Enum):
+    """A place in the order. Its value completes the sentence "The course could not ..."."""
+
+
+class BeforeRequest(Slot):
+    """These hooks run first, before a cell and before a widget's message. They get no argument."""
+
+    CALLBACK_OUTPUT = "capture the output of a widget's callback"  # processes.widget_callbacks
+
+
+class BeforeCell(Slot):
+    """These hooks get IPython's `ExecutionInfo`, before the cell is parsed."""
+
+    STOP_BUTTON = "prepare the stop button"  # processes.stop_button
+    EXPERIMENTS = "end the live experiment"  # view.panels
+    GENERATED_MODULES = "read the modules that protoc has generated"  # notebook.stale_protobuf
+    BROWSER_FILTER = "prepare the cell for the browser edition"  # browser.kernel
+
+
+class AfterRequest(Slot):
+    """These hooks run after a widget's message, and after a cell but before `AfterCell`. They get no argument."""
+
+    CALLBACK_OUTPUT = "show the output of a widget's callback"  # processes.widget_callbacks
+
+
+class AfterCell(Slot):
+    """These hooks get IPython's `ExecutionResult`, or None. What they display appears in this order."""
+
+    # Advice belongs directly below the traceback, and must describe the servers before a later hook restores them.
+    ERROR_ADVICE = "add advice to the error"  # notebook.error_advice
+    GENERATED_MODULES = "compare the modules that protoc has generated"  # notebook.stale_protobuf
+    CALLBACK_OUTPUT = "make room for the output of the cell's widgets"  # processes.widget_callbacks
+    WATCHED_MESSAGES = "draw the cell's messages"  # workbench.watch
+    ABANDONED_VIEWS = "close the views of the failed cell"  # view.open_views
+    UNSHOWN_RESULTS = "show the result of a check or a hint"  # notebook.shown_once
+    FAILING_RUN = "open the failing run"  # notebook.debugger, whose viewer belongs below the verdict
+
+
+EVENT_OF: dict[type[Slot], str] = {
+    BeforeRequest: "pre_execute",
+    BeforeCell: "pre_run_cell",
+    AfterRequest: "post_execute",
+    AfterCell: "post_run_cell",
+}
+
+
+def add(shell: Any, slot: Slot, hook: Hook) -> None:
+    """Make an IPython shell call `hook` in its slot from now on. Adding the same hook again has no effect."""
+    hooks = _hooks_of(shell).setdefault(slot, [])
+    if hook not in hooks:
+        hooks.append(hook)
+
+
+def remove(shell: Any, slot: Slot, hook: Hook) -> None:
+    """Stop calling a hook that `add` has added. A hook may remove itself."""
+    _hooks_of(shell)[slot].remove(hook)
+
+
+def _hooks_of(shell: Any) -> dict[Slot, list[Hook]]:
+    """Return a shell's hooks. The first call registers with the shell's events."""
+    if not hasattr(shell, "_labsupport_hooks"):
+        shell._labsupport_hooks = {}
+        for slots, event in EVENT_OF.items():
+            shell.events.register(event, functools.partial(_run, shell._labsupport_hooks, slots))
+    return shell._labsupport_hooks
+
+
+def _run(hooks: dict[Slot, list[Hook]], slots: type[Slot], *arguments: object) -> None:
+    for slot in slots:
+        for hook in hooks.get(slot, []).copy():
+            try:
+                hook(*arguments)
+            except KeyboardInterrupt:
+                print(f"The course could not {slot.value}, because it was interrupted.", file=sys.stderr, flush=True)
+            except BaseException:
+                # IPython's own report would replace the cell's error in `sys.last_value`, and so in %debug.
+                print(f"The course could not {slot.value}:\n{traceback.format_exc()}", file=sys.stderr, flush=True)

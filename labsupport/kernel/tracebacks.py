@@ -1,0 +1,92 @@
+"""Fold the frames of libraries out of a traceback, so that the reader's own lines and the exception fit on a screen.
+
+Only the display changes. The exception keeps its type, its message and its whole traceback for ``%tb`` and ``%debug``.
+No other module takes over a kernel's exceptions.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import site
+import sys
+import sysconfig
+import traceback
+from collections.abc import Callable, Iterator
+from types import FrameType, TracebackType
+from typing import Any
+
+NOTICE = "[Frames inside libraries are hidden. Run %tb to see them.]"
+
+
+def fold_when(shell: Any, should_fold: Callable[[BaseException], bool]) -> None:
+    """Make an IPython shell fold the errors that `should_fold` selects, unless it has another exception handler."""
+
+    def show(shell: Any, kind: type, error: Exception, trace: TracebackType, tb_offset: int | None = None) -> None:
+        # IPython also calls this handler for a cell that does not parse, whose traceback has only IPython's frames.
+        has_run = any(frame.f_globals is shell.user_global_ns for frame, _ in traceback.walk_tb(trace))
+        with contextlib.ExitStack() as undo:
+            with contextlib.suppress(Exception):  # The error must be shown even if it cannot be folded.
+                if has_run and not hasattr(error, "_render_traceback_") and should_fold(error):
+                    lines = _folded(shell.InteractiveTB, error)
+                    vars(error)["_render_traceback_"] = lambda: lines  # IPython shows this method's result.
+                    undo.callback(vars(error).pop, "_render_traceback_")
+            shell.showtraceback((kind, error, trace), tb_offset=tb_offset, running_compiled_code=has_run)
+
+    if not shell.custom_exceptions:
+        shell.set_custom_exc((Exception,), show)
+
+
+def chain(error: BaseException) -> Iterator[BaseException]:
+    """Yield an error, and then the earlier errors and the members of groups that its traceback shows."""
+    seen: set[int] = set()
+    waiting: list[BaseException | None] = [error]
+    while waiting:
+        current = waiting.pop(0)
+        if not isinstance(current, BaseException) or id(current) in seen:
+            continue
+        seen.add(id(current))
+        yield current
+        waiting.append(current.__cause__ if current.__suppress_context__ else current.__context__)
+        if isinstance(members := getattr(current, "exceptions", None), (tuple, list)):
+            waiting += members
+
+
+def _folded(formatter: Any, error: BaseException) -> list[str]:
+    """Return the traceback as IPython's `formatter` renders it, but with only the reader's frames."""
+    whole = [(each, each.__traceback__) for each in chain(error)]
+    # The formatter reads the tracebacks of the earlier errors from the errors themselves.
+    try:
+        for each, trace in whole:
+            each.with_traceback(_own_frames(trace))
+        lines = formatter.structured_traceback(type(error), error, error.__traceback__, tb_offset=0)
+    finally:
+        for each, trace in whole:
+            each.with_traceback(trace)
+        formatter.tb = error.__traceback__  # The debugger opens the traceback that the formatter has last seen.
+    return [NOTICE, *lines]
+
+
+def _own_frames(trace: TracebackType | None) -> TracebackType | None:
+    """Return a copy of a traceback without the frames of libraries."""
+    entries = []
+    while trace is not None:
+        entries.append(trace)
+        trace = trace.tb_next
+    copy = None
+    for entry in reversed(entries):
+        if not _is_in_library(entry.tb_frame):
+            copy = TracebackType(copy, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
+    return copy
+
+
+def _is_in_library(frame: FrameType) -> bool:
+    """Return whether a frame belongs to Python, an installed package or the course, and not to the reader's code."""
+    module = str(frame.f_globals.get("__name__"))
+    if module == "__main__":
+        return False
+    if module.partition(".")[0] == "labsupport":
+        return True
+    folders = (sysconfig.get_path("stdlib"), *site.getsitepackages(), site.getusersitepackages())
+    file = getattr(sys.modules.get(module), "__file__", None) or frame.f_code.co_filename
+    return file.startswith(tuple(folder + os.sep for folder in folders))
