@@ -6,7 +6,7 @@
     ├── ServiceError    A broker or store crashed, hung, rejected a request or never became ready.
     └── LabBug          The course itself has a bug.
 
-A notebook shows only the message. Run ``%tb`` to see the Python traceback.
+A notebook shows the reader's own frames and the message, without the frames of the course.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ def fold_when(shell: Any, should_fold: Callable[[BaseException], bool]) -> None:
         has_run = any(frame.f_globals is shell.user_global_ns for frame, _ in traceback.walk_tb(trace))
         with contextlib.ExitStack() as undo:
             with contextlib.suppress(Exception):  # The error must be shown even if it cannot be folded.
-                if has_run and not hasattr(error, "_render_traceback_") and should_fold(error):
+                if has_run and "_render_traceback_" not in vars(error) and should_fold(error):
                     lines = _folded(shell.InteractiveTB, error)
                     vars(error)["_render_traceback_"] = lambda: lines  # IPython shows this method's result.
                     undo.callback(vars(error).pop, "_render_traceback_")
@@ -47,24 +47,43 @@ def chain(error: BaseException) -> Iterator[BaseException]:
             continue
         seen.add(id(current))
         yield current
-        waiting.append(current.__cause__ if current.__suppress_context__ else current.__context__)
+        waiting.append(_earlier(current))
         if isinstance(members := getattr(current, "exceptions", None), (tuple, list)):
             waiting += members
 
 
+def _earlier(error: BaseException) -> BaseException | None:
+    """Return the error that a traceback shows directly above this one."""
+    return error.__cause__ if error.__suppress_context__ else error.__context__
+
+
 def _folded(formatter: Any, error: BaseException) -> list[str]:
     """Return the traceback as IPython's `formatter` renders it, but with only the reader's frames."""
-    whole = [(each, each.__traceback__) for each in chain(error)]
-    # The formatter reads the tracebacks of the earlier errors from the errors themselves.
-    try:
-        for each, trace in whole:
-            each.with_traceback(_own_frames(trace))
+    errors = list(chain(error))
+    # The formatter follows the errors' own attributes, so they are changed while it runs.
+    with contextlib.ExitStack() as undo:
+        # The debugger opens the traceback that the formatter has last seen.
+        undo.callback(setattr, formatter, "tb", error.__traceback__)
+        for each in list(filter(_replaces_internal_error, errors)):
+            undo.callback(setattr, each, "__suppress_context__", each.__suppress_context__)
+            undo.callback(setattr, each, "__cause__", each.__cause__)
+            each.__cause__ = None  # This has the effect of `raise ... from None`.
+        for each in errors:
+            undo.callback(each.with_traceback, each.__traceback__)
+            each.with_traceback(_own_frames(each.__traceback__))
         lines = formatter.structured_traceback(type(error), error, error.__traceback__, tb_offset=0)
-    finally:
-        for each, trace in whole:
-            each.with_traceback(trace)
-        formatter.tb = error.__traceback__  # The debugger opens the traceback that the formatter has last seen.
+    if own_rendering := getattr(error, "_render_traceback_", None):
+        return [*lines[:-1], *own_rendering()]  # The last item is the message. %tb would show no frames either.
     return [NOTICE, *lines]
+
+
+def _replaces_internal_error(error: BaseException) -> bool:
+    """Return whether a library has raised `error` in place of errors that never reached the reader's code."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    earlier = _earlier(error)
+    if earlier is None or not frames or not _is_in_library(frames[-1]):
+        return False
+    return not any(_own_frames(each.__traceback__) for each in chain(earlier))
 
 
 def _own_frames(trace: TracebackType | None) -> TracebackType | None:

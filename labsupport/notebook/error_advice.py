@@ -7,6 +7,8 @@ There is advice for three errors:
 - A connection error or a timeout while one of the notebook's servers is down. A client library's frames would push this
   advice off the screen, so they are folded.
 
+The course's own errors contain their advice. They too are shown with only the reader's frames.
+
 Every kernel of the course imports this module when it starts, so the analyses are imported only after an error.
 """
 
@@ -20,6 +22,7 @@ import traceback
 from types import FrameType
 from typing import Any
 
+from labsupport.errors import LabError
 from labsupport.kernel import hooks, tracebacks
 from labsupport.processes.notebook_kernel import running_cell_id
 
@@ -38,8 +41,11 @@ def install(shell: Any) -> None:
         if error is not None and (text := advice(error, result.info.raw_cell, shell.user_global_ns)):
             print(text, file=sys.stderr, flush=True)
 
+    def should_fold(error: BaseException) -> bool:
+        return isinstance(error, LabError) or bool(_for_outage(error, shell.user_global_ns))
+
     hooks.add(shell, hooks.AfterCell.ERROR_ADVICE, advise)
-    tracebacks.fold_when(shell, lambda error: bool(_for_outage(error, shell.user_global_ns)))
+    tracebacks.fold_when(shell, should_fold)
 
 
 def advice(error: BaseException, source: str, namespace: dict[str, Any]) -> str:

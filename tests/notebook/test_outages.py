@@ -44,7 +44,7 @@ def test_a_lost_connection_shows_the_readers_frames_the_exception_and_the_note(k
     for line in ("-> 4 look_up()", "-> 3     return my_module.ask(store)", "'in my module'", "ConnectionError: Error"):
         assert line in output.traceback
     assert NOTICE in output.traceback
-    assert "site-packages" not in output.traceback
+    assert "site-packages" not in output.traceback and "ConnectionRefusedError" not in output.traceback
 
 
 def test_the_whole_error_remains_for_tb_and_the_debugger(kernel):
@@ -94,11 +94,21 @@ def test_an_error_that_may_be_unrelated_keeps_its_frames_and_is_given_no_cause(k
 
 @pytest.mark.parametrize("ending", ["", " from error"])
 def test_each_error_of_a_chain_keeps_the_readers_frames(kernel, ending):
-    cell = f"try:\n    store.ping()\nexcept redis.ConnectionError as error:\n    raise KeyError('mine'){ending}"
+    kernel.run("def ask():\n    store.ping()")
+    cell = f"try:\n    ask()\nexcept redis.ConnectionError as error:\n    raise KeyError('mine'){ending}"
     output = kernel.run(cell)
     assert (output.error, output.stderr) == ("KeyError", KILLED)
     for line in ("-> 2     store.ping()", "ConnectionError: Error", "-> 4     raise KeyError", "KeyError: 'mine'"):
         assert line in output.traceback
+
+
+def test_a_cause_that_the_reader_names_is_shown_even_without_frames_of_theirs(kernel):
+    cell = """
+import redis.asyncio
+[failure] = await asyncio.gather(redis.asyncio.from_url(server.url).ping(), return_exceptions=True)
+raise KeyError("mine") from failure
+"""
+    assert "ConnectionError: Error" in kernel.run(cell).traceback
 
 
 def test_an_error_that_cannot_be_changed_and_is_its_own_cause_is_shown(kernel):
@@ -146,8 +156,14 @@ def test_the_advised_call_works_and_no_note_follows_clean_up(kernel):
     output = kernel.run("server.nodes[0].kill()\nclean_up()\nstore.ping()")
     assert (output.error, output.stderr) == ("ConnectionError", "")
     assert "redis/connection.py" in output.traceback
-    output = kernel.run("server.url")
+
+
+def test_an_error_of_the_course_keeps_the_readers_frames_above_its_message(kernel):
+    output = kernel.run("def address():\n    return server.url\nserver.stop()\naddress()")
     assert (output.error, output.stderr) == ("ServiceError", "")
+    frames, message = output.traceback.split("Service error: ")
+    assert "-> 2     return server.url" in frames and "labsupport" not in frames
+    assert "has been stopped" in message and "has been stopped" not in frames
 
 
 NATS = """
