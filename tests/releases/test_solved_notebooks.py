@@ -138,7 +138,7 @@ OLDEST = {path.name: path for path in reversed(NOTEBOOKS)}.values()
 GRADED = [path for path in NOTEBOOKS if path in OLDEST or f"{path.parent.name}/{path.name[:2]}" in ONE_OF_EACH_RELEASE]
 
 
-@each_notebook(GRADED, by_default=tuple(name for name in ONE_OF_EACH_RELEASE if name != "6d70f25b/00"))
+@each_notebook(GRADED, by_default=ONE_OF_EACH_RELEASE)
 def test_a_released_notebook_gets_full_marks(path, tmp_path):
     assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
 
