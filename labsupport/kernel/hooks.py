@@ -30,7 +30,7 @@ class BeforeCell(Slot):
     """These hooks get IPython's `ExecutionInfo`, before the cell is parsed."""
 
     STOP_BUTTON = "prepare the stop button"  # processes.stop_button
-    EXPERIMENTS = "end the live experiment"  # view.panels
+    EXPERIMENTS = "end the live experiment"  # view.panels.performance
     GENERATED_MODULES = "read the modules that protoc has generated"  # notebook.stale_protobuf
     BROWSER_FILTER = "prepare the cell for the browser edition"  # browser.kernel
 
@@ -50,6 +50,7 @@ class AfterCell(Slot):
     CALLBACK_OUTPUT = "make room for the output of the cell's widgets"  # processes.widget_callbacks
     WATCHED_MESSAGES = "draw the cell's messages"  # workbench.watch
     ABANDONED_VIEWS = "close the views of the failed cell"  # view.open_views
+    SIMULATIONS = "redraw the live simulation"  # view.panels.performance
     UNSHOWN_RESULTS = "show the result of a check or a hint"  # notebook.shown_once
     FAILING_RUN = "open the failing run"  # notebook.debugger, whose viewer belongs below the verdict
 

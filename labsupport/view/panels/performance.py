@@ -15,6 +15,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from labsupport.errors import LearnerError
+from labsupport.kernel import hooks
 from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
 from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.charts.readings import is_number
@@ -60,8 +61,8 @@ class Performance:
             if not experiment.is_simulated:
                 time.sleep(HEAD_START_S)
             self._handle = display(self, display_id=True)
-            shell.events.register("pre_run_cell", before_cell)  # IPython registers a function only once.
-            shell.events.register("post_run_cell", after_cell)
+            hooks.add(shell, hooks.BeforeCell.EXPERIMENTS, _before_cell)
+            hooks.add(shell, hooks.AfterCell.SIMULATIONS, _after_cell)
             _playing.append(self)
             self._undo.callback(_playing.remove, self)
 
@@ -119,7 +120,7 @@ def keep_knobs_in_view() -> None:
         display(HIDDEN | {"text/html": HIDDEN["text/html"] + script}, raw=True)
 
 
-def before_cell(cell: object = None) -> None:
+def _before_cell(cell: object) -> None:
     """End the experiments that the running cell does not run beside, and wake the others."""
     with ending:
         for performance in _playing.copy():
@@ -129,7 +130,7 @@ def before_cell(cell: object = None) -> None:
                 performance.panel.close()
 
 
-def after_cell(result: object = None) -> None:
+def _after_cell(result: object) -> None:
     """Redraw the simulations, which a cell may have changed. A real system has a thread for that."""
     for performance in _playing.copy():
         if performance._experiment.is_simulated:
