@@ -83,7 +83,7 @@ class Traffic(Router):
     def acting_as(self, name: str, sockets: set[socket.socket]) -> Iterator[None]:
         """Attribute this thread's new connections and its gRPC calls to the part `name`.
 
-        The sockets on which it sends are added to `sockets`.
+        The network sockets on which it sends are added to `sockets`.
         """
         self._thread.client = name
         self._thread.sockets = sockets
@@ -93,7 +93,8 @@ class Traffic(Router):
             vars(self._thread).clear()
 
     def _send(self, original: Callable[..., Any], connection: socket.socket, *arguments: Any) -> Any:
-        if hasattr(self._thread, "sockets"):
+        # A thread wakes an event loop, such as the tap's or the kernel's, through a pair of Unix sockets.
+        if hasattr(self._thread, "sockets") and connection.family in (socket.AF_INET, socket.AF_INET6):
             self._thread.sockets.add(connection)
         return original(connection, *arguments)
 

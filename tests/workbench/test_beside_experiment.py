@@ -183,3 +183,40 @@ def test_no_reading_hides_another(seed):
 def test_a_reading_keeps_its_number_while_its_namesake_fails():
     assert Readings([lambda: 1 / 0, lambda: 3], on_demand=True).latest() == {"lambda 2": 3}
     assert Readings([lambda: {"a": 1}, lambda: 3], on_demand=True).latest() == {"a": 1, "lambda": 3}
+
+
+def test_a_pasted_duplicate_of_the_live_cell_starts_with_a_repaired_system(kernel):
+    live = "report()\npanel = Panel([server, start('worker')])\npanel.play(keep_running=True)\nkill()"
+    kernel.run("play(keep_running=True); kill()", "live")
+    for cell in (ADDED[0], ADDED[0], ADDED[1]):
+        assert kernel.run(live, cell).stdout == "running [] []\n"
+    assert kernel.run("# panel.play()\nreport()", ADDED[0]).stdout == "stopped ['worker'] ['worker']\n"
+
+
+def test_a_new_process_belongs_to_the_experiment_although_a_newer_panel_is_open(kernel):
+    kernel.run("play(keep_running=True)", "live")
+    kernel.run("other = Panel([server])", ADDED[0])
+    in_callback = "mock.patch('labsupport.processes.widget_callbacks.is_running', lambda: True)"
+    output = kernel.run(f"from unittest import mock\nwith {in_callback}: start('extra')\nreport()", ADDED[1])
+    assert output.stdout == "running ['extra', 'worker'] ['extra', 'worker']\n"
+    assert kernel.run("other.close(); report()", "next").stdout == "running [] []\n"
+
+
+def test_ending_a_client_spares_an_event_loop_that_it_has_woken(server):
+    loop = asyncio.new_event_loop()
+    has_called, may_return = threading.Event(), threading.Event()
+
+    def client():
+        loop.call_soon_threadsafe(int)
+        has_called.set()
+        may_return.wait()
+
+    panel = Panel([client, server])
+    panel.call(client)
+    until(has_called.is_set, "the client's call")
+    panel.close()
+    may_return.set()
+    try:
+        assert loop._csock.send(b"\0") == 1  # Other threads wake the loop through this socket.
+    finally:
+        loop.close()

@@ -1,7 +1,8 @@
 """Display a `Panel` below its knobs, and decide which later cell ends that experiment.
 
 Any cell ends it, unless it was played with ``keep_running=True``. A cell that the reader has added then runs beside
-it. Such a cell has an ID that the editor generated, whereas the course names its cells.
+it. Such a cell has an ID that the editor generated, whereas the course names its cells. A pasted duplicate
+of the experiment's own cell ends it too, because that cell's first lines expect a repaired system.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from labsupport.view.player import sources
 
 HEAD_START_S = 0.7  # After Run All, the first picture is also the last, so it should have messages and readings.
 GENERATED_CELL_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f-]{27})?")  # JupyterLab makes a UUID, and nbformat its first part.
+PLAYED_VARIABLE = re.compile(r"^[ \t]*(\w+)\.play\(", re.MULTILINE)
 
 _playing: list[Performance] = []
 # A click may be handled in a thread of its own. A cell waits for this lock until the servers have been repaired.
@@ -92,11 +94,13 @@ class Performance:
         """End the experiments of other cells, whose clients and faults would disturb this one."""
         with ending:
             for other in _playing.copy():
-                if other._cell != self._cell:
+                if other._keeps_running and other._cell != self._cell:
                     other.panel._close(successor=self.panel)
 
-    def _runs_beside(self, cell: str) -> bool:
-        return self._keeps_running and cell != self._cell and bool(GENERATED_CELL_ID.fullmatch(cell))
+    def _runs_beside(self, cell: str, source: str) -> bool:
+        played = map(ipython_shell().user_ns.get, PLAYED_VARIABLE.findall(source))
+        is_own = cell == self._cell or any(each is self.panel for each in played)
+        return self._keeps_running and not is_own and bool(GENERATED_CELL_ID.fullmatch(cell))
 
     def _still(self) -> dict[str, str]:
         return {"text/html": self.panel.page(), "text/plain": self.panel.text()}
@@ -120,11 +124,11 @@ def keep_knobs_in_view() -> None:
         display(HIDDEN | {"text/html": HIDDEN["text/html"] + script}, raw=True)
 
 
-def _before_cell(cell: object) -> None:
+def _before_cell(cell: Any) -> None:
     """End the experiments that the running cell does not run beside, and wake the others."""
     with ending:
         for performance in _playing.copy():
-            if performance._runs_beside(running_cell_id()):
+            if performance._runs_beside(running_cell_id(), cell.raw_cell):
                 performance._experiment.attend()
             else:
                 performance.panel.close()

@@ -34,17 +34,18 @@ _dot_numbers = itertools.count()
 def offer(process: Any) -> bool:
     """Give a new process to the open panels, and return whether its box replaces its card.
 
-    It takes over the boxes with its name. Otherwise it gets a new box, if a widget's callback has spawned it, or a cell
-    that runs beside an experiment. Such a cell also shows the card.
+    It takes over the boxes with its name. Otherwise it gets a new box in an experiment that keeps running, and in the
+    newest panel if a widget's callback has spawned it. A cell also shows the card.
     """
     takers = [target for target in _open.copy() if isinstance(target.parts.get(process.name), ProcessPart)]
     for target in takers:
         target.parts[process.name].subject = process
     is_from_callback = widget_callbacks.is_running()
-    hosts = [target for target in _open.copy() if is_from_callback or target.takes_any_process]
-    if hosts and not takers:
-        hosts[-1].add(process)
-    return is_from_callback and bool(hosts)
+    newest = _open[-1:] if is_from_callback and not takers else []
+    for target in _open.copy():
+        if target not in takers and (target.takes_any_process or target in newest):
+            target.add(process)
+    return is_from_callback and bool(_open)
 
 
 class SystemTarget(Target):
