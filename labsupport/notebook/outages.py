@@ -60,7 +60,8 @@ def _nodes_down(service: Keeper, variable: str | None) -> Iterator[str]:
     for index, node in enumerate(service._nodes):
         if node.state != "running" or node._is_booting:
             happened, remedy = node.what_happened()
-            yield _note(f"{node.name} {happened}", remedy, variable and f"{variable}.nodes[{index}]")
+            name = node.name if len(service._nodes) > 1 else service.pin.title  # The pictures use the same name.
+            yield _note(f"{name} {happened}", remedy, variable and f"{variable}.nodes[{index}]")
 
 
 def _processes_down(variables: Mapping[int, str]) -> Iterator[str]:

@@ -16,7 +16,7 @@ store = redis.Redis.from_url(server.url, retry=None, socket_timeout=0.3)
 server.nodes[0].kill()
 """
 KILLED = (
-    "Note: redis-0 is not running (it was killed in this notebook).\n"
+    "Note: Redis is not running (it was killed in this notebook).\n"
     "If this cell needs it, run `server.nodes[0].restart()`.\n"
 )
 OWN_MODULE = "def ask(store):\n    return store.get('in my module')\n"

@@ -43,7 +43,7 @@ def test_acknowledged_writes_survive_a_kill_and_a_restart(service, table):
     with pytest.raises(Exception) as caught:
         client.execute(f"SELECT v FROM {table}")
     shown = outages.advice(caught.value, [service], {"store": service})
-    assert "cassandra-0 is not running" in shown and "store.nodes[0].restart()" in shown
+    assert "Cassandra is not running" in shown and "store.nodes[0].restart()" in shown
     client.cluster.shutdown()
     service.nodes[0].restart(timeout_s=300)  # The restart competes with other tests for the processor.
     client = open_session(service.url)

@@ -133,7 +133,7 @@ def test_the_explanation_of_a_client_error_names_the_killed_server():
         with pytest.raises(gearman.errors.GearmanError) as caught:
             client.submit_job("reverse", b"in vain", poll_timeout=WAIT_S)
         shown = outages.advice(caught.value, [service], {"gearmand": service})
-        assert "gearman-0 is not running" in shown and "gearmand.nodes[0].restart()" in shown
+        assert "Gearman is not running" in shown and "gearmand.nodes[0].restart()" in shown
 
 
 @pytest.mark.parametrize("durable", [False, True])

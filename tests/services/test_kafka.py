@@ -154,7 +154,7 @@ def test_a_paused_broker_responds_after_it_is_resumed(single):
         produce(single, topic, "in vain", message_timeout_ms=1000)
     assert caught.value.args[0].code() == KafkaError._MSG_TIMED_OUT
     shown = outages.advice(caught.value, [single], {"kafka": single})
-    assert "kafka-0 is paused" in shown and "kafka.nodes[0].resume()" in shown
+    assert "Kafka is paused" in shown and "kafka.nodes[0].resume()" in shown
     single.nodes[0].resume()
     produce(single, topic, "at last")
 

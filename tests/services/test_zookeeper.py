@@ -71,7 +71,7 @@ def test_a_paused_server_responds_after_it_is_resumed(single):
         with pytest.raises(KazooTimeoutError) as caught:
             session.get_async("/").get(timeout=0.3)
         shown = outages.advice(caught.value, [single], {"zookeeper": single})
-        assert "zookeeper-0 is paused" in shown and "zookeeper.nodes[0].resume()" in shown
+        assert "ZooKeeper is paused" in shown and "zookeeper.nodes[0].resume()" in shown
         single.nodes[0].resume()
         assert session.retry(session.exists, "/zookeeper")
 
