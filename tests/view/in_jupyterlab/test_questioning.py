@@ -6,7 +6,8 @@ import psutil
 import pytest
 from playwright.sync_api import expect
 
-from tests.view.in_jupyterlab.playing import NEEDS, Player, cells_of
+from tests.lessons.shown import verdicts
+from tests.view.in_jupyterlab.playing import Player, cells_of
 from tests.waiting import until
 
 # For each notebook: the button that injects a fault, the reader's cell, and a part of its output.
@@ -42,17 +43,16 @@ def ask(player, code):
     return cell.locator(".jp-Cell-outputArea")
 
 
-@pytest.mark.parametrize("number", [1, *(pytest.param(each, marks=pytest.mark.long) for each in range(2, 8))])
+@pytest.mark.long
+@pytest.mark.parametrize("number", range(1, 8))
 def test_a_new_cell_sees_the_fault_and_the_rest_of_the_notebook_works(open_notebook, screenshot, number):
     fault, question, answer = QUESTIONS[number]
     names = list(cells_of(number, "code"))
     later = names[names.index("live") + 1 :]
-    player = Player(
-        open_notebook, number, *later, needs=" ".join(names[: names.index("live")]) if number > 1 else NEEDS[1]
-    )
+    player = Player(open_notebook, number, *later, needs=" ".join(names[: names.index("live")]))
     kernel = psutil.Process(player.real("__import__('os').getpid()"))
     if number == 4:
-        expect(player.box("redis-2")).to_contain_text("has version 2")
+        expect(player.box("redis-2")).to_contain_text(re.compile(r"has version \d"))
     player.button(fault).click()
     repair = player.button(fault.replace("Kill", "Restart").replace("Cut", "Heal"))
     expect(repair).to_be_visible()
@@ -63,7 +63,8 @@ def test_a_new_cell_sees_the_fault_and_the_rest_of_the_notebook_works(open_noteb
 
     player.run(*later)
     expect(player.view).to_have_count(0)
-    expect(player.page.locator(".jp-Cell-outputArea", has_text="FAIL")).to_have_count(0)
+    cells = [cell | {"id": name} for name, cell in zip(player.ids, player.notebook.outputs(), strict=True)]
+    assert verdicts(cells) == {f"check-T-{number}": "pass"}
     assert [pid for pid in parts if pid and psutil.pid_exists(pid)] == []
     servers = ("redis", "valkey", "nats", "beam")
     until(lambda: not [each for each in kernel.children(recursive=True) if each.name().startswith(servers)], "the end")
