@@ -48,7 +48,7 @@ class Readings:
     """
 
     def __init__(self, functions: Reading | Sequence[Reading], on_demand: bool = False) -> None:
-        listed = list(functions) if isinstance(functions, list | tuple) else [functions]
+        listed: list[Any] = list(functions) if isinstance(functions, list | tuple) else [functions]
         if not all(map(callable, listed)):
             raise LearnerError(
                 f"A reading must be a function, but this is {functions!r}.",
