@@ -190,7 +190,10 @@ def test_a_pasted_duplicate_of_the_live_cell_starts_with_a_repaired_system(kerne
     kernel.run("play(keep_running=True); kill()", "live")
     for cell in (ADDED[0], ADDED[0], ADDED[1]):
         assert kernel.run(live, cell).stdout == "running [] []\n"
-    assert kernel.run("# panel.play()\nreport()", ADDED[0]).stdout == "stopped ['worker'] ['worker']\n"
+    assert kernel.run("other = panel\nreport()", ADDED[0]).stdout == "stopped ['worker'] ['worker']\n"
+    assert kernel.run("del other; report()", "next").stdout == "running [] []\n"
+    kernel.run("play(keep_running=True); kill()", "live")
+    assert kernel.run("report()\npanel = play(keep_running=True) or panel", ADDED[0]).stdout == "running [] []\n"
 
 
 def test_a_new_process_belongs_to_the_experiment_although_a_newer_panel_is_open(kernel):

@@ -1,8 +1,8 @@
 """Display a `Panel` below its knobs, and decide which later cell ends that experiment.
 
 Any cell ends it, unless it was played with ``keep_running=True``. A cell that the reader has added then runs beside
-it. Such a cell has an ID that the editor generated, whereas the course names its cells. A pasted duplicate
-of the experiment's own cell ends it too, because that cell's first lines expect a repaired system.
+it. Such a cell has an ID that the editor generated, whereas the course names its cells. A cell that assigns the
+panel's variable anew ends it too, as a pasted duplicate of the experiment's cell does.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
+from labsupport import statements
 from labsupport.errors import LearnerError
 from labsupport.kernel import hooks
 from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
@@ -25,7 +26,6 @@ from labsupport.view.player import sources
 
 HEAD_START_S = 0.7  # After Run All, the first picture is also the last, so it should have messages and readings.
 GENERATED_CELL_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f-]{27})?")  # JupyterLab makes a UUID, and nbformat its first part.
-PLAYED_VARIABLE = re.compile(r"^[ \t]*(\w+)\.play\(", re.MULTILINE)
 
 _playing: list[Performance] = []
 # A click may be handled in a thread of its own. A cell waits for this lock until the servers have been repaired.
@@ -98,8 +98,8 @@ class Performance:
                     other.panel._close(successor=self.panel)
 
     def _runs_beside(self, cell: str, source: str) -> bool:
-        played = map(ipython_shell().user_ns.get, PLAYED_VARIABLE.findall(source))
-        is_own = cell == self._cell or any(each is self.panel for each in played)
+        assigned = (name for statement in statements.statements(source) for name in statement.binds)
+        is_own = cell == self._cell or any(ipython_shell().user_ns.get(name) is self.panel for name in assigned)
         return self._keeps_running and not is_own and bool(GENERATED_CELL_ID.fullmatch(cell))
 
     def _still(self) -> dict[str, str]:
