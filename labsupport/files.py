@@ -15,6 +15,7 @@ from pathlib import Path
 
 HIDDEN_PREFIXES = (".", "__pycache__")
 INCIDENT_FOLDER = "incident-files"  # An incident creates this beside the notebook, for its programs and logs.
+SAVED_TEXT_FOLDER = "saved-text"  # This folder in backups/ holds earlier versions of the notebooks.
 
 
 def write_atomically(path: Path, content: str | bytes, *, durable: bool = True) -> None:

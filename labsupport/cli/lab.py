@@ -26,7 +26,7 @@ def main(arguments: argparse.Namespace) -> int:
         page or jupyterlab.FIRST_LESSON,
         greeting,
         lambda notebook: progress.map_page(folder / "lessons", notebook),
-        _complete,
+        lambda server: _complete(server, folder),
     )
 
 
@@ -34,7 +34,7 @@ def extend_server(server: Any, lessons: Path) -> None:
     """Prepare a plain ``jupyter lab`` for the lessons. Installed copies of jupyter_labsupport.py call this by name."""
     _add_quizzes()
     jupyterlab.extend(server, lessons, lambda notebook: progress.map_page(lessons, notebook))
-    _complete(server)
+    _complete(server, lessons.parent)
 
 
 def _add_quizzes() -> None:
@@ -45,8 +45,10 @@ def _add_quizzes() -> None:
         print(error, file=sys.stderr)
 
 
-def _complete(server: Any) -> None:
-    from labsupport.cli import management_page  # Jupyter must not be imported before its variables are set.
+def _complete(server: Any, course: Path) -> None:
+    # Jupyter must not be imported before its variables are set.
+    from labsupport.cli import management_page, saved_text_routes
 
     management_page.serve(server)
+    saved_text_routes.serve(server, course)
     kernel_ports.reserve_from_now_on()

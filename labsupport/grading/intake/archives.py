@@ -8,7 +8,7 @@ import zipfile
 from collections.abc import Iterator
 from typing import IO
 
-from labsupport.files import INCIDENT_FOLDER
+from labsupport.files import INCIDENT_FOLDER, SAVED_TEXT_FOLDER
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Defect, Unreadable, refuse_if_too_large
 
 SUFFIXES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
@@ -21,6 +21,7 @@ SKIPPED = {
     "Thumbs.db",
     "desktop.ini",
     INCIDENT_FOLDER,
+    SAVED_TEXT_FOLDER,
 }
 ZIP_MAGIC = b"PK\x03\x04"
 ZIP_ENCRYPTED = 0x1  # This is a bit in the flags of a member.

@@ -1,32 +1,58 @@
 // A JupyterLab extension that saves a notebook as soon as it is edited or run. JupyterLab alone waits for two minutes.
 //
-// It never overwrites a file that another program has changed, such as `update`. It loads that version instead, unless
-// the page has edits that the file lacks. JupyterLab's setting "Autosave Documents" turns it off.
+// It never overwrites a file that another program has changed, such as `update`. It loads that version instead, once no
+// cell is running, unless the page has edits that the file lacks or no copy of the page's text can be kept.
+// JupyterLab's setting "Autosave Documents" turns both off. The dot on a tab is shown only while something is unsaved.
 (() => {
   const NAME = "labsupport-saving";
   const POLL_INTERVAL_MS = 500;
-  const watched = new WeakSet();
+  let watchCount = 0;
 
-  function watch(app, panel) {
-    const { context } = panel;
-    const ofCells = (read) => JSON.stringify([...context.model.cells].map(read));
-    const sources = () => ofCells((cell) => cell.sharedModel.getSource());
-    const runs = () => ofCells((cell) => [cell.executionCount, cell.executionState]);
-    const snapshot = () => ({ sources: sources(), runs: runs() });
+  // Jupyter writes the omitted metadata by itself, when a kernel starts or a cell is run or folded.
+  const editedInNotebook = ({ kernelspec, language_info, widgets, ...edited }) => edited;
+  const editedInCell = ({ trusted, execution, collapsed, scrolled, jupyter, ...edited }) => edited;
+  const foldingOf = ({ collapsed, scrolled, jupyter }) => [collapsed, scrolled, jupyter];
+
+  function watch(app, context) {
+    const { model } = context;
+    const ofCells = (read) => JSON.stringify([...model.cells].map(read));
+    const text = () =>
+      JSON.stringify(editedInNotebook(model.metadata)) +
+      ofCells((cell) => [cell.type, cell.sharedModel.getSource(), editedInCell(cell.metadata)]);
+    const runOf = (cell) => JSON.stringify([cell.id, cell.executionCount, cell.executionState]);
+    const runs = () => [...model.cells].map(runOf).join();
+    const settings = () => model.defaultKernelName + ofCells((cell) => foldingOf(cell.metadata));
+    const outputs = () => ofCells((cell) => cell.outputs?.toJSON()); // This is too slow to be polled.
+    const snapshot = () => ({ text: text(), runs: runs(), settings: settings(), outputs: outputs() });
     let saved = snapshot();
     let isSaving = false;
+    let isFollowing = false;
     let rejectedVersion;
     let warning;
-    const isEdited = () => sources() !== saved.sources;
+    const isEdited = () => text() !== saved.text;
+    const needsSave = () => isEdited() || runs() !== saved.runs || settings() !== saved.settings;
+    const isRunning = () => [...model.cells].some((cell) => cell.executionState === "running");
     const isEnabled = () => !context.isDisposed && app.commands.isToggled("docmanager:toggle-autosave");
     const notify = (type, message, options) => app.commands.execute("apputils:notify", { type, message, options });
 
+    // JupyterLab also sets the dot when a kernel starts or a widget is restored, and clears it after typing during a save.
+    function correctDot() {
+      if (context.isDisposed || model.collaborative || isSaving) return;
+      model.dirty = needsSave() || (model.dirty && outputs() !== saved.outputs);
+    }
+    model.stateChanged.connect((_, { name, newValue }) => name === "dirty" && newValue && queueMicrotask(correctDot));
+    correctDot();
+
     const plainSave = context.save.bind(context);
     async function save() {
+      const previous = saved;
       const saving = snapshot();
       isSaving = true;
       await plainSave().finally(() => (isSaving = false));
-      agree(saving);
+      if (context.isDisposed) return;
+      if (saved === previous) agree(saving); // Otherwise the learner has chosen Revert.
+      model.dirty = !model.collaborative && outputs() !== saved.outputs;
+      correctDot();
     }
 
     function agree(content) {
@@ -34,7 +60,31 @@
       if (warning) app.commands.execute("apputils:dismiss-notification", { id: warning });
       warning = rejectedVersion = undefined;
     }
-    context.fileChanged.connect(() => isSaving || agree(snapshot())); // The page has loaded the file again.
+    // With real-time collaboration, the server saves and loads the file.
+    context.fileChanged.connect(() => model.collaborative && !isSaving && agree(snapshot()));
+
+    // Copy the results that the file lacks into its content, and return whether there are any.
+    function addUnsavedResults({ cells }) {
+      let hasAdded = false;
+      for (const cell of model.cells) {
+        if (!cell.executionCount || saved.runs.includes(runOf(cell))) continue;
+        const { id, source, outputs, execution_count } = cell.toJSON();
+        const twin = cells.find((one) => one.id === id && one.cell_type === "code" && one.source === source);
+        if (!twin) continue;
+        Object.assign(twin, { outputs, execution_count });
+        hasAdded = true;
+      }
+      return hasAdded;
+    }
+
+    const plainLoad = model.fromJSON.bind(model);
+    model.fromJSON = (content) => {
+      const hasUnsavedResults = isFollowing && addUnsavedResults(content);
+      plainLoad(content);
+      agree(hasUnsavedResults ? { ...snapshot(), runs: "" } : snapshot());
+      if (hasUnsavedResults) request();
+      queueMicrotask(correctDot);
+    };
 
     // Return the version that another program has written, or null if the page knows the file's content.
     async function foreignVersion() {
@@ -43,23 +93,28 @@
       return file[field] === context.contentsModel[field] ? null : file[field];
     }
 
-    async function load(version) {
-      if (version === rejectedVersion) return; // JupyterLab has already reported that it is unreadable.
-      rejectedVersion = version;
-      await context.revert();
-      notify("info", `${context.contentsModel.name} has changed on disk, and was reloaded.`, { autoClose: 5000 });
+    // Load another program's version, and return false if the learner must choose between the two instead.
+    async function follow(version) {
+      if (isEdited() || version === rejectedVersion) return false;
+      if (isRunning()) return true; // The end of the run leads here again.
+      const copy = await app.commands.execute("labsupport:keep-version", { path: context.path, notebook: model.toJSON() });
+      if (!copy || isEdited()) return false;
+      if (isRunning()) return true;
+      rejectedVersion = version; // This stays if the file is unreadable, which JupyterLab then reports.
+      isFollowing = true;
+      await context.revert().finally(() => (isFollowing = false));
+      return true;
     }
 
     async function synchronize() {
       if (!isEnabled()) return;
       const version = await foreignVersion();
       if (!version) {
-        if (context.contentsModel.writable && (isEdited() || runs() !== saved.runs)) await save();
-      } else if (!isEdited()) {
-        await load(version);
-      } else {
+        if (context.contentsModel.writable && needsSave()) await save();
+      } else if (!(await follow(version))) {
         const actions = [{ label: "Choose a version", commandId: chooseVersion }];
-        const message = `${context.contentsModel.name} has changed on disk, so your latest edits are not saved.`;
+        const consequence = isEdited() ? ", so your latest edits are not saved" : "";
+        const message = `${context.contentsModel.name} has changed on disk${consequence}.`;
         warning ??= await notify("warning", message, { autoClose: false, actions });
       }
     }
@@ -71,19 +126,20 @@
     context.save = () =>
       enqueue(async () => {
         const version = isEnabled() && (await foreignVersion().catch(() => null));
-        return version && version !== rejectedVersion && !isEdited() ? load(version) : save();
+        if (!version || !(await follow(version))) await save();
       });
 
     // A save shows JupyterLab's dialog, which offers both versions.
-    const chooseVersion = `labsupport:choose-version-${panel.id}`;
+    const chooseVersion = `labsupport:choose-version-${watchCount++}`;
     const command = app.commands.addCommand(chooseVersion, { execute: () => context.save().catch(() => {}) });
 
     // The server may have stopped, or the file may be gone. The next edit or run tries again.
     const request = () => enqueue(synchronize).catch(() => {});
-    let previous = JSON.stringify(saved);
+    const polled = () => text() + runs() + settings();
+    let previous = polled();
     let isPending = false;
     const timer = setInterval(() => {
-      const current = JSON.stringify(snapshot());
+      const current = polled();
       const hasChanged = current !== previous;
       if (isPending && !hasChanged) request(); // Saving in mid-word would slow down typing in a large notebook.
       [previous, isPending] = [current, hasChanged];
@@ -106,15 +162,10 @@
   }
 
   function activate(app) {
-    async function watchCurrent() {
-      const panel = app.shell.currentWidget;
-      if (!panel?.context?.model?.cells || watched.has(panel.context)) return;
-      watched.add(panel.context);
-      await panel.context.ready;
-      watch(app, panel);
+    function createNew(_, context) {
+      if (!context.isReady) context.ready.then(() => watch(app, context)); // A second view needs no second watch.
     }
-    app.shell.currentChanged?.connect(watchCurrent);
-    app.restored.then(watchCurrent);
+    app.docRegistry.addWidgetExtension("Notebook", { createNew });
   }
 
   const plugin = { id: `${NAME}:plugin`, autoStart: true, activate };

@@ -1,0 +1,101 @@
+// A JupyterLab extension that keeps the text that a reload or a revert replaces, and opens a notebook's earlier versions.
+//
+// The server stores the versions (workspace/saved_text.py). A drive opens them, since they may lie outside its root.
+(() => {
+  const NAME = "labsupport-versions";
+  const DRIVE = "backups";
+  const OPEN = "labsupport:open-version";
+  let sharedModules;
+
+  async function importShared(name) {
+    const [library] = Object.values(sharedModules[name]);
+    return (await library.get())();
+  }
+
+  // Return the server's response about a notebook's versions, or null if there is none.
+  async function request(app, path, options = {}) {
+    const { ServerConnection } = await importShared("@jupyterlab/services");
+    const settings = app.serviceManager.serverSettings;
+    const url = `${settings.baseUrl}course-versions/${path.split("/").map(encodeURIComponent).join("/")}`;
+    const response = await ServerConnection.makeRequest(url, options, settings).catch(() => null);
+    return response?.ok ? response.json() : null;
+  }
+
+  const keep = (app, path, notebook) => request(app, path, { method: "POST", body: JSON.stringify(notebook) });
+
+  // A tag or another entry of a cell's metadata counts as a line.
+  function linesOf({ cells }) {
+    const metadataOf = ({ id, metadata: { trusted, execution, collapsed, scrolled, ...edited } }) =>
+      Object.entries(edited).map((entry) => id + JSON.stringify(entry));
+    const sourceOf = ({ id, source }) => source.split("\n").filter((line) => line.trim()).map((line) => id + line);
+    return new Set([...cells.flatMap(sourceOf), ...cells.flatMap(metadataOf)]);
+  }
+
+  async function announceReload(app, context, before, after) {
+    const notify = (type, message, options) => app.commands.execute("apputils:notify", { type, message, options });
+    const version = await keep(app, context.path, before);
+    const remaining = linesOf(after);
+    if ([...linesOf(before)].every((line) => remaining.has(line))) {
+      notify("info", `${context.contentsModel.name} was reloaded from disk.`, { autoClose: 5000 });
+    } else if (version) {
+      const actions = [{ label: "Open the previous text", callback: () => app.commands.execute(OPEN, version) }];
+      notify("info", `Reloaded from disk. Your previous text is in ${DRIVE}/${version.path}`, { autoClose: false, actions });
+    } else {
+      notify("warning", "Reloaded from disk. No copy of your previous text could be kept.", { autoClose: false });
+    }
+  }
+
+  // Every reload ends in `fromJSON`, whether saving.js, the File menu or the dialog of a conflict has started it.
+  async function watch(app, context) {
+    await context.ready;
+    const { model } = context;
+    const load = model.fromJSON.bind(model);
+    model.fromJSON = (content) => {
+      const before = model.toJSON();
+      load(content);
+      announceReload(app, context, before, model.toJSON());
+    };
+  }
+
+  async function chooseVersion(app) {
+    const { Dialog, InputDialog, showDialog } = await importShared("@jupyterlab/apputils");
+    const { path, contentsModel } = app.shell.currentWidget.context;
+    const title = `Earlier versions of ${contentsModel.name}`;
+    const versions = ((await request(app, path)) ?? []).reverse();
+    if (!versions.length) {
+      const body = "There are none. Versions are kept when a notebook in the course's folder is saved.";
+      return void showDialog({ title, body, buttons: [Dialog.okButton()] });
+    }
+    const describe = (one) => `${new Date(one.last_modified).toLocaleString()} (${one.path.split("/").pop()})`;
+    const items = versions.map(describe);
+    const label = "The version opens in a tab of its own, from which you can copy cells.";
+    const { value } = await InputDialog.getItem({ title, label, items, okLabel: "Open" });
+    return versions[items.indexOf(value)];
+  }
+
+  async function activate(app) {
+    const { contents, serverSettings } = app.serviceManager;
+    app.docRegistry.addWidgetExtension("Notebook", {
+      createNew: (_, context) => void (context.isReady || watch(app, context)), // A second view needs no second watch.
+    });
+    app.commands.addCommand("labsupport:keep-version", { execute: ({ path, notebook }) => keep(app, path, notebook) });
+    app.commands.addCommand(OPEN, {
+      label: "Open an Earlier Version…",
+      isEnabled: () => Boolean(app.shell.currentWidget?.context?.model?.cells),
+      async execute({ path }) {
+        path ??= (await chooseVersion(app))?.path;
+        if (path) await app.commands.execute("docmanager:open", { path: `${DRIVE}:${path}` });
+      },
+    });
+    const { Drive } = await importShared("@jupyterlab/services");
+    contents.addDrive(new Drive({ name: DRIVE, apiEndpoint: "course-backups", serverSettings }));
+  }
+
+  // JupyterLab passes its own modules to `init`, so this file needs no build.
+  const plugin = { id: `${NAME}:plugin`, autoStart: true, activate };
+  window._JUPYTERLAB ??= {};
+  window._JUPYTERLAB[NAME] = {
+    init: (modules) => void (sharedModules = modules),
+    get: async () => () => ({ __esModule: true, default: plugin }),
+  };
+})();

@@ -1,0 +1,165 @@
+"""Keep earlier versions of each notebook's text in backups/saved-text/, as notebooks without outputs.
+
+A notebook has at most `MAX_VERSIONS` versions. The latest `RECENT_VERSIONS` always stay. Of the others, the first to be
+removed is the one with the least text that its successor lacks, so typing does not push out a deleted answer.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import json
+import math
+import re
+from pathlib import Path
+from typing import Any
+
+from labsupport.files import SAVED_TEXT_FOLDER, locked, write_atomically
+from labsupport.publish import backups
+
+MAX_VERSIONS = 40
+RECENT_VERSIONS = 15
+FRAGMENT_LENGTH = 4  # Texts are compared as sets of substrings of this length.
+VERSION_NAME = re.compile(r"version-(\d+)\.ipynb")
+UNREADABLE_NAME = "unreadable.txt"
+# Jupyter writes this metadata by itself. The state of widgets is an output.
+GENERATED_IN_NOTEBOOK = {"widgets", "language_info", "signature", "orig_nbformat", "orig_nbformat_minor"}
+GENERATED_IN_CELL = {"trusted", "execution", "collapsed", "scrolled"}
+
+
+class SavedText:
+    """The versions of one notebook. `name` is its path relative to `course`."""
+
+    def __init__(self, course: Path, name: Path) -> None:
+        self._root = course / backups.FOLDER / SAVED_TEXT_FOLDER
+        self._folder = self._root / name.with_suffix("")
+        self._notebook = course / name
+
+    def versions(self) -> list[Path]:
+        """Return the files of the stored versions, oldest first."""
+        paths = [path for path in self._folder.glob("*.ipynb") if VERSION_NAME.fullmatch(path.name)]
+        return sorted(paths, key=_number)
+
+    def keep(self, notebook: Any) -> Path:
+        """Store a notebook's text unless the latest version has the same, and return the version's file.
+
+        Raises:
+            ValueError: `notebook` is not the JSON of a notebook.
+            OSError: The version cannot be written.
+        """
+        content = json.dumps(_text_of(notebook), indent=1, sort_keys=True, ensure_ascii=False)
+        data = content.encode("utf-8", "backslashreplace")  # Half of a surrogate pair becomes a JSON escape.
+        self._create_folder()
+        with locked(self._folder):
+            versions = self.versions()
+            if versions and versions[-1].read_bytes() == data:
+                return versions[-1]
+            number = _number(versions[-1]) + 1 if versions else 1
+            version = self._folder / f"version-{number}.ipynb"
+            self._write(version, data)
+            versions.append(version)
+            while len(versions) > MAX_VERSIONS:
+                surplus = _least_valuable(versions)
+                surplus.unlink()
+                versions.remove(surplus)
+        return version
+
+    def keep_file(self, data: bytes) -> None:
+        """Store the text of a notebook's file. The latest file that is no valid notebook is stored as it is."""
+        try:
+            self.keep(json.loads(data))
+        except ValueError:
+            if data.strip():
+                self._create_folder()
+                with locked(self._folder):
+                    self._write(self._folder / UNREADABLE_NAME, data)
+
+    def _create_folder(self) -> None:
+        self._folder.mkdir(parents=True, exist_ok=True)
+        ignore_file = self._root / ".gitignore"
+        if not ignore_file.exists():  # A working folder may be part of a repository with other ignore rules.
+            ignore_file.write_text("*\n")
+
+    def _write(self, path: Path, data: bytes) -> None:
+        """Write a file that is as private as its notebook, and read-only, since work in it would be pruned."""
+        write_atomically(path, data)
+        with contextlib.suppress(OSError):
+            path.chmod(self._notebook.stat().st_mode & 0o444)
+
+
+def _number(version: Path) -> int:
+    return int(version.stem.removeprefix("version-"))
+
+
+def _text_of(notebook: Any) -> dict[str, Any]:
+    """Return a notebook with only the parts that people write."""
+    try:
+        return {
+            "cells": [_text_of_cell(cell) for cell in notebook["cells"]],
+            "metadata": _without(notebook.get("metadata", {}), GENERATED_IN_NOTEBOOK),
+            "nbformat": notebook["nbformat"],
+            "nbformat_minor": notebook["nbformat_minor"],
+        }
+    except (LookupError, TypeError, AttributeError) as error:
+        raise ValueError(f"This is not a notebook: {error!r}") from None
+
+
+def _text_of_cell(cell: dict[str, Any]) -> dict[str, Any]:
+    text = {
+        "cell_type": cell["cell_type"],
+        "metadata": _without(cell.get("metadata", {}), GENERATED_IN_CELL),
+        "source": "".join(cell["source"]).splitlines(keepends=True),
+    }
+    if "id" in cell:
+        text["id"] = cell["id"]
+    if cell["cell_type"] == "code":
+        text.update(outputs=[], execution_count=None)
+    return text
+
+
+def _without(metadata: dict[str, Any], keys: set[str]) -> dict[str, Any]:
+    return {key: value for key, value in metadata.items() if key not in keys}
+
+
+def _least_valuable(versions: list[Path]) -> Path:
+    """Return the version, other than the recent ones, whose removal loses the least text for its age.
+
+    Text that the predecessor lacks too counts twice. An answer that was deleted in many small steps therefore stays
+    whole. Age is counted in saves, so that a night's break changes nothing.
+    """
+    texts = [_cell_texts(path, path.stat().st_mtime_ns) for path in versions]
+    values = {}
+    for index, version in enumerate(versions[:-RECENT_VERSIONS]):
+        deleted = _missing_fragments(texts[index], texts[index + 1])
+        unique = deleted
+        if index > 0:
+            unique = deleted & _missing_fragments(texts[index], texts[index - 1])
+        age = _number(versions[-1]) - _number(version)
+        values[version] = (len(deleted) + len(unique)) / math.sqrt(1 + age)
+    return min(values, key=values.__getitem__)
+
+
+@functools.lru_cache(maxsize=2 * MAX_VERSIONS)
+def _cell_texts(version: Path, modified_ns: int) -> frozenset[str]:
+    """Return each cell's source and metadata as strings. `modified_ns` only keeps the cache up to date."""
+    try:
+        notebook = _text_of(json.loads(version.read_bytes()))
+    except ValueError:
+        return frozenset()
+    sources = ["".join(cell["source"]) for cell in notebook["cells"]]
+    metadata = [json.dumps(part["metadata"]) for part in (notebook, *notebook["cells"])]
+    return frozenset(sources + metadata)
+
+
+@functools.lru_cache(maxsize=2 * MAX_VERSIONS)
+def _missing_fragments(texts: frozenset[str], others: frozenset[str]) -> set[str]:
+    """Return the fragments of the changed cells that are in `texts`, but not in `others`."""
+    return _fragments(texts - others) - _fragments(others - texts)
+
+
+def _fragments(texts: frozenset[str]) -> set[str]:
+    fragments = set()
+    for text in filter(None, texts):
+        for start in range(max(1, len(text) - FRAGMENT_LENGTH + 1)):
+            fragments.add(text[start : start + FRAGMENT_LENGTH])
+    return fragments
