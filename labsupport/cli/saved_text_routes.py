@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import itertools
 import json
 import os
 from pathlib import Path
@@ -16,7 +17,7 @@ from tornado import web
 from labsupport import locations
 from labsupport.files import SAVED_TEXT_FOLDER
 from labsupport.publish import backups
-from labsupport.workspace.saved_text import SavedText
+from labsupport.workspace.saved_text import SavedText, removed_lines
 
 
 class Keeper:
@@ -81,7 +82,11 @@ class VersionsHandler(_Handler):
     def get(self, path: str) -> None:
         saved_text = self.keeper.saved_text(path)
         versions = saved_text.versions() if saved_text else []
-        self.finish(json.dumps([self.keeper.describe(version) for version in versions]))
+        listing = []
+        for version, successor in itertools.zip_longest(versions, versions[1:]):
+            removed = removed_lines(version, successor) if successor else []
+            listing.append({**self.keeper.describe(version), "removed": removed})
+        self.finish(json.dumps(listing))
 
     @web.authenticated
     @authorized

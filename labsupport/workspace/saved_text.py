@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import itertools
 import json
 import math
 import re
@@ -87,6 +88,15 @@ class SavedText:
             path.chmod(self._notebook.stat().st_mode & 0o444)
 
 
+def removed_lines(version: Path, successor: Path) -> list[str]:
+    """Return the lines of a version that the next one has changed or deleted, other than by typing on at their end."""
+    before = _cell_texts(version, version.stat().st_mtime_ns)
+    after = _cell_texts(successor, successor.stat().st_mtime_ns)
+    remaining = "\n".join(after - before)
+    lines = [line.strip() for text in sorted(before - after) for line in text.splitlines()]
+    return [line for line in lines if line not in remaining]
+
+
 def _number(version: Path) -> int:
     return int(version.stem.removeprefix("version-"))
 
@@ -124,18 +134,22 @@ def _without(metadata: dict[str, Any], keys: set[str]) -> dict[str, Any]:
 def _least_valuable(versions: list[Path]) -> Path:
     """Return the version, other than the recent ones, whose removal loses the least text for its age.
 
-    Text that the predecessor lacks too counts twice. An answer that was deleted in many small steps therefore stays
+    Consecutive saves that shorten the text count as one deletion, so that an answer that was erased bit by bit stays
     whole. Age is counted in saves, so that a night's break changes nothing.
     """
     texts = [_cell_texts(path, path.stat().st_mtime_ns) for path in versions]
+    lengths = [sum(map(len, cells)) for cells in texts]
+    is_shortened = [after < before for before, after in itertools.pairwise(lengths)]
     values = {}
     for index, version in enumerate(versions[:-RECENT_VERSIONS]):
-        deleted = _missing_fragments(texts[index], texts[index + 1])
-        unique = deleted
-        if index > 0:
-            unique = deleted & _missing_fragments(texts[index], texts[index - 1])
+        end = index + 1
+        is_part_of_predecessor = index > 0 and _loss(texts[index], texts[index - 1]) < FRAGMENT_LENGTH
+        if is_shortened[index] and not is_part_of_predecessor:
+            while end < len(is_shortened) and is_shortened[end]:
+                end += 1
+        loss = max(_loss(texts[index], texts[index + 1]), _loss(texts[index], texts[end]))
         age = _number(versions[-1]) - _number(version)
-        values[version] = (len(deleted) + len(unique)) / math.sqrt(1 + age)
+        values[version] = loss / math.sqrt(age)
     return min(values, key=values.__getitem__)
 
 
@@ -147,14 +161,14 @@ def _cell_texts(version: Path, modified_ns: int) -> frozenset[str]:
     except ValueError:
         return frozenset()
     sources = ["".join(cell["source"]) for cell in notebook["cells"]]
-    metadata = [json.dumps(part["metadata"]) for part in (notebook, *notebook["cells"])]
+    metadata = [json.dumps(part["metadata"]) for part in (notebook, *notebook["cells"]) if part["metadata"]]
     return frozenset(sources + metadata)
 
 
 @functools.lru_cache(maxsize=2 * MAX_VERSIONS)
-def _missing_fragments(texts: frozenset[str], others: frozenset[str]) -> set[str]:
-    """Return the fragments of the changed cells that are in `texts`, but not in `others`."""
-    return _fragments(texts - others) - _fragments(others - texts)
+def _loss(before: frozenset[str], after: frozenset[str]) -> int:
+    """Return how many fragments of the changed cells are gone. This is about the number of deleted characters."""
+    return len(_fragments(before - after) - _fragments(after - before))
 
 
 def _fragments(texts: frozenset[str]) -> set[str]:

@@ -26,8 +26,35 @@
   let keysPressed = 0;
   addEventListener("keydown", () => keysPressed++, { capture: true });
 
+  const isNotebook7 = () => document.body.dataset.notebook !== undefined;
+
+  // Notebook 7 shows one file in each browser tab. Its "docmanager:open" would drop the fragment, and empty this page.
+  async function openPanel(app, path, fragment) {
+    if (!isNotebook7()) return app.commands.execute("docmanager:open", { path });
+    if (app.shell.currentWidget?.context?.path === path) return app.shell.currentWidget;
+    const { baseUrl } = app.serviceManager.serverSettings;
+    window.open(`${baseUrl}notebooks/${path.split("/").map(encodeURIComponent).join("/")}${fragment}`);
+  }
+
+  // In Notebook 7, a link to a notebook must not reach the usual handler, for the same reason.
+  function followLink(app, event) {
+    const link = event.target.closest?.(".jp-RenderedHTMLCommon a[href]");
+    const files = new URL("files/", new URL(app.serviceManager.serverSettings.baseUrl, location.href));
+    if (!link?.href.startsWith?.(files.href) || !link.pathname.endsWith(".ipynb") || link.hasAttribute("download")) return;
+    event.preventDefault();
+    event.stopPropagation();
+    reveal(app, decodeURIComponent(link.pathname.slice(files.pathname.length)), link.hash);
+  }
+
+  // Notebook 7 may open the file of its address after `app.restored`.
+  async function revealFirstAddress(app, path) {
+    await app.restored;
+    while (isNotebook7() && !app.shell.currentWidget?.context) await new Promise((resume) => setTimeout(resume, POLL_INTERVAL_MS));
+    reveal(app, path, firstAddress.hash, 0);
+  }
+
   async function reveal(app, path, fragment, keysBefore = keysPressed) {
-    const panel = await app.commands.execute("docmanager:open", { path });
+    const panel = await openPanel(app, path, fragment);
     const exercise = EXERCISE.exec(fragment);
     if (!(exercise || SECTION.test(fragment)) || !panel) return;
     if (exercise && app.commands.hasCommand("labsupport:resume")) app.commands.execute("labsupport:resume", { id: panel.id });
@@ -120,10 +147,12 @@
         result.then(() => reveal(app, args.path, args.id));
       }
     });
-    if (EXERCISE.test(firstAddress.hash) && firstAddress.pathname.endsWith(".ipynb")) {
+    if (isNotebook7()) addEventListener("click", (event) => followLink(app, event), { capture: true });
+    const isOurs = EXERCISE.test(firstAddress.hash) || (isNotebook7() && SECTION.test(firstAddress.hash));
+    if (isOurs && firstAddress.pathname.endsWith(".ipynb")) {
       history.replaceState(history.state, "", location.pathname + location.search); // A reload must not jump back.
       const path = decodeURIComponent(firstAddress.pathname.replace(/^.*?\/(tree|notebooks)\//, ""));
-      app.restored.then(() => reveal(app, path, firstAddress.hash, 0));
+      revealFirstAddress(app, path);
     }
   }
 

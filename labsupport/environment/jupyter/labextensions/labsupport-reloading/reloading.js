@@ -16,6 +16,7 @@
     const source = [cell.source].flat().join("");
     if (shared.getSource() !== source) shared.setSource(source);
     if (model.type === "code") {
+      if (model.executionCount && !cell.execution_count) model.clearExecution();
       if (!isEqual(model.outputs.toJSON(), cell.outputs)) {
         model.outputs.clear();
         model.trusted = Boolean(cell.metadata.trusted); // The file's outputs must not inherit the page's trust.
@@ -42,7 +43,7 @@
       shared.insertCell(index, cell);
     });
     if (model.cells.length > cells.length) shared.deleteCellRange(cells.length, model.cells.length);
-    shared.setMetadata(metadata);
+    shared.setMetadata({ ...metadata, language_info: model.getMetadata("language_info") }); // The kernel has set this.
   }
 
   // Return a function that goes back to the present selection, cursor and scroll position.

@@ -5,7 +5,12 @@
   const NAME = "labsupport-versions";
   const DRIVE = "backups";
   const OPEN = "labsupport:open-version";
+  const EXCERPT_LENGTH = 40;
   let sharedModules;
+
+  // JupyterLab cannot start at the address of a version, because no file browser shows its drive. It restores the tab.
+  const start = location.pathname.replace(new RegExp(`/tree/${DRIVE}(:|%3A).*`), "");
+  if (start !== location.pathname) history.replaceState(history.state, "", start + location.search);
 
   async function importShared(name) {
     const [library] = Object.values(sharedModules[name]);
@@ -34,11 +39,12 @@
   async function announceReload(app, context, before, after) {
     const notify = (type, message, options) => app.commands.execute("apputils:notify", { type, message, options });
     const version = await keep(app, context.path, before);
+    keep(app, context.path, after); // The other program's text may be replaced before the page ever saves.
     const remaining = linesOf(after);
     if ([...linesOf(before)].every((line) => remaining.has(line))) {
       notify("info", `${context.contentsModel.name} was reloaded from disk.`, { autoClose: 5000 });
     } else if (version) {
-      const actions = [{ label: "Open the previous text", callback: () => app.commands.execute(OPEN, version) }];
+      const actions = [{ label: "Open the previous text", commandId: OPEN, args: version }];
       notify("info", `Reloaded from disk. Your previous text is in ${DRIVE}/${version.path}`, { autoClose: false, actions });
     } else {
       notify("warning", "Reloaded from disk. No copy of your previous text could be kept.", { autoClose: false });
@@ -57,6 +63,13 @@
     };
   }
 
+  function describe({ path, last_modified, removed }) {
+    const name = `${new Date(last_modified).toLocaleString()} (${path.split("/").pop()})`;
+    if (!removed.length) return name;
+    const more = removed.length > 1 ? ` and ${removed.length - 1} more` : "";
+    return `${name}, the last with the line “${removed[0].slice(0, EXCERPT_LENGTH)}”${more}`;
+  }
+
   async function chooseVersion(app) {
     const { Dialog, InputDialog, showDialog } = await importShared("@jupyterlab/apputils");
     const { path, contentsModel } = app.shell.currentWidget.context;
@@ -66,7 +79,6 @@
       const body = "There are none. Versions are kept when a notebook in the course's folder is saved.";
       return void showDialog({ title, body, buttons: [Dialog.okButton()] });
     }
-    const describe = (one) => `${new Date(one.last_modified).toLocaleString()} (${one.path.split("/").pop()})`;
     const items = versions.map(describe);
     const label = "The version opens in a tab of its own, from which you can copy cells.";
     const { value } = await InputDialog.getItem({ title, label, items, okLabel: "Open" });

@@ -1,0 +1,314 @@
+"""Whatever replaces a notebook's text, the page or a file still has it. Coming back starts one kernel and shows no dot."""
+
+import json
+import random
+import re
+
+import nbformat
+import pytest
+from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
+from playwright.sync_api import expect
+
+from tests.view.in_jupyterlab.computer import Computer, address_of
+from tests.view.in_jupyterlab.test_walk import NO_TIMED_SAVES, add_notebook_7
+from tests.view.walk import AT_REST, PANEL, WINDOW, Learner
+from tests.waiting import until
+
+pytestmark = pytest.mark.long
+DOT = ".lm-TabBar-tab.jp-mod-dirty"
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    computer = Computer(tmp_path_factory.mktemp("saving"), NO_TIMED_SAVES)
+    with computer.serve("labsupport", "lab") as address:
+        yield computer.course, address
+
+
+@pytest.fixture
+def page(new_context):
+    with new_context(viewport=WINDOW) as context:
+        yield context.new_page()
+
+
+@pytest.fixture
+def desk(server, page, request):
+    course, address = server
+    desk = Desk(page, course, course / "lessons" / f"mine_{abs(hash(request.node.name)) % 10_000}.ipynb")
+    page.goto(address_of(desk.file.name, address) + "&reset")
+    desk.wait_for_kernel()
+    yield desk
+    page.evaluate("window.jupyterapp.serviceManager.sessions.shutdownAll()")
+
+
+class Desk(Learner):
+    """A learner at a new notebook, whose cell `answer` is far below its title."""
+
+    def __init__(self, page, course, file):
+        super().__init__(page, file.stem)
+        self.course = course
+        self.file = file
+        texts = [new_markdown_cell("The lesson goes on.\n\n" * 8, id=f"text-{number}") for number in range(12)]
+        cells = [new_markdown_cell("# Title", id="title"), *texts[:8], new_code_cell("pass", id="answer"), *texts[8:]]
+        kernel = {"name": "python3", "display_name": "Python 3"}
+        nbformat.write(new_notebook(cells=cells, metadata={"kernelspec": kernel}), file)
+        self.original = file.read_bytes()
+
+    def type(self, line):
+        self.scroll_to("answer").locator(".cm-line").first.click()
+        self.page.keyboard.press("ControlOrMeta+End")
+        self.page.keyboard.type(f"\n{line}")
+
+    def wait_until_saved(self, text):
+        until(lambda: text in self.file.read_text(), f"{text} on disk")
+        expect(self.page.locator(DOT)).to_have_count(0)
+
+    def change_file(self, change):
+        notebook = nbformat.read(self.file, 4)
+        change(notebook.cells)
+        nbformat.write(notebook, self.file)
+
+    def come_back(self):
+        self.page.evaluate("dispatchEvent(new Event('focus'))")
+
+    def choose(self, button):
+        self.page.get_by_role("button", name="Choose a version").click()
+        self.page.get_by_role("button", name=button).click()
+
+    def text(self):
+        return self.page.evaluate(f"[...{PANEL}.model.cells].map(cell => cell.sharedModel.getSource()).join()")
+
+    def wait_until_page_matches_file(self):
+        def matches():
+            return self.text() == ",".join(cell.source for cell in nbformat.read(self.file, 4).cells)
+
+        until(matches, "the page and the file to agree", errors=(ValueError,))
+        expect(self.page.locator(DOT)).to_have_count(0)
+
+    def copies(self):
+        return "".join(path.read_text() for path in self.course.glob(f"backups/*/lessons/{self.file.stem}/*.ipynb"))
+
+
+def test_a_checkout_names_a_copy_that_opens_and_the_reader_types_on_in_the_same_place(desk):
+    page = desk.page
+    desk.type("print('an hour of ' + 'work')")
+    page.keyboard.press("ControlOrMeta+Enter")
+    desk.wait_until_saved("an hour of work")
+    desk.type("# still typing")
+    desk.wait_until_saved("still typing")
+    top = desk.cell("answer").bounding_box()["y"]
+
+    desk.file.write_bytes(desk.original.replace(b"# Title", b"# Corrected\\n\\nA longer\\n\\nintroduction."))
+    desk.come_back()
+    notice = page.get_by_text("Your previous text is in")
+    desk.sees("reloaded", notice)
+    copy = nbformat.read(desk.course / re.search(r"backups/\S+", notice.inner_text())[0], 4)
+    assert [cell.outputs for cell in copy.cells if "still typing" in cell.source] == [[]]
+    assert desk.cell("answer").bounding_box()["y"] == pytest.approx(top, abs=3)
+    expect(page.locator(DOT)).to_have_count(0)
+    page.keyboard.type("  # again")
+    desk.wait_until_saved("pass  # again")
+    assert "Corrected" in desk.file.read_text() and "an hour of work" not in desk.file.read_text()
+
+    page.get_by_role("button", name="Open the previous text").click()
+    desk.wait(f"{PANEL}.context.path.startsWith('backups:') && {PANEL}.context.isReady")
+    desk.sees("copy", desk.scroll_to("answer").get_by_text("still typing"))
+    page.reload()
+    desk.wait(f"{PANEL}?.context?.path.startsWith('backups:') && {PANEL}.context.isReady")
+    desk.wait_for_kernel()
+    desk.sees("copy-again", desk.scroll_to("answer").get_by_text("still typing"))
+    expect(page.locator(".jp-Dialog")).to_have_count(0)
+
+
+def test_the_file_menu_opens_an_answer_that_the_learner_has_deleted(desk):
+    page = desk.page
+    desk.type("# a deleted answer")
+    desk.wait_until_saved("a deleted answer")
+    page.keyboard.press("ControlOrMeta+a")
+    page.keyboard.type("# something else")
+    desk.wait_until_saved("something else")
+    page.get_by_role("menuitem", name="File").click()
+    desk.sees("menu", page.get_by_text("Open an Earlier Version"))
+    page.get_by_text("Open an Earlier Version").click()
+    versions = page.locator(".jp-Dialog select")
+    versions.select_option(versions.get_by_text("# a deleted answer").inner_text())
+    desk.sees("versions", versions)
+    page.get_by_role("button", name="Open", exact=True).click()
+    desk.wait(f"{PANEL}.context.path.startsWith('backups:') && {PANEL}.context.isReady")
+    assert "a deleted answer" in desk.text()
+
+
+def test_a_reload_waits_for_a_running_cell_and_keeps_its_output_and_a_tag_is_saved(desk):
+    page = desk.page
+    desk.type("import os, time\nwhile not os.path.exists('go'): time.sleep(0.05)\nprint('the ' + 'end')")
+    desk.wait_until_saved("time.sleep(0.05)")
+    page.keyboard.press("ControlOrMeta+Enter")
+    desk.wait(f"{PANEL}.sessionContext.session.kernel.status === 'busy'")
+    page.evaluate(f"{PANEL}.context.save()")
+    desk.change_file(lambda cells: cells[0].update(source="# Corrected"))
+    page.evaluate(f"{PANEL}.context.save()")
+    assert "Corrected" not in desk.text()
+    (desk.file.parent / "go").touch()
+    desk.wait_until_saved("the end")
+    assert "Corrected" in desk.text() and "Corrected" in desk.file.read_text()
+    desk.sees("finished", desk.cell("answer").get_by_text("the end"))
+
+    page.evaluate(f"{PANEL}.model.cells.get(0).setMetadata('tags', ['instructor-only'])")
+    desk.wait_until_saved("instructor-only")
+
+
+def test_a_reload_shows_exactly_the_file_and_does_not_trust_its_outputs(desk):
+    desk.type("6 * 7")
+    desk.page.keyboard.press("ControlOrMeta+Enter")
+    desk.wait_until_saved('"42"')
+    desk.page.evaluate(f"{PANEL}.context.save()")
+
+    def rearrange(cells):
+        cells[9].outputs = [new_output("display_data", {"text/html": "<b>foreign</b><script>window.ran = 1</script>"})]
+        cells[1].metadata.tags = ["new"]
+        cells[2] = new_code_cell("was_text = True", id=cells[2].id)
+        cells[:] = [cells[-1], new_code_cell("added = 1", id="added"), *cells[1:5], cells[0], *cells[6:-1]]
+
+    desk.change_file(rearrange)
+    desk.come_back()
+    desk.wait_until_page_matches_file()
+    desk.sees("rearranged", desk.cell("answer").get_by_text("foreign"))
+    shown = nbformat.from_dict(json.loads(desk.page.evaluate(f"{PANEL}.model.toString()")))
+    for cell in shown.cells:
+        cell.metadata.pop("trusted", None)
+    assert shown.cells == nbformat.read(desk.file, 4).cells
+    assert desk.active_id() == "answer" and not desk.page.evaluate("window.ran")
+
+
+def test_without_a_place_for_copies_the_page_still_saves_but_asks_before_it_reloads(desk):
+    blocked = desk.course / "backups" / "saved-text" / "lessons" / desk.file.stem
+    blocked.parent.mkdir(parents=True, exist_ok=True)
+    blocked.write_text("a file in the way")
+    desk.type("# the only copy")
+    desk.wait_until_saved("the only copy")
+    desk.file.write_bytes(desk.original)
+    desk.come_back()
+    desk.sees("no-copy", desk.page.get_by_text("has changed on disk."))
+    desk.choose("Overwrite")
+    desk.wait_until_saved("the only copy")
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_every_answer_survives_a_random_mix_of_edits_reloads_reverts_and_outside_changes(desk, seed):
+    def write_outside(answer):
+        notebook = nbformat.reads(desk.original.decode(), 4)
+        notebook.cells[9].source = answer
+        nbformat.write(notebook, desk.file)
+
+    def replace(answer):
+        desk.scroll_to("answer").locator(".cm-line").first.click()
+        page.keyboard.press("ControlOrMeta+a")
+        page.keyboard.insert_text(answer)
+
+    def follow(answer):
+        write_outside(answer)
+        desk.come_back()
+
+    def reload_from_menu(answer):
+        write_outside(answer)
+        page.evaluate("void window.jupyterapp.commands.execute('docmanager:reload')")
+
+    def conflict(answer, button):
+        # The page must not notice the other program's change before its own edit.
+        page.evaluate("window.jupyterapp.commands.execute('docmanager:toggle-autosave')")
+        desk.wait("!window.jupyterapp.commands.isToggled('docmanager:toggle-autosave')")
+        answers.append(f"{answer} by the other program")
+        write_outside(answers[-1])
+        answers.append(f"{answer} on the page")
+        replace(answers[-1])
+        expect(page.locator(DOT)).to_have_count(1)
+        page.evaluate("window.jupyterapp.commands.execute('docmanager:toggle-autosave')")
+        desk.wait("window.jupyterapp.commands.isToggled('docmanager:toggle-autosave')")
+        page.keyboard.press("ControlOrMeta+s")
+        page.get_by_role("button", name=button).click()
+
+    page = desk.page
+    generator = random.Random(seed)
+    steps = 2 * [replace, follow, reload_from_menu]
+    steps += 2 * [lambda answer: conflict(answer, "Revert"), lambda answer: conflict(answer, "Overwrite")]
+    generator.shuffle(steps)
+    answers = []
+    for step in steps:
+        answers.append(f"# answer {generator.getrandbits(64):x}")
+        step(answers[-1])
+        desk.wait_until_page_matches_file()
+        until(lambda: all(answer in desk.text() + desk.copies() for answer in answers), f"a copy of all of {answers}")
+        page.evaluate("window.jupyterapp.commands.execute('apputils:dismiss-notification')")
+
+
+def test_the_next_day_starts_one_kernel_shows_no_dot_and_changes_no_file(page, tmp_path):
+    computer = Computer(tmp_path, NO_TIMED_SAVES)
+    lessons = computer.course / "lessons"
+    paths = [path.relative_to(lessons).as_posix() for path in sorted(lessons.glob("tour/[123]_*.ipynb"))]
+    (lessons / "notes.txt").write_text("my notes")
+    learner = Learner(page, "next-day")
+    kernels = "window.jupyterapp.serviceManager.kernels"
+    count_kernels = f"{kernels}.refreshRunning().then(() => [...{kernels}.running()].length)"
+    with computer.serve("labsupport", "lab") as address:
+        page.goto(address)
+        learner.wait_for_kernel()
+        for path in ("notes.txt", paths[2], paths[1]):
+            page.evaluate("path => void window.jupyterapp.commands.execute('docmanager:open', {path})", path)
+            learner.wait(f"{PANEL}.context.path === '{path}'")
+        learner.wait_for_kernel()
+        learner.scroll_to("setup").locator(".cm-line").first.click()
+        learner.run()
+        learner.scroll_to("predict").get_by_text("Run this cell to make a prediction").first.click()
+        learner.run()
+        expect(page.get_by_role("radio").first).to_be_attached()
+        until(lambda: "widget-view" in (lessons / paths[1]).read_text(), "the prediction on disk")
+        expect(page.locator(DOT)).to_have_count(0)
+        layout = f'"current":"notebook:{paths[1]}"'
+        workspaces = tmp_path / "workspaces"
+        until(lambda: any(layout in file.read_text().replace(" ", "") for file in workspaces.iterdir()), "the layout")
+        page.goto("about:blank")
+    before = [(lessons / path).read_bytes() for path in paths]
+    with computer.serve("labsupport", "lab") as address:
+        page.goto(address_of(paths[0], address))
+        learner.wait(f"{PANEL}?.context?.path === '{paths[0]}'")
+        learner.wait_for_kernel()
+        learner.sees("restored", page.get_by_role("tab", name="notes.txt"))
+        assert page.evaluate(count_kernels) == 1
+        page.get_by_role("tab", name="2_remote").click()
+        learner.wait_for_kernel()
+        learner.sees("old-prediction", learner.scroll_to("predict").get_by_text("no longer"))
+        assert page.evaluate(count_kernels) == 2
+        assert page.locator(DOT).count() == 0
+        page.goto("about:blank")
+    assert [(lessons / path).read_bytes() for path in paths] == before
+
+
+def test_an_address_the_map_and_a_link_lead_to_an_exercise_in_notebook_7(page, tmp_path):
+    def arrives_at(tab, exercise):
+        heading = tab.get_by_role("heading", name=f"Exercise {exercise}")
+        Learner(tab, f"notebook7-{exercise}").sees("arrival", heading)
+        heading.evaluate(AT_REST)
+
+    computer = Computer(tmp_path, {})
+    add_notebook_7(computer)
+    file = computer.course / "lessons" / "00_start_here.ipynb"
+    notebook = nbformat.read(file, 4)
+    heading = next(cell for cell in notebook.cells if "Exercise 00.1" in cell.source.partition("\n")[0])
+    links = f"[same]({file.name}#cell-id=x-00-2) [other](01_why_distributed.ipynb#cell-id=x-01-1)"
+    heading.source = heading.source.replace("\n", f"\n\n{links}\n", 1)
+    nbformat.write(notebook, file)
+    with computer.serve("notebook", "lessons", "--ip=127.0.0.1", "--allow-root", "-y") as address:
+        page.goto(address.replace("/tree", f"/notebooks/{file.name}") + "#cell-id=x-00-1")
+        arrives_at(page, "00.1")
+        page.get_by_role("link", name="same", exact=True).click()
+        arrives_at(page, "00.2")
+        page.get_by_role("button", name="Course map").click()
+        page.get_by_role("dialog").get_by_role("link", name="00.1").click()
+        arrives_at(page, "00.1")
+        assert len(page.context.pages) == 1
+        with page.context.expect_page() as opened:
+            page.get_by_role("link", name="other", exact=True).click()
+        arrives_at(opened.value, "01.1")
+        opened.value.close()
+        arrives_at(page, "00.1")
+        page.goto("about:blank")
