@@ -93,7 +93,8 @@ def files() -> list[str]:
 def _git_files(*options: str) -> list[str]:
     """Return Git's list of files. In a copy without Git, all files count as tracked."""
     if not (ROOT / ".git").exists():
-        tops = [top for top in ROOT.iterdir() if top.name != ".venv" and not top.name.endswith("_cache")]
+        generated = (".venv", "backups")
+        tops = [top for top in ROOT.iterdir() if top.name not in generated and not top.name.endswith("_cache")]
         found = [one for top in tops for one in (top, *top.rglob("*")) if "__pycache__" not in one.parts]
         return [one.relative_to(ROOT).as_posix() for one in found]
     listed = subprocess.run(["git", "ls-files", "-z", *options], cwd=ROOT, capture_output=True, text=True, check=True)

@@ -79,7 +79,7 @@ class SavedText:
         self._folder.mkdir(parents=True, exist_ok=True)
         ignore_file = self._root / ".gitignore"
         if not ignore_file.exists():  # A working folder may be part of a repository with other ignore rules.
-            ignore_file.write_text("*\n")
+            write_atomically(ignore_file, "*\n")
 
     def _write(self, path: Path, data: bytes) -> None:
         """Write a file that is as private as its notebook, and read-only, since work in it would be pruned."""

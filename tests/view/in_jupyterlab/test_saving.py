@@ -1,4 +1,4 @@
-"""Whatever replaces a notebook's text, the page or a file still has it. Coming back starts one kernel and shows no dot."""
+"""Whatever replaces a notebook's text, the page or a file still has it. Coming back starts one kernel."""
 
 import json
 import random

@@ -138,11 +138,14 @@
     const polled = () => text() + runs() + settings();
     let previous = polled();
     let isPending = false;
+    let isTouched = false;
+    model.contentChanged.connect(() => (isTouched = true));
     const timer = setInterval(() => {
       const current = polled();
       const hasChanged = current !== previous;
       if (isPending && !hasChanged) request(); // Saving in mid-word would slow down typing in a large notebook.
-      [previous, isPending] = [current, hasChanged];
+      if (isTouched) correctDot(); // An edit may have been undone.
+      [previous, isPending, isTouched] = [current, hasChanged, false];
     }, POLL_INTERVAL_MS);
     // An answer must be on disk before its check shows a result.
     context.sessionContext.iopubMessage.connect((_, { header }) => {

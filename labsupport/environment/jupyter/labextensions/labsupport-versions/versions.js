@@ -8,10 +8,6 @@
   const EXCERPT_LENGTH = 40;
   let sharedModules;
 
-  // JupyterLab cannot start at the address of a version, because no file browser shows its drive. It restores the tab.
-  const start = location.pathname.replace(new RegExp(`/tree/${DRIVE}(:|%3A).*`), "");
-  if (start !== location.pathname) history.replaceState(history.state, "", start + location.search);
-
   async function importShared(name) {
     const [library] = Object.values(sharedModules[name]);
     return (await library.get())();
@@ -101,6 +97,9 @@
     });
     const { Drive } = await importShared("@jupyterlab/services");
     contents.addDrive(new Drive({ name: DRIVE, apiEndpoint: "course-backups", serverSettings }));
+    // JupyterLab cannot start at the address of a version, because no file browser shows its drive. It restores the tab.
+    const { PageConfig } = await importShared("@jupyterlab/coreutils");
+    if (PageConfig.getOption("treePath").startsWith(`${DRIVE}:`)) PageConfig.setOption("treePath", "");
   }
 
   // JupyterLab passes its own modules to `init`, so this file needs no build.
