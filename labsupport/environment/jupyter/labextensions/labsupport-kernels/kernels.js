@@ -5,7 +5,7 @@
 (() => {
   const NAME = "labsupport-kernels";
   const POLL_INTERVAL_MS = 100;
-  const OPENING_TIMEOUT_MS = 5000;
+  const OPENING_TIMEOUT_MS = 60_000;
   const firstPath = location.pathname;
 
   async function until(condition) {
@@ -16,10 +16,14 @@
 
   // JupyterLab shows yesterday's tab for a moment, before it opens the file that the address names.
   async function waitForFirstFile(app) {
+    let hasOpened = false; // The address may also name a folder or a missing file.
+    app.commands.commandExecuted.connect((_, { id, result }) => {
+      if (id === "filebrowser:open-path") result.catch(() => {}).then(() => (hasOpened = true));
+    });
     await app.restored;
     if (!firstPath.includes("/tree/")) return;
     const deadline = Date.now() + OPENING_TIMEOUT_MS;
-    await until(() => isRequested(app.shell.currentWidget?.context) || Date.now() > deadline);
+    await until(() => hasOpened || isRequested(app.shell.currentWidget?.context) || Date.now() > deadline);
   }
 
   function activate(app) {
