@@ -33,7 +33,7 @@
     if (!isNotebook7()) return app.commands.execute("docmanager:open", { path });
     if (app.shell.currentWidget?.context?.path === path) return app.shell.currentWidget;
     const { baseUrl } = app.serviceManager.serverSettings;
-    window.open(`${baseUrl}notebooks/${path.split("/").map(encodeURIComponent).join("/")}${fragment}`);
+    window.open(`${baseUrl}notebooks/${path.split("/").map(encodeURIComponent).join("/")}${fragment}`, "_blank", "noopener");
   }
 
   // In Notebook 7, a link to a notebook must not reach the usual handler, for the same reason.
@@ -50,6 +50,7 @@
   async function revealFirstAddress(app, path) {
     await app.restored;
     while (isNotebook7() && !app.shell.currentWidget?.context) await new Promise((resume) => setTimeout(resume, POLL_INTERVAL_MS));
+    if (isNotebook7()) renderCells(app.shell.currentWidget);
     reveal(app, path, firstAddress.hash, 0);
   }
 
