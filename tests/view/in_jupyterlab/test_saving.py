@@ -292,11 +292,14 @@ def test_an_address_the_map_and_a_link_lead_to_an_exercise_in_notebook_7(page, t
     computer = Computer(tmp_path, {})
     add_notebook_7(computer)
     file = computer.course / "lessons" / "00_start_here.ipynb"
-    notebook = nbformat.read(file, 4)
-    heading = next(cell for cell in notebook.cells if "Exercise 00.1" in cell.source.partition("\n")[0])
-    links = f"[same]({file.name}#cell-id=x-00-2) [other](01_why_distributed.ipynb#cell-id=x-01-1)"
-    heading.source = heading.source.replace("\n", f"\n\n{links}\n", 1)
-    nbformat.write(notebook, file)
+    other = file.with_name("01_why_distributed.ipynb")
+    links = f"[same]({file.name}#cell-id=x-00-2) [other]({other.name}#cell-id=x-01-1)"
+    filler = "The lesson goes on.\n\n" * 40
+    kernel = {"name": "python3", "display_name": "Python 3"}
+    # These notebooks are short, because Notebook 7 renders distant cells only while the browser is idle.
+    for path in (file, other):
+        texts = [filler, f"## Exercise {path.name[:2]}.1\n\n{links}", filler, f"## Exercise {path.name[:2]}.2", filler]
+        nbformat.write(new_notebook(cells=list(map(new_markdown_cell, texts)), metadata={"kernelspec": kernel}), path)
     with computer.serve("notebook", "lessons", "--ip=127.0.0.1", "--allow-root", "-y") as address:
         page.goto(address.replace("/tree", f"/notebooks/{file.name}") + "#cell-id=x-00-1")
         arrives_at(page, "00.1")

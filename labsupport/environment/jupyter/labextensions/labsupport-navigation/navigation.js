@@ -50,7 +50,6 @@
   async function revealFirstAddress(app, path) {
     await app.restored;
     while (isNotebook7() && !app.shell.currentWidget?.context) await new Promise((resume) => setTimeout(resume, POLL_INTERVAL_MS));
-    if (isNotebook7()) renderCells(app.shell.currentWidget);
     reveal(app, path, firstAddress.hash, 0);
   }
 
