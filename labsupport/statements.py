@@ -76,6 +76,12 @@ def statements(source: str) -> tuple[Statement, ...]:
         return ()
 
 
+def parsed(source: str) -> list[ast.stmt]:
+    """Return the syntax tree of each of a cell's `statements`."""
+    with _without_warnings():
+        return ast.parse(as_python(source)).body if statements(source) else []
+
+
 def is_valid(source: str) -> bool:
     """Return whether a cell can be parsed."""
     return bool(statements(source)) or not form(source).strip()
@@ -171,7 +177,7 @@ class _ForSymtable(ast.NodeTransformer):
 
 def analyze(node: ast.stmt) -> Statement:
     """Return the names that one top-level statement binds, changes and uses."""
-    executed = list(_executed(node))
+    evaluated = list(executed(node))
     binds: set[str] = set()
     uses_now: set[str] = set()
     uses_later: set[str] = set()
@@ -183,7 +189,7 @@ def analyze(node: ast.stmt) -> Statement:
     # A name that a statement both assigns and reads, such as a loop variable, usually needs no earlier definition. An
     # update such as `total += 1` is the exception.
     uses_now -= binds
-    uses_now |= binds & {name for part in executed for name in _updated_names(part)}
+    uses_now |= binds & {name for part in evaluated for name in _updated_names(part)}
     # An `if` without `else` may skip its assignments, so the earlier values of the assigned names are needed too.
     if isinstance(node, ast.If) and not node.orelse:
         uses_now |= binds
@@ -197,13 +203,13 @@ def analyze(node: ast.stmt) -> Statement:
         first=min([node.lineno, *(decorator.lineno for decorator in getattr(node, "decorator_list", []))]),
         last=node.end_lineno or node.lineno,
         binds=frozenset(binds),
-        changes=frozenset(filter(None, map(_changed_name, executed))) & uses_now,
+        changes=frozenset(filter(None, map(_changed_name, evaluated))) & uses_now,
         uses_now=frozenset(uses_now),
         uses_later=frozenset(uses_later),
         is_import=isinstance(node, (ast.Import, ast.ImportFrom)),
         is_message=isinstance(node, ast.ClassDef) and any(map(_is_message_decorator, node.decorator_list)),
-        binds_anything=any(map(_binds_anything, executed)),
-        course_calls=tuple(filter(None, map(_course_call, executed))),
+        binds_anything=any(map(_binds_anything, evaluated)),
+        course_calls=tuple(filter(None, map(_course_call, evaluated))),
     )
 
 
@@ -211,7 +217,7 @@ def _is_message_decorator(node: ast.expr) -> bool:
     return ast.unparse(node).partition("(")[0].rpartition(".")[2] == "message"
 
 
-def _executed(node: ast.AST) -> Iterator[ast.AST]:
+def executed(node: ast.AST) -> Iterator[ast.AST]:
     """Yield the AST nodes of a statement that are evaluated when it runs. Function bodies are left out."""
     yield node
     if isinstance(node, FUNCTIONS):
@@ -220,7 +226,7 @@ def _executed(node: ast.AST) -> Iterator[ast.AST]:
     else:
         children = list(ast.iter_child_nodes(node))
     for child in children:
-        yield from _executed(child)
+        yield from executed(child)
 
 
 def _updated_names(node: ast.AST) -> set[str]:
@@ -235,7 +241,7 @@ def _updated_names(node: ast.AST) -> set[str]:
 
 
 def _names(node: ast.AST, context: type[ast.expr_context]) -> set[str]:
-    return {part.id for part in _executed(node) if isinstance(part, ast.Name) and isinstance(part.ctx, context)}
+    return {part.id for part in executed(node) if isinstance(part, ast.Name) and isinstance(part.ctx, context)}
 
 
 def _changed_name(node: ast.AST) -> str:

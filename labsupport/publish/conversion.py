@@ -34,7 +34,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LabBug, LabError, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
-from labsupport.publish import conventions, versions
+from labsupport.publish import conventions, resuming, versions
 from labsupport.questions.question import call_in
 from labsupport.questions.reading import WRITTEN_ANSWER
 
@@ -125,6 +125,7 @@ def learners_text(solved: str) -> str:
 
     notebook = nbformat.from_dict(converted(solved))
     require_supported(cells_of(solved))
+    notebook.metadata.labsupport[resuming.KEY] = _marks(solved, notebook.cells)
     try:
         nbformat.validate(notebook)
     except nbformat.ValidationError as error:
@@ -132,6 +133,21 @@ def learners_text(solved: str) -> str:
             f"the notebook is not valid: {error.message:.200}", do="open it in JupyterLab, and save it"
         ) from None
     return nbformat.v4.writes(notebook, indent=1) + "\n"  # `nbformat.writes` would validate it again.
+
+
+def with_solutions(solved: str) -> list[Cell]:
+    """Return the cells that learners get, with their IDs in the learners' notebook, but still with their solutions."""
+    return [{**cell, "id": _stable_id(cell)} for cell in cells_of(solved) if is_for_learners(cell)]
+
+
+def _marks(solved: str, given: list[Cell]) -> dict[str, str]:
+    """Return the cells that each cell needs. A converted notebook keeps its marks, which know the solutions' needs."""
+    cells = with_solutions(solved)
+    marks = json.loads(solved).get("metadata", {}).get("labsupport", {}).get(resuming.KEY)
+    is_converted = [cell["source"] for cell in cells] == [cell["source"] for cell in given]
+    if marks and is_converted and marks.keys() == {cell["id"] for cell in cells if cell["cell_type"] == "code"}:
+        return marks
+    return resuming.marks(cells)
 
 
 def require_supported(cells: list[Cell]) -> None:
