@@ -123,9 +123,8 @@ def learners_text(solved: str) -> str:
     """
     import nbformat  # This import is slow, and the grading processes load this module without needing it.
 
-    notebook = nbformat.from_dict(converted(solved))
+    notebook = nbformat.from_dict(marked(solved))
     require_supported(cells_of(solved))
-    notebook.metadata.labsupport[resuming.KEY] = _marks(solved, notebook.cells)
     try:
         nbformat.validate(notebook)
     except nbformat.ValidationError as error:
@@ -140,14 +139,17 @@ def with_solutions(solved: str) -> list[Cell]:
     return [{**cell, "id": _stable_id(cell)} for cell in cells_of(solved) if is_for_learners(cell)]
 
 
-def _marks(solved: str, given: list[Cell]) -> dict[str, str]:
-    """Return the cells that each cell needs. A converted notebook keeps its marks, which know the solutions' needs."""
+def marked(solved: str) -> dict[str, Any]:
+    """Return the `converted` notebook with the marks for resuming, which only a front end reads."""
+    notebook = converted(solved)
     cells = with_solutions(solved)
-    marks = json.loads(solved).get("metadata", {}).get("labsupport", {}).get(resuming.KEY)
-    is_converted = [cell["source"] for cell in cells] == [cell["source"] for cell in given]
-    if marks and is_converted and marks.keys() == {cell["id"] for cell in cells if cell["cell_type"] == "code"}:
-        return marks
-    return resuming.marks(cells)
+    marks = resuming.marks_in(json.loads(solved))
+    is_converted = [cell["source"] for cell in cells] == [cell["source"] for cell in notebook["cells"]]
+    # An edition converts a notebook again. It keeps its marks, because the solutions' needs are no longer visible.
+    if not (is_converted and set(marks) == {cell["id"] for cell in cells if cell["cell_type"] == "code"}):
+        marks = resuming.marks(cells)
+    stamp = notebook["metadata"]["labsupport"] | {resuming.KEY: marks}
+    return notebook | {"metadata": notebook["metadata"] | {"labsupport": stamp}}
 
 
 def require_supported(cells: list[Cell]) -> None:

@@ -25,6 +25,7 @@ from labsupport.publish import (
     glossary,
     handout,
     planning,
+    resuming,
     structure,
     term,
 )
@@ -146,6 +147,10 @@ def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
     if root / omissions.FILE in changes:
         catalogue.refresh()
         _write(outdated(), root)  # The planning tables count the remaining exercises.
+    for name, solved in locations.notebooks_in(root / "solutions").items():
+        if changes.get(root / "lessons" / name):
+            for obstacle in resuming.obstacles(conversion.with_solutions(catalogue.solved_text(solved))):
+                print(f"warning: in {name}, {obstacle}")
     edits.remember(root, [glossary.FILE_NAME, *locations.notebooks_in(root / "solutions")])
     for exercise_id in sorted(omissions.read(root).deleted - deleted_before):
         print(f"exercise {exercise_id} was deleted, so it no longer counts, even in work that is already graded")

@@ -1,9 +1,9 @@
 """Work out which earlier cells of a lesson must run before a learner can start at one of its cells.
 
-A cell needs the earlier cells of its sitting that define what it, or the rest of the sitting, uses. That may be an
-earlier answer. An answer can use more than the reference solution does, so an exercise also needs the definitions
-that its statement quotes, and every cell of plain definitions. A cell that is needed for its effect has the tag
-``setup``. A prediction's experiment, a live experiment and a check never run, even if they define a name.
+A cell needs the earlier cells of its sitting that define what it uses, even if one of them is an earlier answer. An
+exercise also needs whatever the rest of its sitting uses. An answer can use more than the reference solution does, so
+it gets the definitions that its statement quotes, and every cell of plain definitions. A cell that is needed for its
+effect has the tag ``setup``. A prediction's experiment, a live experiment and a check are never marked.
 
 The marks are stored in the notebook's metadata, where the extension `labsupport-resuming` reads them. They name cells
 by their IDs, which a learner's copy of a cell does not share.
@@ -47,6 +47,13 @@ def marks(cells: Sequence[Cell]) -> dict[str, str]:
     }
 
 
+def marks_in(notebook: Mapping[str, Any]) -> dict[str, str]:
+    """Return the marks that a notebook has stored. One from an earlier release has none."""
+    stamp = notebook.get("metadata", {}).get("labsupport")
+    found = stamp.get(KEY) if isinstance(stamp, dict) else None
+    return found if isinstance(found, dict) else {}
+
+
 def obstacles(cells: Sequence[Cell]) -> list[str]:
     """Describe each cell that an exercise or the rest of its sitting needs, but that must not run unasked."""
     found = {}
@@ -77,6 +84,11 @@ class _Code:
     quoted: Collection[str]
 
     @property
+    def is_task(self) -> bool:
+        """Whether it is an exercise's answer or its check."""
+        return bool(self.tags & {"exercise", "check"})
+
+    @property
     def is_preparation(self) -> bool:
         """Whether it is a setup cell, or only binds names."""
         return bool(self.tags & SETUP_TAGS) or all(isinstance(one, DEFINITIONS + ASSIGNMENTS) for one in self.body)
@@ -104,18 +116,20 @@ class _Sitting:
         self.program = Program([cell.source for cell in cells])
         self.barred = set(_barred(cells))
         self.uses = [list(self._uses(index)) for index in range(len(cells))]
-        self.plain = {index for index, cell in enumerate(cells) if cell.is_plain and "exercise" not in cell.tags}
+        self.plain = {index for index, cell in enumerate(cells) if cell.is_plain and not cell.is_task} - self.barred
         self.setup = {index for index, cell in enumerate(cells) if cell.tags & SETUP_TAGS} - self.barred
 
     def needs(self, start: int) -> _Needs:
-        """Return what must run before the cells from index `start` to the sitting's end."""
-        wanted = [use for uses in self.uses[start:] for use in uses]
-        has_exercise = any(cell.tags & {"exercise", "check"} for cell in self.cells[start:])
-        if not has_exercise and not self._search(start, wanted, []).cells:
+        """Return what must run before the cell at index `start`."""
+        is_task = self.cells[start].is_task
+        wanted = [use for uses in self.uses[start : None if is_task else start + 1] for use in uses]
+        if not is_task and not self._search(start, wanted, []).cells:
             return _Needs(set())  # The cleanup must not start the servers that it is about to stop.
         needs = self._search(start, wanted, [index for index in self.setup if index < start])
-        if has_exercise:
-            for index in sorted(self.plain.intersection(range(start)) - self.barred - needs.cells):
+        if needs.withheld:  # A cell that lacks a name would fail, and so keep the learner's cell from running.
+            needs.cells -= {index for index in needs.cells - self.setup if self._search(start, [], [index]).withheld}
+        if is_task:
+            for index in sorted(self.plain.intersection(range(start)) - needs.cells):
                 extra = self._search(start, [], [index])
                 if not extra.withheld and extra.cells <= needs.cells | self.plain:
                     needs.cells |= extra.cells
@@ -155,9 +169,7 @@ class _Sitting:
                 continue
             # A function reads its globals where it is called.
             pending += [(later, at) for later in self.program.statements[binding].uses_later]
-            # Every experiment calls the methods of the setup's servers and clients, and none relies on another's calls.
-            changes = [] if binding.cell in self.setup else self.program.changes(name, binding, at)
-            for index in {binding.cell, *(one.cell for one in changes if self._is_update(one))} - self.barred - needs.cells:
+            for index in {binding.cell, *self._changing_cells(name, binding, at, start)} - needs.cells:
                 if index < start:
                     needs.cells.add(index)
                     pending += self.uses[index]
@@ -177,12 +189,17 @@ class _Sitting:
             binding = earlier
         return binding if self._is_safe(binding.cell) else latest
 
-    def _is_update(self, position: Position) -> bool:
-        """Return whether a statement may be there to change an object, unlike ``print(prices.keys())``."""
-        node = self.cells[position.cell].body[position.statement]
-        if isinstance(node, ast.Expr):
-            return isinstance(node.value, ast.Call) and isinstance(node.value.func, ast.Attribute)
-        return True
+    def _changing_cells(self, name: str, binding: Position, at: Position, start: int) -> Iterator[int]:
+        """Yield the cells that change an object before it is used, as ``prices.clear()`` does."""
+        # Every experiment calls the methods of the setup's servers and clients, and none relies on another's calls.
+        if binding.cell in self.setup:
+            return
+        for change in self.program.changes(name, binding, at):
+            node = self.cells[change.cell].body[change.statement]
+            is_argument = isinstance(node, ast.Expr) and isinstance(getattr(node.value, "func", None), ast.Name)
+            is_allowed = change.cell not in self.barred if self.cells[start].is_task else self._is_safe(change.cell)
+            if is_allowed and not is_argument:  # `print(prices.keys())` is there to show the object.
+                yield change.cell
 
     def _is_safe(self, index: int) -> bool:
         return self.cells[index].is_preparation and index not in self.barred
@@ -191,7 +208,7 @@ class _Sitting:
 def _needs_of_exercises(cells: Sequence[Cell]) -> Iterator[tuple[_Sitting, _Code, _Needs]]:
     for sitting in _sittings(cells):
         for start, cell in enumerate(sitting.cells):
-            if cell.tags & {"exercise", "check"}:
+            if cell.is_task:
                 yield sitting, cell, sitting.needs(start)
 
 

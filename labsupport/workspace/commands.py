@@ -144,7 +144,7 @@ def _learn_checkout(folder: Folder) -> None:
     lessons = {}
     for name, path in locations.notebooks_in(folder.path / "solutions").items():
         # `learners_text` would refuse conventions that earlier releases accepted.
-        notebook = nbformat.from_dict(conversion.converted(path.read_text("utf-8")))
+        notebook = nbformat.from_dict(conversion.marked(path.read_text("utf-8")))
         lessons[f"lessons/{name}"] = f"{nbformat.writes(notebook)}\n".encode()
     folder.learn(lessons)
 

@@ -21,7 +21,7 @@ from pathlib import Path, PurePosixPath
 from labsupport import formats, locations
 from labsupport.errors import DISK_ERRORS, LearnerError, SetupError
 from labsupport.files import locked, write_atomically
-from labsupport.publish import backups, versions
+from labsupport.publish import backups, resuming, versions
 from labsupport.workspace import corrections, merge, swap, trust
 
 
@@ -140,7 +140,10 @@ class Folder:
     def needs_merge(self, name: str, old: bytes, new: bytes) -> bool:
         """Return whether the edited notebook `old` stems from another version than `new`, or has clashing ids."""
         notebook = merge.parse(old, name)
-        if merge.has_duplicate_ids(notebook) or merge.lacks_tags(notebook, merge.parse(new, name)):
+        newest = merge.parse(new, name)
+        if merge.has_duplicate_ids(notebook) or merge.lacks_tags(notebook, newest):
+            return True
+        if resuming.marks_in(newest) not in ({}, resuming.marks_in(notebook)):  # The cells' digests do not show these.
             return True
         return self._base_version(name, notebook, new) != versions.digest(new)
 

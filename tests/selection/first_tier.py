@@ -9,6 +9,7 @@ HOUSE_RULES = (
     "test_manual.py",
     "checks/test_misconceptions.py",
     "notebook/test_right_code.py",
+    "publish/test_resuming.py",
     "selection/test_changes.py",
 )
 # These start no server or browser, and most files take a second or two.

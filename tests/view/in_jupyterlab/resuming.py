@@ -9,7 +9,7 @@ from tests.view.walk import PANEL
 from tests.waiting import until
 
 LESSON = "07_key_value.ipynb"
-OWN_CELLS = {"0a1b2c3d": "def own_helper():\n    return 'helped'", "4e5f6a7b": "raise SystemError('only a try')"}
+OWN_CELLS = {"4e5f6a7b": "raise SystemError('only a try')"}
 
 
 def rewrite(path, change):
@@ -65,7 +65,7 @@ def resume_and_edit_during_updates(learner, lessons):
     ran = f"[...{PANEL}.model.cells].filter(cell => cell.executionCount).map(cell => cell.id)"
     assert page.evaluate(ran) == []
 
-    type_line("print(own_helper().upper())")
+    type_line("print('helped'.upper(), Node)")
     learner.run()
     expect(learner.cell("x-07-4")).to_contain_text("HELPED")
     learner.run()
@@ -93,16 +93,3 @@ def resume_and_edit_during_updates(learner, lessons):
     page.get_by_role("button", name="Choose a version").click()
     page.get_by_role("button", name="Overwrite").click()
     wait_until_saved("# typed after the update")
-
-    # The kernel has not run this cell yet, and it now defines a name.
-    page.evaluate(f"[...{PANEL}.model.cells].find(cell => cell.id === '4e5f6a7b').sharedModel.setSource('x = 1 / 0')")
-    page.get_by_role("button", name="Course map").click()
-    page.get_by_role("dialog").get_by_role("link", name="07.4").click()
-    learner.wait(f"{PANEL}.content.activeCell.model.id === 'x-07-4-text'")
-    wait_for_history()
-    type_line("# once more")
-    page.keyboard.press("Shift+Enter")
-    learner.sees("earlier-failure", learner.cell("4e5f6a7b").get_by_text("division by zero"))
-    assert learner.active_id() == "4e5f6a7b"
-    setup = f"[...{PANEL}.model.cells].find(cell => cell.id === 'sitting-3-setup')"
-    assert page.evaluate(f"{setup}.executionCount") == 1  # It has not run a second time.

@@ -1,49 +1,60 @@
 // A JupyterLab extension that lets a learner start in the middle of a lesson, where a link has led them.
 //
-// The first cell that they run there is preceded by the earlier cells of its sitting that the kernel has not run.
-// Following a link runs nothing. navigation.js announces each arrival with the command "labsupport:resume".
+// Until they restart the kernel, a cell is preceded by the cells that `release` has marked as its needs, unless those
+// have run. Following a link runs nothing. navigation.js announces each arrival with the command "labsupport:resume".
 (() => {
   const NAME = "labsupport-resuming";
-  const NEEDS_NOTHING_ABOVE = /^(cleanup|a-\d+-incident-start)$/;
-  // These cells would record an attempt or reveal a result, and no other cell depends on them.
-  const JUDGES = /^(\s*#.*\n)*\s*(check|check_activity|hint|saw|what_you_saw|outage\.resolve)\(/;
-  const LEARNERS_ID = /^[0-9a-f]{8}(-[0-9a-f-]{27})?$/;
-  const DEFINES = /^((async +)?def |class |import |from |\w[\w, ]*(:[^=\n]+)?=(?!=))/m;
-  // This holds, for each session that has run no cell since a link led to it, the sources that its kernel has run.
-  const arrivals = new WeakMap();
+  const arrivals = new WeakMap(); // For each session, this has what is known since a link last led to its notebook.
+  const sent = new WeakMap(); // For each session, this has the IDs of the cells that the page has sent, unless they failed.
   let sharedModules;
 
-  // Only the kernel knows what it has run, because it outlives a reload of the page.
+  // Only the kernel knows what it ran before the page was loaded. A kernel that starts later has run nothing.
   async function noteArrival({ sessionContext }) {
-    const arrival = {};
+    const arrival = { hasRunCell: false };
     arrivals.set(sessionContext, arrival);
+    watch(sessionContext);
     await sessionContext.ready;
-    sessionContext.kernelChanged.connect(forgetSources);
-    sessionContext.statusChanged.connect(noteRestart);
     const request = { hist_access_type: "range", session: 0, start: 1, raw: true, output: false };
-    const { content } = await sessionContext.session.kernel.requestHistory(request);
-    arrival.sources = new Set(content.history.map(([, , source]) => source.trim()));
+    const reply = await sessionContext.session?.kernel?.requestHistory(request);
+    arrival.history = new Set(reply?.content.history.map(([, , source]) => source.trim()));
   }
 
-  const forgetSources = (sessionContext) => arrivals.get(sessionContext)?.sources?.clear();
-  const noteRestart = (sessionContext, status) => status.endsWith("restarting") && forgetSources(sessionContext);
-
-  // A learner's own cell may do anything, so it runs unasked only if it defines a name that their answer could use.
-  function isPreparation({ model }) {
-    const source = model.sharedModel.getSource();
-    return model.type === "code" && !JUDGES.test(source) && (!LEARNERS_ID.test(model.id) || DEFINES.test(source));
+  function watch(sessionContext) {
+    if (sent.has(sessionContext)) return;
+    sent.set(sessionContext, new Set());
+    sessionContext.kernelChanged.connect((_, { oldValue }) => oldValue && forgetKernel(sessionContext));
+    sessionContext.statusChanged.connect((_, status) => status.endsWith("restarting") && forgetKernel(sessionContext));
   }
 
-  function missingCells(panel, cell, sources) {
-    const hasRun = ({ model }) => sources.has(model.sharedModel.getSource().trim());
+  // A learner who restarts in the middle of their work wants an empty kernel.
+  function forgetKernel(sessionContext) {
+    sent.get(sessionContext).clear();
+    const arrival = arrivals.get(sessionContext);
+    if (arrival?.hasRunCell) arrivals.delete(sessionContext);
+    else if (arrival) arrival.history = new Set();
+  }
+
+  // The kernel's history does not tell which cells failed, and an error's output may be cleared or never saved.
+  const unfinishedKey = (panel, cell) => `${NAME}:unfinished:${panel.context.path}:${cell.model.id}`;
+  const marksOf = (panel) => panel.model.getMetadata("labsupport")?.needs ?? {};
+
+  function hasRun(panel, cell, history) {
+    const { id, outputs, sharedModel } = cell.model;
+    if (sent.get(panel.sessionContext).has(id)) return true;
+    const hasError = outputs.toJSON().some((output) => output.output_type === "error");
+    return !hasError && !localStorage.getItem(unfinishedKey(panel, cell)) && history.has(sharedModel.getSource().trim());
+  }
+
+  // A learner's own cell has no marks. If it is the first to run, it borrows those of the course's cells around it.
+  function neededCells(panel, cell, isFirst) {
+    const marks = marksOf(panel);
     const cells = panel.content.widgets;
-    const end = cells.indexOf(cell);
-    const isStart = ({ model }) => model.getMetadata("tags")?.includes("sitting") || NEEDS_NOTHING_ABOVE.test(model.id);
-    const start = Math.max(0, cells.slice(0, end + 1).findLastIndex(isStart));
-    // Running a live experiment again would erase the reader's result. Only a second experiment may build on it.
-    const isLive = ({ model }) => model.type === "code" && /^live(?!-helpers)\b/.test(model.id);
-    const isNeeded = (one) => isPreparation(one) && one !== cells.findLast(isLive);
-    return cells.slice(start, end).filter((one) => isNeeded(one) && !hasRun(one));
+    const above = cells.slice(0, cells.indexOf(cell));
+    const isMarked = ({ model }) => Object.hasOwn(marks, model.id);
+    const neighbors = isFirst ? [above.findLast(isMarked), cells.slice(above.length).find(isMarked)] : [];
+    const users = isMarked(cell) ? [cell] : neighbors.filter(Boolean);
+    const ids = users.flatMap(({ model }) => marks[model.id].split(" "));
+    return above.filter(({ model }) => model.type === "code" && ids.includes(model.id));
   }
 
   async function runFirst(app, NotebookActions, panel, cells) {
@@ -52,7 +63,7 @@
     NotebookActions.executed.connect(noteFailure);
     // This sends the cells at once, and therefore ahead of the learner's cell.
     const finished = NotebookActions.runCells(panel.content, cells, panel.sessionContext).catch(() => {});
-    const message = "Running the earlier cells of this sitting first.";
+    const message = "Running the earlier cells that this one needs.";
     const id = await app.commands.execute("apputils:notify", { type: "in-progress", message, options: { autoClose: false } });
     await finished;
     NotebookActions.executed.disconnect(noteFailure);
@@ -60,7 +71,7 @@
     if (!failed || panel.isDisposed) return;
     app.commands.execute("apputils:notify", {
       type: "error",
-      message: "Your cell did not run, because this earlier one failed. Continue from here.",
+      message: "Your cell did not run, because it needs this earlier one, which failed.",
       options: { autoClose: 15_000 },
     });
     panel.content.activeCellIndex = panel.content.widgets.indexOf(failed);
@@ -73,14 +84,27 @@
     });
     const [library] = Object.values(sharedModules["@jupyterlab/notebook"]);
     const { NotebookActions } = (await library.get())();
-    NotebookActions.executionScheduled.connect((_, { notebook, cell }) => {
-      const panel = notebook.parent;
-      const arrival = arrivals.get(panel?.sessionContext);
-      if (!arrival || cell.model.type !== "code") return;
-      arrivals.delete(panel.sessionContext);
-      // A kernel that has not replied may be running those cells, and they must not be sent twice.
-      const missing = arrival.sources ? missingCells(panel, cell, arrival.sources) : [];
-      if (missing.length) runFirst(app, NotebookActions, panel, missing);
+    let isSending = false;
+    NotebookActions.executionScheduled.connect((_, { notebook: { parent: panel }, cell }) => {
+      if (!panel?.sessionContext || cell.model.type !== "code") return;
+      watch(panel.sessionContext);
+      sent.get(panel.sessionContext).add(cell.model.id);
+      if (Object.hasOwn(marksOf(panel), cell.model.id)) localStorage.setItem(unfinishedKey(panel, cell), "true");
+      const arrival = arrivals.get(panel.sessionContext);
+      if (!arrival || isSending) return;
+      // A starting kernel has not sent its history yet, and has run nothing.
+      const history = arrival.history ?? new Set();
+      const missing = neededCells(panel, cell, !arrival.hasRunCell).filter((one) => !hasRun(panel, one, history));
+      arrival.hasRunCell = true;
+      if (!missing.length) return;
+      isSending = true;
+      runFirst(app, NotebookActions, panel, missing);
+      isSending = false;
+    });
+    NotebookActions.executed.connect((_, { notebook: { parent: panel }, cell, success }) => {
+      if (!panel?.sessionContext || cell.isDisposed) return;
+      if (success) localStorage.removeItem(unfinishedKey(panel, cell));
+      else sent.get(panel.sessionContext)?.delete(cell.model.id);
     });
   }
 
