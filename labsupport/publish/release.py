@@ -147,16 +147,21 @@ def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
     if root / omissions.FILE in changes:
         catalogue.refresh()
         _write(outdated(), root)  # The planning tables count the remaining exercises.
-    for name, solved in locations.notebooks_in(root / "solutions").items():
-        if changes.get(root / "lessons" / name):
-            for obstacle in resuming.obstacles(conversion.with_solutions(catalogue.solved_text(solved))):
-                print(f"warning: in {name}, {obstacle}")
+    _report_obstacles(changes, root)
     edits.remember(root, [glossary.FILE_NAME, *locations.notebooks_in(root / "solutions")])
     for exercise_id in sorted(omissions.read(root).deleted - deleted_before):
         print(f"exercise {exercise_id} was deleted, so it no longer counts, even in work that is already graded")
         solved = SOLUTIONS / f"{catalogue.lesson(exercise_id.partition('.')[0]).notebook}.ipynb"
         for cell in structure.mentions(exercise_id, conversion.shared_cells(solved)):
             print(f"  {conversion.describe(cell)} still refers to it")
+
+
+def _report_obstacles(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> None:
+    """Warn about the cells of the changed notebooks that keep a learner from resuming at an exercise."""
+    for name, solved in locations.notebooks_in(root / "solutions").items():
+        if changes.get(root / "lessons" / name):
+            for obstacle in resuming.obstacles(conversion.with_solutions(catalogue.solved_text(solved))):
+                print(f"warning: in {name}, {obstacle}")
 
 
 def _write(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> None:

@@ -95,6 +95,7 @@ def test_the_dual_write_loses_an_order_and_the_outbox_none(seed):
         "setup": f"import sys; sys.path.append({str(ROOT)!r}); from tests.lessons import test_capstone",
         "tell": "",
         "save-then-tell": "",
+        "play-shop": "",
         "live": "test_capstone.lose_an_order(**globals())",
         "x-14-1": "has_passed = bool",
         "live-outbox": f"test_capstone.lose_no_order({seed}, **globals())",

@@ -14,6 +14,6 @@ def test_the_second_proposer_adopts_red():
 
 
 def test_both_writes_survive_the_leader_change(capsys):
-    lesson = reference("11.2", "setup", "zab-messages", "voter", "broadcast", "no-recovery-run")
+    lesson = reference("11.2", "setup", "zab-messages", "voter", "broadcast", "no-recovery")
     lesson.change_leader(lesson.Zab)
     assert capsys.readouterr().out.endswith("n3 returns ['a', 'b']\nafter writing b, n2 returns ['a', 'b']\n")

@@ -7,7 +7,7 @@ from tests.view.in_jupyterlab.playing import play_fixture  # noqa: F401
 from tests.waiting import until
 
 pytestmark = pytest.mark.long
-NEEDS = "setup tell save-then-tell"
+NEEDS = "setup tell save-then-tell play-shop"
 
 
 def test_a_slow_database_lets_a_click_land_between_the_two_writes(play):

@@ -97,7 +97,7 @@ def test_a_notebook_without_a_kernel_resumes_too(lab, open_notebook):
     lesson = Lesson(lab, open_notebook)
     lesson.notebook.close()
     preference = "{name: 'python3', shouldStart: true, canStart: true}"
-    lesson.page.evaluate(f"void ({PANEL}.sessionContext.kernelPreference = {preference})")
+    lesson.page.evaluate(f"void Object.assign({PANEL}.sessionContext, {{kernelPreference: {preference}}})")
     lesson.arrive()
     assert lesson.run("answer") == ["setup", "helper", "answer"]
 
