@@ -86,7 +86,8 @@
     const { NotebookActions } = (await library.get())();
     let isSending = false;
     NotebookActions.executionScheduled.connect((_, { notebook: { parent: panel }, cell }) => {
-      if (!panel?.sessionContext || cell.model.type !== "code") return;
+      // JupyterLab silently drops a cell that is run while the session is still starting.
+      if (!panel?.sessionContext?.session?.kernel || cell.model.type !== "code") return;
       watch(panel.sessionContext);
       sent.get(panel.sessionContext).add(cell.model.id);
       if (Object.hasOwn(marksOf(panel), cell.model.id)) localStorage.setItem(unfinishedKey(panel, cell), "true");
