@@ -6,7 +6,7 @@ import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
 from labsupport.publish import conversion
-from tests.view.in_jupyterlab.conftest import names
+from tests.view.in_jupyterlab.conftest import RACE, WAIT_MS, names
 from tests.view.walk import PANEL, POLL_INTERVAL_MS
 
 CELLS = {
@@ -48,7 +48,7 @@ class Lesson:
                 const notebook = {PANEL}.content;
                 notebook.activeCellIndex = notebook.widgets.findIndex(cell => cell.model.id === id);
                 notebook.deselectAll();
-                await window.jupyterapp.commands.execute('notebook:run-cell');
+                await ({RACE})(window.jupyterapp.commands.execute('notebook:run-cell'), {WAIT_MS}, 'the cell');
             }}""",
             cell_id,
         )
