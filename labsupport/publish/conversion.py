@@ -34,7 +34,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LabBug, LabError, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
-from labsupport.publish import conventions, versions
+from labsupport.publish import conventions, resuming, versions
 from labsupport.questions.question import call_in
 from labsupport.questions.reading import WRITTEN_ANSWER
 
@@ -123,7 +123,7 @@ def learners_text(solved: str) -> str:
     """
     import nbformat  # This import is slow, and the grading processes load this module without needing it.
 
-    notebook = nbformat.from_dict(converted(solved))
+    notebook = nbformat.from_dict(marked(solved))
     require_supported(cells_of(solved))
     try:
         nbformat.validate(notebook)
@@ -132,6 +132,24 @@ def learners_text(solved: str) -> str:
             f"the notebook is not valid: {error.message:.200}", do="open it in JupyterLab, and save it"
         ) from None
     return nbformat.v4.writes(notebook, indent=1) + "\n"  # `nbformat.writes` would validate it again.
+
+
+def with_solutions(solved: str) -> list[Cell]:
+    """Return the cells that learners get, with their IDs in the learners' notebook, but still with their solutions."""
+    return [{**cell, "id": _stable_id(cell)} for cell in cells_of(solved) if is_for_learners(cell)]
+
+
+def marked(solved: str) -> dict[str, Any]:
+    """Return the `converted` notebook with the marks for resuming, which only a front end reads."""
+    notebook = converted(solved)
+    cells = with_solutions(solved)
+    marks = resuming.marks_in(json.loads(solved))
+    is_converted = [cell["source"] for cell in cells] == [cell["source"] for cell in notebook["cells"]]
+    # An edition converts a notebook again. It keeps its marks, because the solutions' needs are no longer visible.
+    if not (is_converted and set(marks) == {cell["id"] for cell in cells if cell["cell_type"] == "code"}):
+        marks = resuming.marks(cells)
+    stamp = notebook["metadata"]["labsupport"] | {resuming.KEY: marks}
+    return notebook | {"metadata": notebook["metadata"] | {"labsupport": stamp}}
 
 
 def require_supported(cells: list[Cell]) -> None:
