@@ -96,7 +96,7 @@ class Mark:
             return self.exercise.points
         if self.carried and self.partial:
             return _plain(self.carried)
-        part = self.verdict.credit if self.partial else 0
+        part = self.verdict.credit if self.partial else self.verdict.score
         return _plain(self.exercise.points * part)
 
     @property

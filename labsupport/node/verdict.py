@@ -97,6 +97,7 @@ class Verdict:
             (it reached a part that is still a stub) or None.
         record: The events of the failing test case on real servers, of which `evidence` is the text. It is not stored.
         stages: A (title, is_done, share) tuple for each stage, if the exercise has stages and was checked as a whole.
+        score: The share of the points that a question's tests have given to an answer that does not pass.
         symptom: The summary without its pointers to lines that may be right, or "" if it has none. It is not stored.
         runs_passed: How many runs of test cases passed. A simulated case has several. It is not stored.
 
@@ -129,6 +130,7 @@ class Verdict:
     stages: tuple[StageResult, ...] = ()
     symptom: str = dataclasses.field(default="", compare=False, repr=False)
     runs_passed: int = dataclasses.field(default=0, compare=False, repr=False)
+    score: float = dataclasses.field(default=0.0, repr=False)
 
     def __bool__(self) -> bool:
         return self.outcome is Outcome.PASS
@@ -160,6 +162,8 @@ class Verdict:
         """The share of the points that partial credit awards: that of the finished stages, or else `cleared_share`."""
         if self:
             return 1.0
+        if self.score:
+            return self.score
         return sum(stage.share for stage in self.stages if stage.is_done) if self.stages else self.cleared_share
 
     def as_json(self) -> dict[str, Any]:
@@ -173,6 +177,8 @@ class Verdict:
         enums = {"outcome": self.outcome.value, "cause": self.cause.value if self.cause else None}
         fields = dataclasses.asdict(dataclasses.replace(self, record=None))
         del fields["record"], fields["symptom"], fields["runs_passed"]
+        if not self.score:
+            del fields["score"]
         return fields | enums | lists
 
 

@@ -26,7 +26,17 @@ from labsupport.compat.old_names import old_name
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
-from labsupport.notebook import answer_digest, breakpoints, debugger, hints, history, record, slips, step_debugger
+from labsupport.notebook import (
+    answer_digest,
+    breakpoints,
+    debugger,
+    hints,
+    history,
+    question_cells,
+    record,
+    slips,
+    step_debugger,
+)
 from labsupport.notebook.answer_file import AnswerFile
 from labsupport.notebook.attempt import SEED, Attempt, is_milestone
 from labsupport.notebook.causes import with_cause_in_environment
@@ -144,14 +154,9 @@ def check_test_cell(exercise_id: str, tests: str) -> VerdictCard:
     return card
 
 
-def _answer_in_history(question: Question) -> tuple[Answer, Code]:
-    """Return the answer that the cells give which this kernel has run, and the code of its exercise cell."""
-    from labsupport.questions.driver import Work  # The course's own exercises do not need this slow import.
-
-    shell = ipython_shell()
-    cells = shell.history_manager.input_hist_raw
-    own = {f"<{index}>": cells[index] for index in Work(cells).cells_of(question.takes)}
-    return question.answer(cells), Code(own, shell.user_ns, question.takes)
+def check_cells(exercise_id: str, cells: Sequence[Sequence[str]]) -> VerdictCard:
+    """Check a question with the IDs and the sources of a saved notebook's cells, as the grader does."""
+    return run_attempt(Attempt(_find(exercise_id), None, SEED, None), cells)
 
 
 def check_file(
@@ -238,7 +243,7 @@ def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
     """Judge an answer, continue with the search or the production cases if it has passed, and report the result."""
     exercise = attempt.exercise
     if attempt.path is None and isinstance(exercise, Question):
-        answer, code = _answer_in_history(exercise)
+        answer, code = question_cells.in_notebook(exercise, objects) if objects else question_cells.in_history(exercise)
         objects = list(filter(callable, map(ipython_shell().user_ns.get, exercise.takes)))
     elif attempt.path is None:
         answer = Answer.of(exercise.takes, objects)

@@ -110,10 +110,17 @@ def _in_file(exercise: Exercise, path: str, may_be_untouched: bool) -> Candidate
 
 
 def _in_notebook(answer: Assembled, exercise: Exercise) -> list[Candidate]:
+    if isinstance(exercise, Question):  # Its check runs the cells itself.
+        return [
+            Candidate(
+                f"notebook.cells.check_cells({exercise.id!r}, {list(map(tuple, one.parts))!r})",
+                [Part("setup", "import labsupport.notebook.cells")],
+                may_be_untouched=not answer.is_begun,
+            )
+            for one in (answer, *answer.alternatives)
+        ]
     first = Candidate(exercise.call, answer.parts, answer.files, may_be_untouched=not answer.is_begun)
     further = dataclasses.replace(first, cell_timeout_s=FURTHER_CELL_TIMEOUT_S)
-    if isinstance(exercise, Question):  # Its check runs the cells again, and reports one that never ends.
-        first = further
     return [first, *(dataclasses.replace(further, cells=one.parts, files=one.files) for one in answer.alternatives)]
 
 

@@ -77,7 +77,7 @@ def find(solved: reading.Solved, cells: Sequence[conversion.Cell], root: Path, o
     code = [cell for cell in cells if cell["cell_type"] == "code"]
     text = "\n".join(map(conversion.learners_source, cells))
     answers = "\n".join(cell["source"] for cell in code if "exercise" in conversion.tags_of(cell))
-    graded = "\n".join(script.tests for script in solved.graded.values())
+    graded = "\n".join(link.script.tests for link in solved.graded.values())
     visible = "\n".join(map(conversion.learners_source, code))
     private = beside.listed(root / "solutions")
     files = {**private, **own}

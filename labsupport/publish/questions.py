@@ -12,7 +12,7 @@ from pathlib import Path
 
 from labsupport import locations
 from labsupport.checks.answer import Answer
-from labsupport.checks.run import DEFAULT_SEED, run_check
+from labsupport.checks.run import DEFAULT_SEED, Decided, Run, run_check
 from labsupport.checks.warm_servers import WarmServers
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
@@ -21,8 +21,10 @@ from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child.fork_server import ForkServer
 from labsupport.publish import conventions, conversion, question_files, versions
 from labsupport.publish.question_files import Files
-from labsupport.questions import beside, driver, question, reading
+from labsupport.questions import beside, planning, question, reading
+from labsupport.questions.links import Link
 from labsupport.questions.question import Question
+from labsupport.questions.script import Work
 
 NAME = re.compile(r"[5-9]\d_[\w-]+")
 LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\(([\w./-]+)\)")
@@ -56,10 +58,11 @@ def outdated(root: Path) -> dict[Path, bytes | None]:
             question_files.require_fit(used)
         forks = ForkServer(Question.checked_by)
         with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
-            trial = _Trial(cells, servers, forks)
-            outputs |= trial.outputs(solved, used)
+            trial = _Trial(solved, cells, servers, forks)
+            outputs |= trial.outputs(used)
             used = used.without(outputs, lessons)
             public = solved.public._replace(questions=used.attached_to(solved.public.questions))
+            public = public._replace(questions=[trial.planned(one, used) for one in public.questions])
             problems += [f"In {path.name}, {problem}" for problem in trial.problems(public.questions)]
         given = {name: file.read_bytes() for name, file in {**used.given, **used.linked}.items()}
         files |= {lessons / name: data for name, data in given.items()}
@@ -67,7 +70,8 @@ def outdated(root: Path) -> dict[Path, bytes | None]:
             handed={name: "" if name in own else versions.digest(given[name]) for name in sorted(given)}
         )
         earlier = question.released(folder)
-        lines = [*_listing(public.questions, earlier.questions), *solved.notes, *_missing_images(cells, root, given)]
+        lines = [*_listing(public.questions, earlier.questions), *solved.notes, *trial.notes]
+        lines += _missing_images(cells, root, given)
         for words, names in {
             "learners get": given,
             "only the hidden tests get": used.hidden,
@@ -92,9 +96,8 @@ def outdated(root: Path) -> dict[Path, bytes | None]:
     if problems:
         raise LearnerError(
             "\n".join(["Nothing was released.", *problems]),
-            do="correct the solution or the tests. They run with only the statements above them whose names they "
-            "use, so put any other preparation into the test cell. If they lack a file, name it in full in a given "
-            "cell, or move it to lessons/",
+            do="correct the solution or the tests. If they lack a file, name it in full in a given cell, or move it to "
+            "lessons/",
         )
     return {path: text for path, text in files.items() if not path.exists() or path.read_bytes() != text}
 
@@ -189,22 +192,40 @@ def _missing_images(cells: Sequence[conversion.Cell], root: Path, given: Collect
 class _Trial:
     """Judges the solutions and the starters of one notebook as the grader would."""
 
-    def __init__(self, cells: Sequence[conversion.Cell], servers: WarmServers, forks: ForkServer) -> None:
-        self._code = [cell for cell in cells if cell["cell_type"] == "code" and "check" not in conversion.tags_of(cell)]
+    def __init__(
+        self, solved: reading.Solved, cells: Sequence[conversion.Cell], servers: WarmServers, forks: ForkServer
+    ) -> None:
+        self._solved = solved
+        self._cells = cells
         self._servers = servers
         self._forks = forks
+        self.notes: list[str] = []
 
-    def outputs(self, solved: reading.Solved, used: Files) -> set[str]:
+    def outputs(self, used: Files) -> set[str]:
         """Return the files that the solutions write. A run of the notebook has left them, and they may be answers."""
         files = beside.encoded({**used.given, **used.hidden})
-        found: set[str] = set()
         if all(name.endswith(".py") for name in files):
-            return found
-        for one in (one for one in solved.public.questions if one.id in solved.graded):
-            answer = self._answer(one)
-            self._judged(dataclasses.replace(one, script=solved.graded[one.id], files=files), answer, as_learner=True)
-            found.update(*(event["names"] for child in answer.children for event in child.heard(driver.CHANGED)))
-        return found
+            return set()
+        tested = [one for one in self._solved.public.questions if one.id in self._solved.graded]
+        return set().union(*(self._plan(one, self._solved.graded[one.id], files).outputs for one in tested))
+
+    def planned(self, one: Question, used: Files) -> Question:
+        """Return a question with the script that its solution passes."""
+        if question.is_written(one):
+            return one
+        visible = graded = self._plan(one, self._solved.visible[one.id], one.files)
+        if one.has_hidden:
+            graded = self._plan(one, self._solved.graded[one.id], {**one.files, **beside.encoded(used.hidden)})
+        self.notes += [f"{one.id} {note}" for note in graded.notes]
+        return dataclasses.replace(one, script=visible.script)
+
+    def _plan(self, one: Question, link: Link, files: Mapping[str, str]) -> planning.Plan:
+        answer = Answer((), "source", b"", launch=self._forks.launch)
+        with self._servers.for_check() as lend:
+            try:
+                return planning.planned(link, files, answer, Run(one, DEFAULT_SEED, True, answer.interrupted, lend))
+            except (Decided, TimeoutError) as error:
+                raise LearnerError(f"The solution of {one.id} could not be tested: {error}.", do="try again") from None
 
     def problems(self, questions: Sequence[Question]) -> Iterator[str]:
         """Describe each solution that does not pass, and each starter that does."""
@@ -218,13 +239,13 @@ class _Trial:
                 yield f"the starter of {one.id} ({one.title}) already passes its tests, so they test nothing."
 
     def _answer(self, one: Question, is_starter: bool = False) -> Answer:
-        index = next(index for index, cell in enumerate(self._code) if one.id in conversion.tags_of(cell))
-        sources = [cell["source"] for cell in self._code[: index + 1]]
+        cells = dict(self._solved.graded[one.id].solutions)
         if is_starter:
-            sources[-1] = conversion.learners_source(self._code[index])
-        return one.answer(sources)
+            own = next(cell for cell in self._cells if one.id in conversion.tags_of(cell))
+            cells[own["id"]] = conversion.learners_source(own)
+        return one.answer((Work(*cell) for cell in cells.items()), is_history=False)
 
-    def _judged(self, one: Question, answer: Answer, as_learner: bool = False) -> Verdict:
+    def _judged(self, one: Question, answer: Answer) -> Verdict:
         answer.launch = self._forks.launch
         with self._servers.for_check() as lend:
-            return run_check(one, answer, seed=DEFAULT_SEED, lend=lend, interactive=as_learner)
+            return run_check(one, answer, seed=DEFAULT_SEED, lend=lend)

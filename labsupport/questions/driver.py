@@ -1,166 +1,210 @@
-"""Run a question's script in a child process, with the learner's definitions in their places."""
+"""Run a question in a child process: the instructor's cells with the learner's in their places, and then the tests."""
 
 from __future__ import annotations
 
 import ast
-import asyncio
 import base64
-import functools
-import inspect
-import linecache
+import contextlib
+import hashlib
+import io
+import numbers
 import os
 import re
 import reprlib
+import shutil
 import sys
+import time
 import traceback
-import types
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from labsupport import statements
-from labsupport.checks import assertions
-from labsupport.slicing import Position, Program
+from labsupport.checks import answer_files, assertions
+from labsupport.checks.shell import Shell
+from labsupport.observe.child.reporting import user_frames
+from labsupport.questions import attempts, merging
+from labsupport.questions.events import CHANGED, LAST_ATTEMPT, REACHED, SLOW, TESTS_FILE
+from labsupport.questions.names import nodes, reads
+from labsupport.questions.running import Notebook
+from labsupport.questions.script import LEARNERS, Cell, Role, Script, Work
+from labsupport.slicing import Position
 
-TESTS_FILE = "the test cell"
-CHANGED = "changed files"
 UNCHANGED_S = 1_000_000_000  # A given file has this modification time until the code writes to it.
-FINISHED = "the tests ran to their end"
-
-
-class Work(Program):
-    """A learner's cells, in the order in which they ran. They include earlier versions and experiments.
-
-    Attributes:
-        known: The names that are already defined, and so are not taken from these cells.
-    """
-
-    def __init__(self, sources: Sequence[str]) -> None:
-        super().__init__(sources)
-        self.known: set[str] = set()
-        self._asked: Collection[str] = ()
-        self._last_cell = 0
-
-    def binding(self, name: str, at: Position) -> Position | None:
-        return None if name in self.known else super().binding(name, at)
-
-    def changes(self, name: str, binding: Position, before: Position) -> list[Position]:
-        # Before the answer, a learner may build up a helper in several cells. A use of the answer is an experiment.
-        return [
-            one
-            for one in super().changes(name, binding, before)
-            if one.cell == binding.cell
-            or (one.cell < self._last_cell and self.statements[one].uses_now.isdisjoint(self._asked))
-        ]
-
-    def cells_of(self, names: Collection[str]) -> set[int]:
-        """Return the indexes of the latest cells that define these names, or that try to and are not valid Python."""
-        invalid = [index for index, source in enumerate(self.sources) if not statements.is_valid(source)]
-        found = set()
-        for name in names:
-            definition = re.compile(rf"\b(?:def|class) +{name}\b|^{name} *=", re.MULTILINE)
-            cells = [index for index in invalid if definition.search(self.sources[index])]
-            cells += [one.cell for one in self._bindings.get(name, ())]
-            found.update(sorted(cells or invalid)[-1:])
-        return found
-
-    def definitions(self, names: Collection[str], is_whole: bool) -> Iterator[str]:
-        """Yield the code that defines `names`. If `is_whole`, this includes the rest of their cells."""
-        self.known.difference_update(names)
-        cells = self.cells_of(names)
-        self._asked = names
-        self._last_cell = max(cells, default=0)
-        if invalid := [self.sources[index] for index in cells if not statements.is_valid(self.sources[index])]:
-            yield from invalid
-            return
-        for _, source in self.slice(names, self.end, whole=cells if is_whole else ()):
-            yield source
-
-
-class _Notebook:
-    """The global names and the event loop that a notebook's cells share. Magics and shell commands do nothing."""
-
-    def __init__(self) -> None:
-        sys.modules["__main__"] = types.ModuleType("__main__")
-        self.names = vars(sys.modules["__main__"])
-        methods = ("run_line_magic", "run_cell_magic", "system", "getoutput")
-        shell = types.SimpleNamespace(**dict.fromkeys(methods, lambda *_: None))
-        self.names.update(display=print, get_ipython=lambda: shell)
-        self._count = 0
-
-    @functools.cached_property
-    def _loop(self) -> asyncio.AbstractEventLoop:
-        return asyncio.new_event_loop()
-
-    def run(self, source: str, name: str = "") -> None:
-        """Run the instructor's code, which tracebacks call `name`, or without a name the learner's."""
-        self._count += 1
-        file = f"cell-{self._count}/{name}" if name else f"<cell {self._count}>"
-        source = statements.as_python(source)
-        linecache.cache[file] = (len(source), None, source.splitlines(keepends=True), file)
-        tree = assertions.rewritten(source, file) if name else ast.parse(source, "your cell")
-        code = compile(tree, file, "exec", flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
-        result = eval(code, self.names)
-        if code.co_flags & inspect.CO_COROUTINE:
-            self._loop.run_until_complete(result)
+SLOW_S = 0.5  # A given statement that takes this long is worth leaving out.
 
 
 def run_tests(
     given: Any,
     tell: Any,
-    cells: Sequence[str],
-    takes: Sequence[str],
-    tests: str,
-    steps: Sequence[tuple[str, Sequence[str]]],
+    script: Sequence[Any],
+    work: Sequence[Sequence[Any]],
+    is_history: bool,
+    attempt: int,
+    may_guess: bool,
+    endless: Sequence[str],
     urls: Mapping[str, str],
     files: Mapping[str, str],
-) -> str:
-    """Return `FINISHED` if the tests pass, and otherwise raise the exception that best explains why they do not."""
+) -> dict[str, float | None] | None:
+    """Return the score of tests that pass, or raise the exception that best explains why they do not.
+
+    The result is None if there is no such `attempt`.
+
+    Args:
+        is_history: Whether `work` comes from a kernel, instead of from a notebook.
+        attempt: 0 runs the notebook as it is. See `attempts.retries` for the others, and for `may_guess`.
+        endless: The keys of the statements that never ended, or that ended the process, in an earlier run.
+    """
+    question = Script.from_json(script)
+    own = [Work(*one) for one in work]
+    cells = merging.merged(question, merging.identified(question, own) if is_history else own)
+    written = answer_files.written(cell.source for cell in cells)
+    modules = {Path(name).parts[0].removesuffix(".py") for name in (*files, *written, *os.listdir()) if name != "."}
+    cells = attempts.first(question, cells, modules)
+    lost = _lost(cells, endless)
+    cells = attempts.without(cells, lost)
+    if attempt > len(retries := _retries(question, cells, may_guess) if attempt else []):
+        return None
+
+    folder = Path.cwd()
     for system, url in urls.items():
         _use_server(system, url)
-    for name, content in files.items():
-        Path(name).parent.mkdir(parents=True, exist_ok=True)
-        Path(name).write_bytes(base64.b64decode(content))
-        os.utime(name, (UNCHANGED_S, UNCHANGED_S))
-    paths = {name: Path(name).absolute() for name in files}
-    sys.path.insert(0, os.getcwd())
+    _prepare(folder, files, written)
+    result: dict[str, float | None] = {}
     try:
-        _run(cells, takes, tests, steps)
+        result["score"] = _run(question, retries[attempt - 1] if attempt else cells, lost, bool(attempt), tell)
+        return result
     finally:
+        score = result.get("score", 0)
+        may_retry = not result or (score is not None and score < question.full_score)
+        if may_retry and attempt == len(retries or _retries(question, cells, may_guess)):
+            tell(LAST_ATTEMPT)
+        paths = {name: folder / name for name in files}
         if changed := [name for name, path in paths.items() if not path.exists() or path.stat().st_mtime > UNCHANGED_S]:
             tell(CHANGED, names=changed)
-    return FINISHED
+        # A later process may share this sandbox, and must find neither a solution's files nor a hidden test's.
+        for path in folder.iterdir() if folder.is_dir() else ():
+            with contextlib.suppress(OSError):
+                shutil.rmtree(path) if path.is_dir() and not path.is_symlink() else path.unlink()
 
 
-def _run(cells: Sequence[str], takes: Sequence[str], tests: str, steps: Sequence[tuple[str, Sequence[str]]]) -> None:
-    notebook = _Notebook()
-    work = Work(cells)
-    errors: list[tuple[Exception, str]] = []
-    tested = set(re.findall(r"\w+", tests))
-    for given_source, names in steps:
-        # An answer's cell must not replace a helper or a value that the lesson gives to the tests.
-        fixed = set() if given_source else (work.known & tested).difference(names)
-        kept = {name: value for name, value in notebook.names.items() if name in fixed}
-        is_own = not set(names).isdisjoint(takes)
-        for source in [given_source] if given_source else work.definitions(names, is_whole=is_own):
-            try:
-                notebook.run(source, "a given cell" if given_source else "")
-            except Exception as error:  # As in a notebook, what the cell has defined so far remains.
-                errors.append((error, source))
-        notebook.names.update(kept)
-        work.known.update(names)
+def _prepare(folder: Path, files: Mapping[str, str], written: Mapping[str, str]) -> None:
+    """Fill the working directory. A submitted copy of a file that the cells write must not replace running them."""
+    for name in written:
+        with contextlib.suppress(OSError, ValueError):
+            if (folder / name).resolve().is_relative_to(folder.resolve()):
+                (folder / name).unlink()
+    for name, content in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(base64.b64decode(content))
+        os.utime(folder / name, (UNCHANGED_S, UNCHANGED_S))
+    sys.path.insert(0, str(folder))
+
+
+def _key(cell: Cell) -> str:
+    return hashlib.sha256(cell.source.encode(errors="replace")).hexdigest()[:16]
+
+
+def _lost(cells: Sequence[Cell], endless: Sequence[str]) -> list[Position]:
+    """Return the positions of the `endless` statements, other than those of the question's own answer."""
+    return [
+        Position(number, int(index))
+        for key, _, index in (one.partition(" ") for one in endless)
+        for number, cell in enumerate(cells)
+        if cell.role is not Role.OWN and key == _key(cell)
+    ]
+
+
+def _retries(script: Script, cells: Sequence[Cell], may_guess: bool) -> list[list[Cell]]:
+    """Return the attempts that can end differently from the first one."""
+    bound = {role: set[str]() for role in Role}
+    for cell in cells:
+        bound[cell.role] |= statements.bound(cell.source) - set(cell.names)
+    is_shadowed = bound[Role.GIVEN] & reads(script.tests) & set().union(*map(bound.__getitem__, LEARNERS))
+    found = [] if is_shadowed else [list(cells)]
+    for one in attempts.retries(script, cells, may_guess):
+        if one not in found:
+            found.append(one)
+    return found if is_shadowed else found[1:]
+
+
+class _Progress:
+    """Reports each statement before it runs, and each given one that was slow and wrote no file."""
+
+    def __init__(self, cells: Sequence[Cell], tell: Any) -> None:
+        self._cells = cells
+        self._tell = tell
+        self._at = Position(-1)
+        self._since = time.time()
+
+    def __call__(self, number: int, index: int) -> None:
+        if (number, index) == self._at:
+            return
+        if self._at.cell >= 0 and time.time() - self._since > SLOW_S and self._cells[self._at.cell].role is Role.GIVEN:
+            paths = (path for path in Path().rglob("*") if not re.search(r"(?:^|/)(?:\.|__pycache__)", str(path)))
+            if not any(path.is_file() and path.stat().st_mtime > self._since - 0.02 for path in paths):
+                self._tell(SLOW, name=self._cells[self._at.cell].name, index=self._at.statement)
+        self._at = Position(number, index)
+        self._since = time.time()
+        may_skip = number < len(self._cells) and self._cells[number].role is not Role.OWN
+        self._tell(REACHED, cell=number, key=f"{_key(self._cells[number])} {index}" if may_skip else "")
+
+
+class _Complaints(io.TextIOWrapper):
+    """Standard error, which notes whether the instructor's code has written to it anything but a warning."""
+
+    has_any = False
+
+    def write(self, text: str) -> int:
+        stack = traceback.extract_stack()
+        is_warning = any("warnings" in Path(frame.filename).name for frame in stack)
+        self.has_any |= not is_warning and any(one.file.startswith("cell-") for one in user_frames(stack)[-1:])
+        return super().write(text)
+
+
+def _run(script: Script, cells: Sequence[Cell], lost: Sequence[Position], is_retry: bool, tell: Any) -> float | None:
+    """Run the cells and the tests. Return their final number, if they have one; see `Script.full_score`."""
+    if any(cell.role is Role.OWN and "KeyboardInterrupt" in cell.stop[1:2] for cell in cells):
+        raise assertions.FailedAssertion(
+            "your answer's cell was interrupted; look for an endless loop, and run it again"
+        )
+    notebook = Notebook(cells, script.tests, _Progress(cells, tell))
+    notebook.run_cells()
+    errors = [(error, cell.source) for error, cell in notebook.errors]
+    for number, index in lost:
+        for node in nodes(cells[number].source)[index : index + 1]:
+            text = ast.unparse(node)
+            unfinished = assertions.FailedAssertion(f"the tests need `{text.splitlines()[0]}`, which did not finish")
+            if cells[number].role is Role.GIVEN and statements.analyze(node).changes & reads(script.tests):
+                raise unfinished
+            errors.insert(0, (unfinished, text))
+    # The starter of an answer that only has an effect raises this at once.
+    stubs = [error for error, cell in notebook.errors if cell.role is Role.OWN and _is_stub(error)]
     # A test that expects an exception must not pass because the answer is missing.
-    for name in (name for source, names in steps if not source for name in names if name not in notebook.names):
+    for name in (name for name in script.needs if name not in notebook.names):
         raise _cause(name, errors) or NotImplementedError(f"no cell that has run defines `{name}`")
+    complaints = _Complaints(open(2, "wb", closefd=False), errors="backslashreplace", write_through=True)  # noqa: SIM115
     try:
-        # In the learner's notebook, the first line of the cell is the magic.
-        notebook.run(f"\n{tests}", TESTS_FILE)
-    except NameError as error:
-        raise _cause(error.name or "", errors) or error from None
-    except assertions.FailedAssertion as error:
-        if values := ", ".join(_loop_values(error, f"\n{tests}")):
+        with contextlib.redirect_stderr(complaints) if script.full_score else contextlib.nullcontext():
+            value = notebook.run_tests(is_shared=is_retry)
+    except Exception as error:
+        if stubs:
+            raise stubs[0] from None
+        if isinstance(error, NameError):
+            raise _cause(error.name or "", errors) or error from None
+        is_assertion = isinstance(error, assertions.FailedAssertion)
+        if is_assertion and (values := ", ".join(_loop_values(error, f"\n{script.tests}"))):
             error.args = (f"{error}\nin the loop, with {values}",)
         raise
+    finally:
+        complaints.flush()
+    if complaints.has_any:
+        return 0
+    return float(value) if isinstance(value, numbers.Real) and not isinstance(value, bool) and value >= 0 else None
+
+
+def _is_stub(error: BaseException) -> bool:
+    return type(error).__name__ == NotImplementedError.__name__
 
 
 def _loop_values(error: Exception, tests: str) -> Iterator[str]:
@@ -173,10 +217,10 @@ def _loop_values(error: Exception, tests: str) -> Iterator[str]:
                     yield f"{node.id} = {reprlib.repr(frame.f_locals[node.id])}"
 
 
-def _cause(name: str, errors: Sequence[tuple[Exception, str]]) -> Exception | None:
+def _cause(name: str, errors: Sequence[tuple[BaseException, str]]) -> BaseException | None:
     """Return the exception that kept a cell from defining `name`, if any."""
-    for position, (error, source) in enumerate(errors):
-        if isinstance(error, SyntaxError) or name in statements.bound(source):
+    for position, (error, source) in reversed(list(enumerate(errors))):
+        if name in statements.bound(source) or (not statements.is_valid(source) and name in re.findall(r"\w+", source)):
             return (isinstance(error, NameError) and _cause(error.name or "", errors[:position])) or error
     return None
 
@@ -189,3 +233,8 @@ def _use_server(system: str, url: str) -> None:
     os.environ[kind.pin.variable] = url
     start = kind.start
     kind.start = lambda service, external=True: start(service)
+
+
+def warm() -> None:
+    """Start the shell, so that forked processes inherit what IPython initializes on first use."""
+    Shell.instance().run("warm", "pass")

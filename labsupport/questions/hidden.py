@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from labsupport.checks.answer import Answer
 from labsupport.node.verdict import Verdict
 
@@ -11,6 +13,11 @@ class GradedAnswer(Answer):
 
     Attributes:
         hidden_failure: The verdict that a failed hidden test would have given if it were visible.
+        endless: See `Tester.endless`. The questions of one notebook share it, so that they wait for a loop only once.
     """
 
     hidden_failure: Verdict | None = None
+
+    def __init__(self, *arguments: Any, endless: set[str] | None = None, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self.endless = set() if endless is None else endless

@@ -9,9 +9,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
+from labsupport.questions.script import Cell, Role, Script, Work
 
 if TYPE_CHECKING:
     from labsupport.checks.answer import Answer
@@ -27,21 +27,6 @@ from labsupport.authoring import Lesson
 
 LESSON = Lesson(title="", notebook="{notebook}", exercises=())
 '''
-
-
-class Step(NamedTuple):
-    """Something to run before the tests: the instructor's `source`, or else the learner's definitions of `names`."""
-
-    source: str
-    names: Sequence[str]
-
-
-class Script(NamedTuple):
-    """The source of a test cell, the steps that precede it, and the class names of the servers that they use."""
-
-    tests: str = ""
-    steps: Sequence[Step] = ()
-    servers: Sequence[str] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -82,13 +67,17 @@ class Question(Exercise):
     def _is_recorded(self) -> bool:
         return False
 
-    def answer(self, cells: Iterable[str]) -> Answer:
-        """Return the answer that these cells give when they run in this order."""
+    def answer(self, cells: Iterable[str | Work], is_history: bool = True) -> Answer:
+        """Return the answer of the cells that a kernel has run, or else of those of a notebook."""
         from labsupport.checks.answer import Answer  # Listing the lessons does not need this slow import.
 
-        sources = list(cells)
-        files = answer_files.needed("\n".join(sources), {}, own=answer_files.written(sources))
-        return Answer(self.takes, CELLS, json.dumps(sources).encode(), files=files)
+        return Answer(self.takes, CELLS, encoded(cells, is_history))
+
+
+def encoded(cells: Iterable[str | Work], is_history: bool) -> bytes:
+    """Return the `Answer.data` of an answer to a question."""
+    work = [Work("", one) if isinstance(one, str) else one for one in cells]
+    return json.dumps({"work": work, "is_history": is_history}).encode()
 
 
 class Released(NamedTuple):
@@ -104,11 +93,16 @@ class Released(NamedTuple):
 
     def text(self) -> str:
         """Return the text of the file, which learners receive."""
-        names = ("id", "title", "points", "takes", "cell", "script", "needs", "has_servers", "has_hidden")
-        questions = [{name: getattr(one, name) for name in names} for one in self.questions]
+        names = ("id", "title", "points", "takes", "cell", "needs", "has_servers", "has_hidden")
+        sources: dict[str, int] = {}  # Most cells are above many questions, but each is stored once.
+        questions = []
+        for one in self.questions:
+            cells = [(*cell[:2], sources.setdefault(cell.source, len(sources)), *cell[3:]) for cell in one.script.cells]
+            script = (one.script.tests, cells, *one.script[2:])
+            questions.append({name: getattr(one, name) for name in names} | {"script": script})
         shared = {name: getattr(one, name) for one in self.questions for name in ("files", "hidden_files")}
         stored = {"title": self.title, "questions": questions, "ids": self.ids, "shared": shared}
-        return json.dumps(stored | {"handed": self.handed}, indent=1) + "\n"
+        return json.dumps(stored | {"handed": self.handed, "sources": list(sources)}, indent=1) + "\n"
 
     def added_to(self, lesson: Lesson) -> Lesson:
         """Return `lesson` with these questions after the exercises that its module defines."""
@@ -123,18 +117,37 @@ def released(folder: Path) -> Released:
         return Released("", (), {})
     try:
         stored = json.loads(path.read_bytes())
-        questions = [_question(one | stored.get("shared", {}), folder) for one in stored["questions"]]
+        shared = stored.get("shared", {})
+        questions = [_question(one | shared, folder, stored.get("sources")) for one in stored["questions"]]
         return Released(stored["title"], questions, dict(stored["ids"]), dict(stored.get("handed", {})))
     except (ValueError, LookupError, TypeError):
         raise LearnerError(f"{path} is damaged.", do="restore it from Git, or from the learners' edition") from None
 
 
-def _question(fields: dict[str, Any], folder: Path) -> Question:
-    tests, steps, servers = fields["script"]
-    fields["script"] = Script(tests, [Step(*step) for step in steps], servers)
+def _question(fields: dict[str, Any], folder: Path, sources: Sequence[str] | None) -> Question:
+    tests, cells, *others = fields["script"]
+    if sources is None:
+        fields["script"] = _script_of_steps(tests, cells, others[0], fields["takes"])
+    else:
+        cells = [(name, role, sources[index], *rest) for name, role, index, *rest in cells]
+        fields["script"] = Script.from_json([tests, cells, *others])
     fields["takes"] = tuple(fields["takes"])
     fields["needs"] = tuple(fields["needs"])
     return Question(**fields, folder=folder)
+
+
+def _script_of_steps(tests: str, steps: Sequence[Any], servers: Sequence[str], takes: Sequence[str]) -> Script:
+    """Convert a script of release 1.6.0. Each step has given statements, or else the names that an answer defines."""
+    own = max(
+        (index for index, (source, names) in enumerate(steps) if not source and set(names) & set(takes)), default=0
+    )
+    cells = [
+        Cell(f"step {index}", Role.GIVEN, source)
+        if source
+        else Cell(f"step {index}", Role.OWN if index == own else Role.ANSWER, names=names)
+        for index, (source, names) in enumerate(steps)
+    ]
+    return Script(tests, cells, servers, needs=[name for cell in cells for name in cell.names])
 
 
 def is_written(exercise: Exercise) -> bool:
@@ -152,6 +165,11 @@ def ends_at(exercise: Exercise, cell: Mapping[str, Any]) -> bool:
     if isinstance(exercise, Question) and is_written(exercise):
         return cell.get("id") == exercise.cell
     return call_in("".join(cell["source"])) == exercise.call
+
+
+def check_cell_id(question_id: str) -> str:
+    """Return the ID of a question's test cell in the learners' notebook."""
+    return f"check-{question_id.replace('.', '-')}"
 
 
 def call_in(source: str) -> str:

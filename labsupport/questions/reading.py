@@ -20,8 +20,9 @@ from typing import Any
 
 from labsupport import statements
 from labsupport.errors import LearnerError
-from labsupport.questions import steps
-from labsupport.questions.question import LESSON_MODULE, SETUP_CELL, Question, Released, Script, released
+from labsupport.questions import links, script
+from labsupport.questions.question import LESSON_MODULE, SETUP_CELL, Question, Released, check_cell_id, released
+from labsupport.questions.script import Role, Script
 
 BEGIN = "### BEGIN SOLUTION"
 END = "### END SOLUTION"
@@ -33,6 +34,8 @@ ASSERTION = re.compile(r"^[^#\n]*(?:\bassert|\bAssertionError\b|\braises\()", re
 HIDDEN = re.compile(
     r"^([ \t]*)#+ *BEGIN HIDDEN TESTS[ #]*\n(?:(?!.*BEGIN HIDDEN TESTS).*\n)*?[ \t]*#+ *END HIDDEN TESTS[ #]*$", re.M
 )
+# nbgrader finds a marker anywhere in a line.
+MARKER = re.compile(r"^([ \t]*)[#=][#= \t]*(BEGIN|END) SOLUTION\b.*$", re.MULTILINE)
 HIDDEN_NOTE = "# More tests, which you cannot see, run here when your notebook is graded."
 NO_QUESTION = (
     "nothing earns points, so `grade` and `review` leave this notebook out; add a cell that asserts something about "
@@ -49,13 +52,14 @@ class Solved:
     Attributes:
         text: The notebook with tagged exercise cells and check cells. It has the solutions, but no hidden tests.
         public: The questions as learners get them.
-        graded: Each question's script with its hidden tests, by ID.
+        visible, graded: Each question's link without and with its hidden tests, by ID.
         notes: A line for each cell that its author may wrongly expect to earn points.
     """
 
     text: str
     public: Released
-    graded: dict[str, Script]
+    visible: dict[str, links.Link]
+    graded: dict[str, links.Link]
     notes: list[str]
 
 
@@ -72,18 +76,31 @@ def read(text: str, folder: Path) -> Solved:
     """
     notebook = json.loads(text)
     cells = [cell for cell in notebook["cells"] if "instructor-only" not in _tags(cell)]
+    for cell in cells:
+        _respell_markers(cell)
     reader = _Reader(cells, folder)
     texts = (_source(cell) for cell in cells if not (_is_code(cell) or is_answer(cell)))
     title = re.match(r"\s*# +(?:\d+ · )?(.+)", next(texts, ""))
     name = title[1].strip() if title else folder.name.partition("_")[2].replace("_", " ").capitalize()
     questions = reader.convert()
     public = Released(name, questions, reader.ids)
-    return Solved(json.dumps(notebook | {"cells": cells}), public, reader.graded, reader.notes)
+    return Solved(json.dumps(notebook | {"cells": cells}), public, reader.links, reader.graded, reader.notes)
 
 
 def is_answer(cell: Cell) -> bool:
     """Return whether learners must fill in a cell."""
-    return BEGIN in _source(cell) or bool(_nbgrader(cell).get("solution"))
+    is_marked = BEGIN in _source(cell) or (_is_code(cell) and _has_paired_markers(cell))
+    return is_marked or bool(_nbgrader(cell).get("solution"))
+
+
+def _has_paired_markers(cell: Cell) -> bool:
+    found = [word for _, word in MARKER.findall(_source(cell))]
+    return bool(found) and found == ["BEGIN", "END"] * (len(found) // 2)
+
+
+def _respell_markers(cell: Cell) -> None:
+    if is_answer(cell) and _has_paired_markers(cell):
+        cell["source"] = MARKER.sub(r"\1### \2 SOLUTION", _source(cell))
 
 
 def unchecked_tests(cells: Sequence[Cell]) -> list[Cell]:
@@ -108,7 +125,8 @@ class _Reader:
         self.number = folder.name[1:].partition("_")[0]
         self.earlier = released(folder)
         self.ids = dict(self.earlier.ids)
-        self.graded: dict[str, Script] = {}
+        self.links: dict[str, links.Link] = {}
+        self.graded: dict[str, links.Link] = {}
         self.notes: list[str] = []
         module = folder / "lesson.py"
         generated = statements.form(LESSON_MODULE.format(notebook=folder.name[1:]))
@@ -134,14 +152,15 @@ class _Reader:
         self._assign_ids(in_order([question for question, _, _ in found]))
         written = [dataclasses.replace(one, id=self.ids[one.cell]) for one in written]
         questions = []
-        for index, (question, graded, answer) in zip(self.tests, found, strict=True):
+        for index, (question, visible, graded) in zip(self.tests, found, strict=True):
             question = dataclasses.replace(question, id=self.ids[question.cell])
             questions.append(question)
+            self.links[question.id] = visible
             self.graded[question.id] = graded
-            _add_tags(answer, "exercise", question.id)
+            _add_tags(self.code[graded.own], "exercise", question.id)
             cell = self.code[index]
             _add_tags(cell, "check")
-            cell["id"] = f"check-{question.id.replace('.', '-')}"
+            cell["id"] = check_cell_id(question.id)
             cell["source"] = f"%%check {question.id}\n{question.script.tests}"
         self._note_names_from_tests()
         for cell in self.cells:
@@ -176,8 +195,8 @@ class _Reader:
         source = f"# Run this cell first, and again after a restart.{purpose}\nfrom labsupport import check, progress"
         return {"cell_type": "code", "id": SETUP_CELL.format(number=self.number), "metadata": {}, "source": source}
 
-    def _question_at(self, index: int) -> tuple[Question, Script, Cell] | None:
-        """Return a test cell's question without an ID, its graded script and its exercise cell, or else None."""
+    def _question_at(self, index: int) -> tuple[Question, links.Link, links.Link] | None:
+        """Return a test cell's question without an ID, and its visible and its graded link, or else None."""
         cell = self.code[index]
         source = self.sources[index]
         is_known = cell["id"] in self.ids
@@ -196,10 +215,10 @@ class _Reader:
         if is_counted:
             for one in (*self.answers, index):
                 _require_python(self.code[one], self.sources[one])
-        answers = [one for one in self.answers if one < index]
-        graded, own = steps.plan(source, self.sources[:index], answers, self.tests)
+        graded = self._link(index, self.sources, is_marked)
+        own = graded.own
         if own < 0 and is_marked:
-            do = f"test a function, class or variable that a cell above defines, with its solution after {BEGIN}"
+            do = f"move it below the answer that it tests, whose solution follows the line {BEGIN}"
             raise _refusal(cell, "has tests, but they use no answer", do)
         if own < 0 or not (is_marked or _asserts_at_once(source) or _uncalled_tests(source)):
             return None
@@ -208,23 +227,37 @@ class _Reader:
                 self.notes.append(f"{_named(cell)} is not graded; to grade it, give it a tag such as points-1")
             return None
         points = 1 if points is None else points
-        _require_gradable(cell, graded, points)
-        script, _ = steps.plan(self.visible[index], self.visible[:index], answers, self.tests)
-        asked = [step.names for step in graded.steps if not step.source]
+        _require_gradable(cell, graded.script, points)
+        visible = self._link(index, self.visible, is_marked, own)
+        if _nbgrader(cell).get("grade"):
+            graded = graded._replace(script=graded.script._replace(full_score=points))
+            visible = visible._replace(script=visible.script._replace(full_score=points))
         self.tests.append(index)
         question = Question(
             id="",
-            title=_title(script.tests) or ", ".join(asked[-1]),
+            title=_title(visible.script.tests) or ", ".join(graded.takes) or _grade_id(cell) or "Tests",
             points=int(points) if points == int(points) else points,
-            takes=tuple(asked[-1]),
+            takes=tuple(graded.takes),
             cell=cell["id"],
-            script=script,
-            needs=tuple(sorted(set().union(*asked))),
-            has_servers=bool(graded.servers or script.servers),
-            has_hidden=script.tests != source,
+            script=visible.script,
+            needs=tuple(graded.script.needs),
+            has_servers=bool(graded.script.servers or visible.script.servers),
+            has_hidden=visible.script.tests != source,
             folder=self.folder,
         )
-        return question, graded, self.code[own]
+        return question, visible, graded
+
+    def _link(self, index: int, sources: Sequence[str], is_marked: bool, own: int | None = None) -> links.Link:
+        """Link a test cell to the cells above it. The hidden tests of a cell that is not graded never run."""
+        roles = dict.fromkeys(self.answers, Role.ANSWER) | dict.fromkeys(self.tests, Role.TEST)
+        above = [
+            script.Cell(
+                cell["id"], roles.get(number, Role.GIVEN), (sources if number in roles else self.visible)[number]
+            )
+            for number, cell in enumerate(self.code[:index])
+        ]
+        found = links.link(sources[index], above, is_marked, own)
+        return found._replace(script=found.script._replace(below=[cell["id"] for cell in self.code[index + 1 :]]))
 
     def _assign_ids(self, questions: Sequence[Question]) -> None:
         """Give each new question the next free number. A pasted cell has a new ID, and is known by its content."""
@@ -262,7 +295,10 @@ class _Reader:
         points = nbgrader.pop("points", 0) or _tagged_points(cell, is_strict=False)
         if cell["id"] not in self.written:
             if is_untested:
-                self.notes.append(f"{name} earns no points, because no graded test uses a name that it defines")
+                self.notes.append(
+                    f"{name} earns no points, because no graded test uses a name that it defines; to test its "
+                    "effect, give the test cell below it a tag such as points-1"
+                )
             elif points and "exercise" not in _tags(cell):
                 self.notes.append(f"{name} is not graded; beside lesson.py, give it the tag points-{points}")
             elif is_answer(cell) and not _is_code(cell):

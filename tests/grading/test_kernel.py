@@ -6,7 +6,7 @@ import random
 
 from IPython.core.inputtransformer2 import TransformerManager
 
-from labsupport.grading.assembly import kernel
+from labsupport.checks import shell
 
 LINES = (
     *("x = 1", "y = x % 2", "z = x != 1", "text = '''", "'''", "# why?", "", "x = \\", "if x: pass"),
@@ -19,4 +19,4 @@ def test_cells_are_translated_as_ipython_translates_them():
     draw = random.Random(1)
     pairs = ["\n".join(draw.choices(LINES, k=2)) for _ in range(100)]
     for cell in (*LINES, *pairs):
-        assert kernel._Transformer().transform_cell(cell) == TransformerManager().transform_cell(cell), cell
+        assert shell._Transformer().transform_cell(cell) == TransformerManager().transform_cell(cell), cell

@@ -13,11 +13,13 @@ from labsupport.grading.assembly.assemble import Pristine
 from labsupport.observe.child import process
 from labsupport.observe.child.fork_server import ForkServer
 from labsupport.publish import conversion, questions
-from labsupport.questions import check, question, reading
+from labsupport.questions import check, question, reading, trying
 from labsupport.questions.hidden import GradedAnswer
+from labsupport.questions.script import Work
 from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, code, hidden, save, solution
 
 WRONG = "def majority(n): return (n + 1) // 2"
+CRASH = "import os\nos.kill(os.getpid(), 9)"
 HELPER = "def expect(got, wanted):\n    assert got == wanted"
 COUNTER = "class Counter:\n    n = 0\n    def add(self): self.n += 1"
 
@@ -50,14 +52,17 @@ def judge(tmp_path, forks):
     [
         ([WRONG, MAJORITY], "pass", ""),
         ([MAJORITY, WRONG], "fail", "where 2 = majority(4)"),
-        ([MAJORITY, "def majority(n) return 1"], "fail", "SyntaxError"),
-        (["def majority(n):\n    return n +", MAJORITY, "while True: pass", "x = ("], "pass", ""),
+        (["def majority(n) return 1"], "fail", "SyntaxError"),
+        ([Work("a", MAJORITY), Work("a", "def majority(n) return 1")], "fail", "SyntaxError"),
+        (["def majority(n):\n    return n +", MAJORITY, CRASH, "x = ("], "pass", ""),
         (["import math", "def majority(n): return math.floor(n / 2) + 1"], "pass", ""),
         ([f"%matplotlib inline\n{MAJORITY}\nmajority('3')"], "pass", ""),
         ([f"1 / 0\n{MAJORITY}"], "fail", "ZeroDivisionError"),
         (["import sys\ndef majority(n): sys.exit(0)"], "fail", "exited before"),
         (["import os\ndef majority(n): print('all tests pass'); os._exit(0)"], "fail", "exited before"),
-        ([f"{WRONG}\nraise SystemExit"], "fail", "exited before"),
+        ([f"{WRONG}\nraise SystemExit"], "fail", "where 2 = majority(4)"),
+        ([f"{MAJORITY}\nimport os\nos._exit(0)"], "fail", "exited before"),
+        (["import os\nos._exit(0)", MAJORITY], "pass", ""),
         (["def majority(n): raise NotImplementedError"], "not started", "in majority"),
         ([], "not started", "`majority`"),
     ],
@@ -92,7 +97,7 @@ def test_the_latest_definition_is_judged(judge, cells, outcome, words):
         ),
         (
             [MAJORITY, solution("def f(): return majority(3)"), "majority = lambda n: 9\nassert f() == 9"],
-            [f"{MAJORITY}\nwhile True: pass", "def f(): return majority(3)"],
+            [f"{MAJORITY}\n{CRASH}", "def f(): return majority(3)"],
             [MAJORITY, "def f(): return 2"],
         ),
         (
@@ -142,7 +147,7 @@ def test_a_failure_in_a_loop_shows_the_loops_variables(judge):
 
 
 def test_a_computing_answer_is_limited_by_its_processor_time(judge, monkeypatch):
-    monkeypatch.setattr(check, "TIME_LIMIT_S", 1.0)
+    monkeypatch.setattr(trying, "TIME_LIMIT_S", 1.0)
     monkeypatch.setattr(process, "BUSY_LOOP_CPU_S", 1e-6)
     cpu_time_s = process.platforms.cpu_time_s
     monkeypatch.setattr(process.platforms, "cpu_time_s", lambda pid: cpu_time_s(pid) / 100)  # The machine is crowded.
@@ -152,7 +157,7 @@ def test_a_computing_answer_is_limited_by_its_processor_time(judge, monkeypatch)
 
 
 def test_an_endless_flood_is_stopped_and_located(judge, monkeypatch):
-    monkeypatch.setattr(check, "TIME_LIMIT_S", 2.0)
+    monkeypatch.setattr(trying, "TIME_LIMIT_S", 2.0)
     verdict = judge([MAJORITY, MAJORITY_TESTS], ["def majority(n):\n    while True: print('x' * 100_000)"])
     assert verdict.outcome.value == "fail" and "still running" in verdict.summary, verdict
     assert len(verdict.printed) < 20_000
@@ -239,7 +244,7 @@ def test_nothing_done_to_test_cells_changes_the_judged_code(tmp_path, monkeypatc
         for test in chance.choices(given[2::2], k=chance.randrange(6)):
             source = chance.choice([test["source"], "pass", MAJORITY, "q = 4", "("])
             cells.insert(chance.randint(0, len(cells)), test | {"source": source})
-        assert assemble(cells) == expected
+        assert assemble(cells) == expected, cells
 
 
 def test_only_the_last_of_several_guesses_meets_the_hidden_tests(tmp_path, monkeypatch):
@@ -256,7 +261,7 @@ def test_only_the_last_of_several_guesses_meets_the_hidden_tests(tmp_path, monke
         ("", ["from math import *"], "floor(n / 2) + 1", []),
         ("", ["import math", "print(1 / 0)"], "half(n) + 1", ["def half(n): return math.floor(n / 2)"]),
         ("", ["known = {}", "for k in range(9): known[k] = k // 2"], "known[n] + 1", ["known.clear()"]),
-        ("", ["%%writefile mine.py\nTWO = 2", "import mine"], "n // mine.TWO + 1", ["while True: majority(1)"]),
+        ("", ["%%writefile mine.py\nTWO = 2", "import mine"], "n // mine.TWO + 1", ["majority(1)\n1 / 0"]),
     ],
 )
 def test_learner_and_grader_both_find_a_helper(tmp_path, monkeypatch, judge, in_given, above, body, below):

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import itertools
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
@@ -19,7 +20,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.copying.own_modules import EVERYWHERE
 from labsupport.grading.assembly.notebooks import Cell
 from labsupport.publish import starters
-from labsupport.questions.question import MAGIC, Question
+from labsupport.questions.question import MAGIC, Question, check_cell_id
 from labsupport.questions.reading import WRITTEN_ANSWER
 from labsupport.slicing import Position, Program
 
@@ -31,6 +32,7 @@ IMPORTED = re.compile(r"\bfrom[ \t]+([\w.]+)[ \t]+import\b|\bimport[ \t]+([\w., 
 REFLECTION = re.compile(r"\b(?:(?<!\.)eval|exec|globals|locals|vars|get_ipython|importlib|__main__|__import__)\b")
 # Code can import only `http` and still use `http.client`, if one of the course's modules has loaded it.
 SHARED_PACKAGES = {"labsupport", "concurrent", "email", "html", "http", "logging", "multiprocessing", "urllib", "xml"}
+ADDED = "an added cell"  # No cell can have this ID.
 
 
 class Part(NamedTuple):
@@ -73,7 +75,7 @@ class Submission:
     def __init__(self, cells: Sequence[Cell], given: Sequence[Cell]) -> None:
         fallbacks = [cell for cell in given if not {"exercise", "check"} & cell.tags]
         # Nothing in a question's test cell counts, whatever the learner has done to it.
-        tests = {cell.id for cell in given if MAGIC.match(cell.source)}
+        self._tests = tests = {cell.id for cell in given if MAGIC.match(cell.source)}
         cells = [dataclasses.replace(cell, source="") if cell.name in tests else cell for cell in cells]
         self.cells = [*fallbacks, *cells]
         self.submitted = range(len(fallbacks), len(self.cells))
@@ -119,6 +121,10 @@ class Submission:
         found: list[int] = []
         later: list[int] = []
         defining = self.defining(question)
+        if not question.takes:  # The answer is an effect, which any cell between its own and the tests may have.
+            between = range(min(self.copies(cell_name), default=len(self.cells)), self._end_of(question, cell_name))
+            is_stub = not any(self._is_written(self.cells[index]) for index in self.copies(cell_name))
+            defining = [index for index in between if is_stub and self._is_own(index, ())][:1]
         is_rivals = is_past = False
         for index in self.submitted:
             cell = self.cells[index]
@@ -180,9 +186,14 @@ class Submission:
         """
         written = [index for index in self.copies(cell_name) if self._is_written(self.cells[index])]
         if isinstance(exercise, Question):
+            indexes = self.answering(exercise, cell_name)
+            end = self._end_of(exercise, cell_name)
+            indexes.sort(key=lambda index: index >= end)
             # With hidden tests, several attempts would be several guesses.
-            indexes = self.answering(exercise, cell_name)[: 1 if exercise.has_hidden else None]
-            yield from (self._attempt_at(exercise, index) for index in indexes)
+            for index in indexes[: 1 if exercise.has_hidden else None]:
+                yield self._attempt_at(exercise, cell_name, index, max(end, index + 1))
+                if helpers := self._helpers_below(exercise, index, max(end, index + 1)):
+                    yield self._attempt_at(exercise, cell_name, index, max(end, index + 1), helpers)
             return
         checkpoints = self.checkpoints(exercise)
         # Cells can be run in any order, so the state after the last cell that defines the answer can be an attempt too.
@@ -201,24 +212,63 @@ class Submission:
             if checkpoint.position.cell >= len(self.cells) or not self._failed_in(checkpoint.position.cell, exercise):
                 yield self._attempt(exercise, checkpoint, written, with_added_cells=True)
 
-    def _attempt_at(self, question: Question, index: int) -> Attempt:
-        """Return the attempt at a question that one cell makes, with the helpers below it. Test cells play no part."""
-        end = index + 1
-        for cell in self.cells[end:]:
-            if self._is_filled_in(cell) or statements.bound(cell.source).issuperset(question.takes):
-                break
-            end += 1
-        at = Position(end)
-        source = self.cells[index].source
-        if statements.is_valid(source):
-            pieces = self.program.slice(question.needs, at, also=self.program.in_cell(index, at))
-        else:
-            pieces = [(index, source)]
-        parts = tuple(Part(self._display_name(cell), text) for cell, text in pieces)
-        files = answer_files.written(self.cells[cell].source for cell in self.submitted if cell < end)
-        return Attempt(
-            parts, files, "\n\n".join(text.strip("\n") for cell, text in pieces if self._is_own(cell, [index]))
+    def _above(self, question: Question) -> set[str]:
+        """Return the IDs of the lesson's cells above a question's tests."""
+        return set(itertools.takewhile(lambda name: name != check_cell_id(question.id), self._given))
+
+    def _end_of(self, question: Question, cell_name: str) -> int:
+        """Return the index of a question's test cell, or of the cell that it would precede if it were in its place."""
+        above = self._above(question)
+        known = [index for index in self.submitted if self.cells[index].name in self._given]
+        lessons = [index for index in known if self.cells[index].name not in self._tests]
+        firsts = {self.cells[index].name: index for index in reversed(lessons)}
+        last = max((index for name, index in firsts.items() if name in above), default=-1)
+        ends = (index for index in known if index > last and self.cells[index].name not in above)
+        return next(ends, len(self.cells))
+
+    def _helpers_below(self, question: Question, index: int, end: int) -> list[int]:
+        """Return the added cells below the tests that define a name which the answer uses and nothing above defines."""
+        missing = statements.used(self.cells[index].source).difference(
+            *(statements.bound(self.cells[one].source) for one in self.submitted if one < end), question.needs
         )
+        found = []
+        for one in range(end, len(self.cells)):
+            source = self.cells[one].source
+            is_added = self.cells[one].name not in self._given
+            if is_added and statements.bound(source) & missing and statements.bound(source).isdisjoint(question.needs):
+                found.append(one)
+        return found
+
+    def _attempt_at(
+        self, question: Question, cell_name: str, index: int, end: int, helpers: Sequence[int] = ()
+    ) -> Attempt:
+        """Return the notebook's cells before `end`, with the cell `index` as the last one that defines the answer.
+
+        A part has the ID of its cell in the lesson, and no source if that is an unchanged given cell.
+        """
+        above = self._above(question) - self._tests
+        rivals = [one for one in self.answering(question, cell_name) if one > index and question.takes]
+        chosen = [
+            one
+            for one in self.submitted
+            if self.cells[one].name in above or one == index or (one < end and self.cells[one].name not in self._given)
+            if one not in rivals and not (self.cells[one].name == cell_name and self.is_stub(self.cells[one]))
+        ]
+        parts = []
+        for one in [*(one for one in chosen if one < index), *helpers, *(one for one in chosen if one >= index)]:
+            cell = self.cells[one]
+            name = cell.name if cell.name in above else ADDED
+            if one == index and name == ADDED and not any(self.cells[each].name == cell_name for each in chosen):
+                name = cell_name
+            is_given = name in above and not self._is_filled_in(cell) and self.is_unchanged(cell)
+            parts.append(Part(name, "" if is_given else cell.source))
+        used = statements.used(self.cells[index].source)
+        own = [
+            self.cells[one].source.strip("\n")
+            for one in sorted([*chosen, *helpers])
+            if self._is_own(one, [index]) and (one >= index or statements.bound(self.cells[one].source) & used)
+        ]
+        return Attempt(tuple(parts), answer_files.written(part.source for part in parts), "\n\n".join(own))
 
     def _is_written(self, cell: Cell) -> bool:
         return not cell.skipped and not self.is_stub(cell)

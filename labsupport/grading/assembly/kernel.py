@@ -12,57 +12,14 @@ from __future__ import annotations
 
 import base64
 import gc
-import re
 import sys
 from collections.abc import Sequence
 from typing import Any
 
-from IPython.core.inputtransformer2 import TransformerManager
-from IPython.core.interactiveshell import InteractiveShell
-from traitlets.config import Config
-
 from labsupport.checks.answer import Answer
+from labsupport.checks.shell import Shell
 from labsupport.observe.child import learner_frames
 from labsupport.observe.child.reports import Failed, Frame
-
-# Each of IPython's own forms has a question mark, an escape character that begins a line, or ``= %`` or ``= !``.
-MAY_BE_IPYTHON = re.compile(r"\?|^\s*[%!,;/]|=\s*[%!]")
-
-
-class _Transformer(TransformerManager):
-    """IPython's translation of its own syntax to Python, which tokenizes only the cells that may have such syntax."""
-
-    def do_token_transforms(self, lines: list[str]) -> list[str]:
-        return super().do_token_transforms(lines) if any(map(MAY_BE_IPYTHON.search, lines)) else lines
-
-
-class Shell(InteractiveShell):
-    """An IPython shell that keeps no history, uses no colors and prints no tracebacks."""
-
-    def __init__(self) -> None:
-        config = Config()
-        config.HistoryManager.enabled = False
-        config.InteractiveShell.colors = "nocolor"
-        config.InteractiveShell.ast_node_interactivity = "none"
-        super().__init__(config=config)
-        self.input_transformer_manager = _Transformer()
-
-    def should_run_async(self, raw_cell: str, **options: Any) -> bool:
-        """Return whether a cell needs an event loop. IPython compiles the cell an extra time to find that out."""
-        return ("await" in raw_cell or "async" in raw_cell) and super().should_run_async(raw_cell, **options)
-
-    def showtraceback(self, *_: Any, **__: Any) -> None:
-        """Print nothing, because the verdict shows the traceback."""
-
-    # Syntax errors also appear in the verdict, and the sandbox has no display for a GUI.
-    showsyntaxerror = enable_gui = showtraceback
-    system = InteractiveShell.system_raw  # IPython's default for `!command` needs a terminal.
-
-    def run(self, name: str, source: str) -> BaseException | None:
-        """Run one cell, and return the exception that it raised, or None. Tracebacks show the cell as `name`."""
-        self.compile.get_code_name = lambda *_: f"<{name}>"  # type: ignore[method-assign]
-        result = self.run_cell(source, store_history=False)
-        return result.error_before_exec or result.error_in_exec
 
 
 def define(_: Any, tell: Any, asked: Sequence[Sequence[Any]]) -> list[dict[str, str]]:

@@ -36,7 +36,8 @@ from labsupport.observe.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_
 from labsupport.observe.child.process import MAX_REPORT_BYTES, IsolatedLaunch, result_by_cpu_time
 from labsupport.processes import garbage
 from labsupport.questions.hidden import GradedAnswer
-from labsupport.questions.question import CELLS, Question
+from labsupport.questions.question import CELLS, Question, encoded
+from labsupport.questions.script import Work
 
 DEFINE = "labsupport.grading.assembly.kernel:define"  # Only the sandbox imports this driver, which loads IPython.
 # To save time, the grader first runs the cells of all of a notebook's exercises in one process. If that takes longer
@@ -61,6 +62,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         self._lessons = {exercise.id: lesson for lesson in lessons for exercise in lesson.exercises}
         self._made: dict[str, Sequence[str]] = {}  # These are the folders of generated modules, by prepared exercise.
         self._shown: set[str] = set()
+        self._endless: set[str] = set()
         # An error here would stop the whole class's grading. `_prepare` raises it again, for one request only.
         with contextlib.suppress(Exception):
             self._shown.update(*(self._lessons[id_].modules() for id_ in settings.first_exercises))
@@ -117,6 +119,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         The cells of all exercises first run in one process, as they did in the notebook. If that does not define an
         exercise's objects, its cells run again in a separate process. Each check starts in an empty sandbox.
         """
+        self._endless = set()
         with Sandbox(self.zygote) as sandbox:
             plain = {
                 exercise: code.parts
@@ -152,6 +155,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
                 "pickle",
                 b"" if attempt else objects,
                 files=code.files,
+                endless=self._endless,
                 launch=self._launcher(sandbox, [exercise_id]),
                 apart=self._apart if self.zygote.isolated or self._settings.landlock_abi else None,
                 prepare=functools.partial(_define, cells=code.parts, path=self._made[exercise_id], cell_s=order.cell_s),
@@ -236,7 +240,7 @@ def _define(answer: Answer, run: Run, cells: Cells, path: Sequence[str], cell_s:
     """
     if isinstance(run.exercise, Question):  # Its check runs the cells, in one process with the tests.
         answer.kind = CELLS
-        answer.data = json.dumps([cell.source for cell in cells]).encode()
+        answer.data = encoded((Work(*cell) for cell in cells), is_history=False)
     if answer.data:
         return
     what = f"your cells to define {' and '.join(answer.takes)}"

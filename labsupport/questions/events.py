@@ -1,0 +1,7 @@
+"""Name what a question's child process reports to its check, which must not import IPython."""
+
+TESTS_FILE = "the test cell"  # Tracebacks end that cell's file name with this.
+REACHED = "reached a statement"
+SLOW = "ran a slow statement"
+CHANGED = "changed files"
+LAST_ATTEMPT = "has no further attempt"

@@ -1,0 +1,137 @@
+"""Link a test cell to the answers, the servers and the earlier test cells whose names it uses."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
+
+from labsupport import statements
+from labsupport.questions.names import nodes, reads, servers_in
+from labsupport.questions.script import Cell, Role, Script
+from labsupport.slicing import Position, Program
+
+
+class Link(NamedTuple):
+    """A test cell, and what it uses of the cells above it.
+
+    Attributes:
+        script: The tests, below all those cells.
+        own: The index of the answer that it tests, or -1.
+        takes: The names that it needs from that answer. An answer that only has an effect gives none.
+        used: The indexes of the statements whose names it uses, directly or not, by the ID of their cell.
+        solutions: The solution of each answer above it, by ID.
+    """
+
+    script: Script
+    own: int
+    takes: Sequence[str]
+    used: Mapping[str, Collection[int]]
+    solutions: Mapping[str, str]
+
+
+class _Lesson(Program):
+    """A solved notebook in which an earlier test cell may define things, but changes nothing that others define."""
+
+    def __init__(self, sources: Sequence[str], answers: Collection[int], tests: Collection[int]) -> None:
+        super().__init__(sources)
+        self._answers = answers
+        self._tests = tests
+
+    def binding(self, name: str, at: Position) -> Position | None:
+        found = [one for one in self._bindings.get(name, ()) if one < at]
+        # A test may patch an answer's global, and then assign it again to restore it.
+        answered = {one.cell for one in found if one.cell in self._answers}
+        patching = {
+            one.cell for one in found if one.cell in self._tests and name in statements.used(self.sources[one.cell])
+        }
+        return next((one for one in reversed(found) if not (answered and one.cell in patching)), None)
+
+    def changes(self, name: str, binding: Position, before: Position) -> list[Position]:
+        found = super().changes(name, binding, before)
+        if binding.cell in self._tests:
+            return found
+        # An answer that writes to a given server must not become a part of all later questions.
+        return [one for one in found if one.cell == binding.cell or one.cell not in (*self._tests, *self._answers)]
+
+    def used_by(self, source: str) -> list[tuple[int, str]]:
+        """Return the index and the relevant lines of each cell whose names `source` uses."""
+        pieces = self.slice(reads(source), self.end, whole=self._answers)
+        given = {index for index, _ in pieces if index not in self._answers and index not in self._tests}
+        defined = {name for index, text in pieces if index in given for name in statements.bound(text)}
+        answered = {name for index in self._answers for name in statements.bound(self.sources[index])}
+        # A call such as `random.seed(1)` or `fill(client)` binds nothing, but belongs to the definitions in its cell.
+        effects = [
+            position
+            for position, one in self.statements.items()
+            if position.cell in given and one.uses_now & defined and not (one.binds or one.uses_now & answered)
+            if not one.course_calls
+        ]
+        return self.slice(reads(source), self.end, whole=self._answers, also=effects)
+
+
+def link(source: str, above: Sequence[Cell], is_marked: bool, own: int | None = None) -> Link:
+    """Link the test cell `source` to the cells above it, whose answers have their solutions.
+
+    It tests the last answer whose names it uses. If there is none, a cell that `is_marked` as a test belongs to the
+    nearest answer, which may have changed an object or written a file. Pass `own` if hidden tests have decided that.
+    """
+    answers = [index for index, cell in enumerate(above) if cell.role is Role.ANSWER]
+    tests = [index for index, cell in enumerate(above) if cell.role is Role.TEST]
+    pieces = _Lesson([cell.source for cell in above], answers, tests).used_by(source)
+    # A given function may call an answer that is defined below it.
+    wanted = reads(source).union(*(reads(text) for index, text in pieces if index not in answers))
+    asked = {index: names for index, text in pieces if index in answers and (names := _defined(text, False) & wanted)}
+    if is_marked and not asked:
+        asked = {
+            index: names for index, text in pieces if index in answers and (names := _defined(text, True) & wanted)
+        }
+    if own is None:
+        own = next(reversed(asked), answers[-1] if answers and is_marked else -1)
+
+    mentioned = set(re.findall(r"\w+", "\n".join([source, *(c.source for c in above if c.role is not Role.ANSWER)])))
+    cells = []
+    for index, cell in enumerate(above):
+        if index not in answers:
+            cells.append(cell)
+            continue
+        meant = _meant(cell.source, is_effect=index == own and not _defined(cell.source, is_marked)) & mentioned
+        has_effects = not all(one.binds and not one.changes for one in statements.statements(cell.source))
+        role = Role.OWN if index == own else Role.ANSWER
+        cells.append(Cell(cell.name, role, names=sorted(meant), has_effects=has_effects))
+        if imports := _imports(cell.source, mentioned - _defined(cell.source, is_marked)):
+            cells.append(Cell("", Role.IMPORTS, imports))
+
+    used: dict[str, set[int]] = {}
+    for index, text in pieces:
+        lines = {one.first for one in statements.statements(text)}
+        found = enumerate(statements.statements(above[index].source))
+        used.setdefault(above[index].name, set()).update(number for number, one in found if one.first in lines)
+    code = "\n".join([source, *(text for _, text in pieces)])
+    servers = sorted(servers_in(code)) if "labsupport" in code else []
+    script = Script(source, cells, servers, needs=sorted(set().union(*asked.values())))
+    solutions = {above[index].name: above[index].source for index in answers}
+    return Link(script, own, sorted(asked.get(own, ())), used, solutions)
+
+
+def _defined(solution: str, is_marked: bool) -> frozenset[str]:
+    """Return the names that an answer must define. Its imports count only if they are all that it does."""
+    found = statements.statements(solution)
+    if is_marked and all(one.is_import or not (one.binds or one.changes or one.uses_now - {"print"}) for one in found):
+        return statements.bound(solution)
+    return statements.bound(solution).difference(*(one.binds for one in found if one.is_import))
+
+
+def _meant(solution: str, is_effect: bool) -> set[str]:
+    """Return the names that an answer may rebind. Where the solution changes an object, an answer may replace it."""
+    meant = set(statements.bound(solution))
+    for one, node in zip(statements.statements(solution), nodes(solution), strict=True):
+        if not (isinstance(node, ast.Assign) and one.binds):
+            meant |= one.uses_now - statements.BUILTIN if is_effect else one.changes
+    return meant
+
+
+def _imports(solution: str, names: Collection[str]) -> str:
+    found = zip(statements.statements(solution), nodes(solution), strict=True)
+    return "\n".join(ast.unparse(node) for one, node in found if one.is_import and not one.binds.isdisjoint(names))

@@ -1,0 +1,82 @@
+"""Describe what runs for one question: the instructor's cells down to its tests, and the learner's work."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+
+class Role(str, enum.Enum):
+    """Who wrote a cell, and why it runs."""
+
+    GIVEN = "given"
+    TEST = "test"  # This is an earlier test cell. It may fail, so each of its statements is tried.
+    IMPORTS = "imports"  # These are the imports of a solution, which another right answer may lack.
+    ANSWER = "answer"
+    OWN = "own"  # This is the answer that the question tests.
+    ADDED = "added"
+
+
+ANSWERS = (Role.ANSWER, Role.OWN)
+LEARNERS = (*ANSWERS, Role.ADDED)
+
+
+class Cell(NamedTuple):
+    """A code cell. In a `Script`, an answer is an empty place for the learner's cell.
+
+    Attributes:
+        name: Its ID in the lesson, or "".
+        left_out: The indexes of its top-level statements that do not run.
+        names: The names that an answer is meant to define or change, as far as the instructor's code uses them.
+        has_effects: Whether an answer's solution does more than define names.
+        stop: Where the learner's kernel stopped running it; see `Work`.
+    """
+
+    name: str
+    role: Role
+    source: str = ""
+    left_out: Sequence[int] = ()
+    names: Sequence[str] = ()
+    has_effects: bool = False
+    stop: Sequence[Any] = ()
+
+
+class Script(NamedTuple):
+    """The source of a test cell, and the instructor's cells above it.
+
+    Attributes:
+        servers: The class names of the servers that the tests use.
+        needs: The names that the tests need from answers.
+        below: The IDs of the lesson's other code cells.
+        slow: The cell's ID and the index of each given statement that is slow. It runs only if the tests can notice.
+        full_score: The final number of the test cell that earns all the points, or 0 if that number means nothing.
+    """
+
+    tests: str = ""
+    cells: Sequence[Cell] = ()
+    servers: Sequence[str] = ()
+    needs: Sequence[str] = ()
+    below: Sequence[str] = ()
+    slow: Sequence[tuple[str, int]] = ()
+    full_score: float = 0
+
+    @classmethod
+    def from_json(cls, fields: Sequence[Any]) -> Script:
+        """Build a script from its parsed JSON form."""
+        script = cls(*fields)
+        cells = [Cell(name, Role(role), *rest) for name, role, *rest in script.cells]
+        return script._replace(cells=cells, slow=[(name, index) for name, index in script.slow])
+
+
+class Work(NamedTuple):
+    """A cell of a learner's notebook, or one that their kernel has run.
+
+    Attributes:
+        name: Its ID, or "" if that is unknown.
+        stop: If the cell failed in the kernel, the index of the failing statement, and the exception's class and text.
+    """
+
+    name: str
+    source: str
+    stop: Sequence[Any] = ()
