@@ -80,7 +80,7 @@ def retries(script: Script, cells: Sequence[Cell], may_guess: bool) -> Iterator[
         replaced = answered if may_guess else answered - set(cells[own].names)
         if is_added and one.binds & replaced and not one.is_import:
             others.add(position)
-        elif not (defines or one.is_import or one.binds_anything or _is_magic(cell.source)):
+        elif not (defines or isinstance(node, DEFINITIONS) or one.binds_anything or _is_magic(cell.source)):
             prepares = names.touched(position) & needed & names.mutable or one.binds & needed
             if position.cell > own or one.changes & given & names.mutable or not prepares:
                 others.add(position)

@@ -11,9 +11,8 @@ from labsupport.errors import LearnerError
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.observe.child import process
-from labsupport.observe.child.fork_server import ForkServer
 from labsupport.publish import conversion, questions
-from labsupport.questions import check, question, reading, trying
+from labsupport.questions import question, reading, trying
 from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.script import Work
 from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, code, hidden, save, solution
@@ -22,12 +21,6 @@ WRONG = "def majority(n): return (n + 1) // 2"
 CRASH = "import os\nos.kill(os.getpid(), 9)"
 HELPER = "def expect(got, wanted):\n    assert got == wanted"
 COUNTER = "class Counter:\n    n = 0\n    def add(self): self.n += 1"
-
-
-@pytest.fixture(scope="module")
-def forks():
-    with ForkServer(check.__name__) as server:
-        yield server
 
 
 def read(root, cells):
@@ -244,7 +237,7 @@ def test_nothing_done_to_test_cells_changes_the_judged_code(tmp_path, monkeypatc
         for test in chance.choices(given[2::2], k=chance.randrange(6)):
             source = chance.choice([test["source"], "pass", MAJORITY, "q = 4", "("])
             cells.insert(chance.randint(0, len(cells)), test | {"source": source})
-        assert assemble(cells) == expected, cells
+        assert assemble(cells) == expected
 
 
 def test_only_the_last_of_several_guesses_meets_the_hidden_tests(tmp_path, monkeypatch):

@@ -20,7 +20,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.copying.own_modules import EVERYWHERE
 from labsupport.grading.assembly.notebooks import Cell
 from labsupport.publish import starters
-from labsupport.questions.question import MAGIC, Question, check_cell_id
+from labsupport.questions.question import MAGIC, SETUP_CELL, Question, check_cell_id
 from labsupport.questions.reading import WRITTEN_ANSWER
 from labsupport.slicing import Position, Program
 
@@ -247,12 +247,14 @@ class Submission:
         A part has the ID of its cell in the lesson, and no source if that is an unchanged given cell.
         """
         above = self._above(question) - self._tests
+        setup = SETUP_CELL.format(number=question.id.partition(".")[0])
         rivals = [one for one in self.answering(question, cell_name) if one > index and question.takes]
         chosen = [
             one
             for one in self.submitted
             if self.cells[one].name in above or one == index or (one < end and self.cells[one].name not in self._given)
-            if one not in rivals and not (self.cells[one].name == cell_name and self.is_stub(self.cells[one]))
+            if one not in rivals
+            if not (self.cells[one].name in (cell_name, setup) and self.is_unchanged(self.cells[one]))
         ]
         parts = []
         for one in [*(one for one in chosen if one < index), *helpers, *(one for one in chosen if one >= index)]:
