@@ -12,6 +12,7 @@ from labsupport.questions.script import ANSWERS, LEARNERS, Cell, Role, Script
 from labsupport.slicing import Position
 
 MAY_CALL_COURSE = re.compile(rf"\b(?:{'|'.join(statements.COURSE_CALLS)}|progress)\b")
+BACKGROUND = re.compile(r"\b(?:start|submit|create_task|ensure_future|Popen|time|monotonic)\(")
 COURSE_STATEMENTS = ("from labsupport import check, progress", "progress()", "print(progress())")
 
 
@@ -32,7 +33,11 @@ def first(script: Script, cells: Sequence[Cell], modules: Collection[str]) -> li
         own = _own_index(cells)
         answer = [one for one in names.statements if one.cell >= own and cells[one.cell].role in LEARNERS]
         slow = [one for one in names.statements if (cells[one.cell].name, one.statement) in script.slow]
-        left_out |= names.depending_on(slow, kept=names.affecting(reads(script.tests), also=answer))
+        kept = names.affecting(reads(script.tests), also=answer)
+        # A pause matters once something has been started, such as a thread or an answer's lease.
+        started = [one for one in kept if _may_start_clock(one, names, cells) or script.servers]
+        kept.update(one for one in slow if "sleep" in ast.unparse(names.nodes[one]) and one > min(started, default=one))
+        left_out |= names.depending_on(slow, kept)
         if has_other_servers:
             starts = [
                 position
@@ -41,6 +46,14 @@ def first(script: Script, cells: Sequence[Cell], modules: Collection[str]) -> li
             ]
             left_out |= names.depending_on(starts, kept=())
     return without(cells, left_out)
+
+
+def _may_start_clock(position: Position, names: Names, cells: Sequence[Cell]) -> bool:
+    node = names.nodes[position]
+    if isinstance(node, DEFINITIONS) or not any(isinstance(part, ast.Call) for part in ast.walk(node)):
+        return False
+    uses_answer = any(not names.touched(position).isdisjoint(cell.names) for cell in cells)
+    return uses_answer or cells[position.cell].role in LEARNERS or bool(BACKGROUND.search(ast.unparse(node)))
 
 
 def _starts(code: str, names: Names) -> set[str]:

@@ -39,6 +39,8 @@ def check(answer: Answer, run: Run) -> str:
     assert isinstance(question, Question)
     if is_written(question):
         run.unknown(BY_HAND)
+    if answer.in_process:
+        run.unknown("not checked: this question needs a process of its own, so run its check on your computer")
     tester = Tester(answer, run, answer.endless if isinstance(answer, GradedAnswer) else set())
     solved = None if run.interactive else _solved(question, run)
     visible = graded = question.script
@@ -46,19 +48,19 @@ def check(answer: Answer, run: Run) -> str:
     if solved:
         visible = graded = planning.planned(solved.visible[question.id], question.files, answer, run).script
     if solved and solved.graded[question.id].script.tests != visible.tests:
-        files = with_hidden_files(question, run)
+        files = _with_hidden_files(question, run)
         graded = planning.planned(solved.graded[question.id], files, answer, run).script
         visible = visible._replace(full_score=0)  # Only the whole cell's number is the score.
     work = _work(answer, visible) | {"may_guess": not question.has_hidden}
     _require_score(tester.test(visible, work, question.files), visible, question)
     if graded.tests != visible.tests:
-        _test_in_secret(tester, graded, work, files, question)
+        _test_in_secret(tester, graded, {**work, "is_secret": True}, files, question)
     if run.interactive and question.has_hidden:
         return "the tests in this cell pass. Hidden tests will also run when your notebook is graded"
     return "all tests pass"
 
 
-def with_hidden_files(question: Question, run: Run) -> Mapping[str, str]:
+def _with_hidden_files(question: Question, run: Run) -> Mapping[str, str]:
     """Return the files that a question's hidden tests get."""
     hidden = beside.with_keys(question.hidden_files, reading.solved_notebook(question.folder).parent)
     if len(hidden) < len(question.hidden_files):

@@ -5,12 +5,12 @@ from __future__ import annotations
 import ast
 import base64
 import contextlib
-import hashlib
 import io
 import numbers
 import os
 import re
 import reprlib
+import resource
 import shutil
 import sys
 import time
@@ -23,7 +23,7 @@ from labsupport import statements
 from labsupport.checks import answer_files, assertions
 from labsupport.checks.shell import Shell
 from labsupport.observe.child.reporting import user_frames
-from labsupport.questions import attempts, merging
+from labsupport.questions import attempts, beside, merging
 from labsupport.questions.events import CHANGED, LAST_ATTEMPT, REACHED, SLOW, TESTS_FILE
 from labsupport.questions.names import nodes, reads
 from labsupport.questions.running import Notebook
@@ -32,6 +32,7 @@ from labsupport.slicing import Position
 
 UNCHANGED_S = 1_000_000_000  # A given file has this modification time until the code writes to it.
 SLOW_S = 0.5  # A given statement that takes this long is worth leaving out.
+FILE_CLOCK_S = 0.02  # A file's modification time lags by up to this much.
 
 
 def run_tests(
@@ -45,6 +46,7 @@ def run_tests(
     endless: Sequence[str],
     urls: Mapping[str, str],
     files: Mapping[str, str],
+    is_secret: bool = False,
 ) -> dict[str, float | None] | None:
     """Return the score of tests that pass, or raise the exception that best explains why they do not.
 
@@ -54,12 +56,15 @@ def run_tests(
         is_history: Whether `work` comes from a kernel, instead of from a notebook.
         attempt: 0 runs the notebook as it is. See `attempts.retries` for the others, and for `may_guess`.
         endless: The keys of the statements that never ended, or that ended the process, in an earlier run.
+        is_secret: Whether to remove all files afterward, because a later process may share this sandbox.
     """
     question = Script.from_json(script)
     own = [Work(*one) for one in work]
     cells = merging.merged(question, merging.identified(question, own) if is_history else own)
     written = answer_files.written(cell.source for cell in cells)
-    modules = {Path(name).parts[0].removesuffix(".py") for name in (*files, *written, *os.listdir()) if name != "."}
+    modules = {
+        Path(name).parts[0].removesuffix(".py") for name in (*files, *written, *os.listdir()) if name.strip("./")
+    }
     cells = attempts.first(question, cells, modules)
     lost = _lost(cells, endless)
     cells = attempts.without(cells, lost)
@@ -82,8 +87,7 @@ def run_tests(
         paths = {name: folder / name for name in files}
         if changed := [name for name, path in paths.items() if not path.exists() or path.stat().st_mtime > UNCHANGED_S]:
             tell(CHANGED, names=changed)
-        # A later process may share this sandbox, and must find neither a solution's files nor a hidden test's.
-        for path in folder.iterdir() if folder.is_dir() else ():
+        for path in folder.iterdir() if is_secret and folder.is_dir() else ():
             with contextlib.suppress(OSError):
                 shutil.rmtree(path) if path.is_dir() and not path.is_symlink() else path.unlink()
 
@@ -101,17 +105,13 @@ def _prepare(folder: Path, files: Mapping[str, str], written: Mapping[str, str])
     sys.path.insert(0, str(folder))
 
 
-def _key(cell: Cell) -> str:
-    return hashlib.sha256(cell.source.encode(errors="replace")).hexdigest()[:16]
-
-
 def _lost(cells: Sequence[Cell], endless: Sequence[str]) -> list[Position]:
     """Return the positions of the `endless` statements, other than those of the question's own answer."""
     return [
-        Position(number, int(index))
-        for key, _, index in (one.partition(" ") for one in endless)
+        Position(number, index)
+        for index in {int(key.partition(" ")[2]) for key in endless}
         for number, cell in enumerate(cells)
-        if cell.role is not Role.OWN and key == _key(cell)
+        if cell.role is not Role.OWN and cell.key(index) in endless
     ]
 
 
@@ -136,18 +136,28 @@ class _Progress:
         self._tell = tell
         self._at = Position(-1)
         self._since = time.time()
+        self._usage = resource.getrusage(resource.RUSAGE_SELF)
 
     def __call__(self, number: int, index: int) -> None:
         if (number, index) == self._at:
             return
-        if self._at.cell >= 0 and time.time() - self._since > SLOW_S and self._cells[self._at.cell].role is Role.GIVEN:
-            paths = (path for path in Path().rglob("*") if not re.search(r"(?:^|/)(?:\.|__pycache__)", str(path)))
-            if not any(path.is_file() and path.stat().st_mtime > self._since - 0.02 for path in paths):
-                self._tell(SLOW, name=self._cells[self._at.cell].name, index=self._at.statement)
+        if self._at.cell >= 0 and self._cells[self._at.cell].role is Role.GIVEN and self._was_slow():
+            self._tell(SLOW, name=self._cells[self._at.cell].name, index=self._at.statement)
+        may_skip = number < len(self._cells) and self._cells[number].role is not Role.OWN
+        self._tell(REACHED, cell=number, key=self._cells[number].key(index) if may_skip else "")
         self._at = Position(number, index)
         self._since = time.time()
-        may_skip = number < len(self._cells) and self._cells[number].role is not Role.OWN
-        self._tell(REACHED, cell=number, key=f"{_key(self._cells[number])} {index}" if may_skip else "")
+        self._usage = resource.getrusage(resource.RUSAGE_SELF)
+
+    def _was_slow(self) -> bool:
+        if time.time() - self._since < SLOW_S:
+            return False
+        usage = resource.getrusage(resource.RUSAGE_SELF)
+        has_waited = usage.ru_nvcsw > self._usage.ru_nvcsw
+        if not has_waited and usage.ru_utime - self._usage.ru_utime < SLOW_S:  # The machine is only busy.
+            return False
+        paths = (path for path in Path().rglob("*") if not beside.IGNORED.search(str(path)))
+        return not any(path.is_file() and path.stat().st_mtime > self._since - FILE_CLOCK_S for path in paths)
 
 
 class _Complaints(io.TextIOWrapper):

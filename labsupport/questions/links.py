@@ -72,7 +72,7 @@ class _Lesson(Program):
 
 
 def link(source: str, above: Sequence[Cell], is_marked: bool, own: int | None = None) -> Link:
-    """Link the test cell `source` to the cells above it, whose answers have their solutions.
+    """Link the test cell `source` to the cells above it, whose answers have their solutions and any tested `names`.
 
     It tests the last answer whose names it uses. If there is none, a cell that `is_marked` as a test belongs to the
     nearest answer, which may have changed an object or written a file. Pass `own` if hidden tests have decided that.
@@ -91,6 +91,7 @@ def link(source: str, above: Sequence[Cell], is_marked: bool, own: int | None = 
         own = next(reversed(asked), answers[-1] if answers and is_marked else -1)
 
     mentioned = set(re.findall(r"\w+", "\n".join([source, *(c.source for c in above if c.role is not Role.ANSWER)])))
+    read = wanted.union(*(reads(cell.source) for cell in above if cell.role is Role.GIVEN))
     cells = []
     for index, cell in enumerate(above):
         if index not in answers:
@@ -100,7 +101,8 @@ def link(source: str, above: Sequence[Cell], is_marked: bool, own: int | None = 
         has_effects = not all(one.binds and not one.changes for one in statements.statements(cell.source))
         role = Role.OWN if index == own else Role.ANSWER
         cells.append(Cell(cell.name, role, names=sorted(meant), has_effects=has_effects))
-        if imports := _imports(cell.source, mentioned - _defined(cell.source, is_marked)):
+        # An import that is the answer to an earlier question must not reach the learners.
+        if imports := _imports(cell.source, read - _defined(cell.source, is_marked) - set(cell.names)):
             cells.append(Cell("", Role.IMPORTS, imports))
 
     used: dict[str, set[int]] = {}

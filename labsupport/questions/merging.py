@@ -14,6 +14,7 @@ from labsupport.questions.script import ANSWERS, Cell, Role, Script, Work
 MIN_SIMILARITY = 0.7  # A cell without an ID that is this similar to a given cell is an edited version of it.
 # `reading` marks a whole cell as a solution, but a cell magic works only in the first line.
 MARKED_MAGIC = re.compile(r"\A### BEGIN SOLUTION\n(\s*%%.*)\n### END SOLUTION\Z", re.DOTALL)
+STARTER = 'raise NotImplementedError("your code here")'
 CHECK = re.compile(r"\s*%%check\b")
 
 
@@ -120,6 +121,8 @@ def _answers(source: str, cell: Cell, is_filled: bool) -> bool:
     """Return whether code is a version of an answer. Once there is one, only a new definition replaces it."""
     if not statements.is_valid(source):
         return any(re.search(rf"\b(?:def|class) +{name}\b|^{name} *=", source, re.MULTILINE) for name in cell.names)
+    if source.strip().endswith(STARTER) and not statements.bound(source):
+        return cell.role in ANSWERS and not is_filled
     return any(
         not (one.binds if is_filled else one.binds | one.changes).isdisjoint(cell.names)
         for one, node in zip(statements.statements(source), nodes(source), strict=True)

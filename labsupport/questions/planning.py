@@ -85,7 +85,7 @@ class _Trial:
 
     def _passed(self, script: Script) -> Script | None:
         """Return `script` with the score that earns all points, if the solution passes."""
-        work = {"work": list(self._link.solutions.items()), "is_history": False, "may_guess": False}
+        work = {"work": list(self._link.solutions.items()), "is_history": False, "may_guess": False, "is_secret": True}
         try:
             score = self._tester.test(script, work, self._files)
         except (Decided, ChildEnded) as ending:
@@ -97,9 +97,14 @@ class _Trial:
             for child in self._solution.children[-1:]:
                 _slow.update((sources[event["name"]], event["index"]) for event in child.heard(SLOW))
                 self.outputs.update(*(event["names"] for event in child.heard(CHANGED)))
+        script = script._replace(cells=[self._without_endless(cell) for cell in script.cells])
         if score is not None and score > script.full_score:  # This number is some other result.
             return script._replace(full_score=0)
         return script if score is None else script._replace(full_score=score)
+
+    def _without_endless(self, cell: Cell) -> Cell:
+        endless = {index for index in range(len(nodes(cell.source))) if cell.key(index) in self._tester.endless}
+        return cell._replace(left_out=sorted({*cell.left_out, *endless}))
 
 
 def _with_slow(script: Script) -> Script:
@@ -140,7 +145,8 @@ def _notes(link: Link, script: Script) -> Iterator[str]:
     """Describe how the marks can differ from those of running the whole notebook."""
     for cell in script.cells:
         if cell.role is Role.GIVEN and cell.left_out:
-            yield f"runs without `{_first_line(cell, cell.left_out[0])}`, because the solution fails below its cell"
+            why = "its cell does not finish, or makes the solution fail"
+            yield f"runs without `{_first_line(cell, cell.left_out[0])}`, because {why}"
     if script.full_score != link.script.full_score:
         if script.full_score:
             yield f"gives the solution only {script.full_score:g} points; an answer that reaches those earns all"

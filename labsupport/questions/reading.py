@@ -139,6 +139,7 @@ class _Reader:
         self.visible = list(map(_without_hidden, self.sources))
         self.answers = [index for index, cell in enumerate(self.code) if is_answer(cell)]
         self.tests: list[int] = []
+        self.taken: list[list[str]] = [[] for _ in self.code]
         self.written: set[str] = set()
 
     def convert(self) -> list[Question]:
@@ -233,6 +234,7 @@ class _Reader:
             graded = graded._replace(script=graded.script._replace(full_score=points))
             visible = visible._replace(script=visible.script._replace(full_score=points))
         self.tests.append(index)
+        self.taken[own] += graded.takes
         question = Question(
             id="",
             title=_title(visible.script.tests) or ", ".join(graded.takes) or _grade_id(cell) or "Tests",
@@ -250,12 +252,10 @@ class _Reader:
     def _link(self, index: int, sources: Sequence[str], is_marked: bool, own: int | None = None) -> links.Link:
         """Link a test cell to the cells above it. The hidden tests of a cell that is not graded never run."""
         roles = dict.fromkeys(self.answers, Role.ANSWER) | dict.fromkeys(self.tests, Role.TEST)
-        above = [
-            script.Cell(
-                cell["id"], roles.get(number, Role.GIVEN), (sources if number in roles else self.visible)[number]
-            )
-            for number, cell in enumerate(self.code[:index])
-        ]
+        above = []
+        for number, cell in enumerate(self.code[:index]):
+            source = sources[number] if number in roles else self.visible[number]
+            above.append(script.Cell(cell["id"], roles.get(number, Role.GIVEN), source, names=self.taken[number]))
         found = links.link(sources[index], above, is_marked, own)
         return found._replace(script=found.script._replace(below=[cell["id"] for cell in self.code[index + 1 :]]))
 

@@ -18,11 +18,13 @@ from IPython.core.displayhook import DisplayHook
 from labsupport import statements
 from labsupport.checks import assertions
 from labsupport.checks.shell import Shell
+from labsupport.observe.child import learner_frames
 from labsupport.questions.events import TESTS_FILE
-from labsupport.questions.names import Names, reads
+from labsupport.questions.names import Names, nodes, reads
 from labsupport.questions.script import LEARNERS, Cell, Role
 
-HOOK = "@statement"  # No cell can bind a name like these two.
+HOOK = "@statement"  # No cell can bind a name like these three.
+FAILED = "@failed"
 ALIAS = "@given {}"
 MISSING = object()
 NEEDS_RUNNING_LOOP = re.compile(r"\b(?:create_task|ensure_future|get_running_loop)\b")
@@ -181,7 +183,19 @@ class Notebook:
             if cell.stop and index >= cell.stop[0]:
                 raise type(cell.stop[1], (Exception,), {})(cell.stop[2])
 
-        vars(builtins)[HOOK] = reached
+        def failed(index: int) -> None:
+            """Let an instructor's cell continue after a statement that an answer may have broken."""
+            error = sys.exc_info()[1]
+            assert error is not None
+            if cell.role is Role.GIVEN:
+                node = nodes(cell.source)[index]
+                in_answer = any(frame.file.startswith("<cell") for frame in learner_frames(error))
+                uses_answer = any(statements.analyze(node).uses_now.intersection(one.names) for one in self._cells)
+                if not (in_answer or uses_answer or isinstance(error, NameError)):
+                    raise error
+                self.errors.append((error, cell._replace(source=ast.unparse(node))))
+
+        vars(builtins).update({HOOK: reached, FAILED: failed})
         self._reached(number, 0)
         if self._loop:
             asyncio.set_event_loop(self._loop)
@@ -202,12 +216,17 @@ class Notebook:
             if cell.role is Role.IMPORTS and statements.analyze(node).binds <= self.names.keys():
                 continue
             if index != previous:
-                yield _at(node, ast.Expr(ast.Call(ast.Name(HOOK, ast.Load()), [ast.Constant(index)], [])))
+                yield _at(node, _call(HOOK, index))
             previous = index
-            is_tried = cell.role in (Role.TEST, Role.IMPORTS) and getattr(node, "module", "") != "__future__"
-            yield (
-                _at(node, ast.Try([node], [ast.ExceptHandler(None, None, [ast.Pass()])], [], [])) if is_tried else node
-            )
+            is_last = cell.role is Role.GIVEN and node is tree.body[-1]  # Its value becomes `_`.
+            if cell.role in LEARNERS or is_last or getattr(node, "module", "") == "__future__":
+                yield node
+            else:
+                yield _at(node, ast.Try([node], [ast.ExceptHandler(None, None, [_call(FAILED, index)])], [], []))
+
+
+def _call(hook: str, index: int) -> ast.stmt:
+    return ast.Expr(ast.Call(ast.Name(hook, ast.Load()), [ast.Constant(index)], []))
 
 
 def _at(place: ast.stmt, node: ast.stmt) -> ast.stmt:

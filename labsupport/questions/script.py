@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+import hashlib
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
@@ -40,6 +41,10 @@ class Cell(NamedTuple):
     names: Sequence[str] = ()
     has_effects: bool = False
     stop: Sequence[Any] = ()
+
+    def key(self, index: int) -> str:
+        """Return what identifies one of its statements in the other questions of the same notebook."""
+        return f"{hashlib.sha256(self.source.encode(errors='replace')).hexdigest()[:16]} {index}"
 
 
 class Script(NamedTuple):

@@ -35,7 +35,13 @@ def graded(tests, points=4):
         ([*LOCKS[:2], "acquire('bob')", *LOCKS[2:]], [ACQUIRE, RELEASE], [1, 1]),
         # The given trial call is left out, but not the call that fills the table.
         (
-            [f"{TABLE}\nlog = []", "grant(5)", solution(EXPIRE), "log.append(expire)", "expire()\nassert not rows and not log"],
+            [
+                f"{TABLE}\nlog = []",
+                "grant(5)",
+                solution(EXPIRE),
+                "log.append(expire)",
+                "expire()\nassert not rows and not log",
+            ],
             ["def expire(): pass"],
             [0],
         ),
@@ -58,6 +64,11 @@ def graded(tests, points=4):
         ),
         (["N = 5", solution("def q(): return 3"), "assert 2 * q() > N"], ["N = 1\ndef q(): return 1"], [0]),
         (["N = 5", solution("def q(): return 3"), "assert q() == N - 2"], ["N = 9\ndef q(): return N - 2"], [1]),
+        (
+            [MAJORITY, MAJORITY_TESTS, "print(majority(3) + 1)\nN = 5", solution("q = 3"), "assert q == N - 2"],
+            ["def majority(n): pass", "q = 3"],
+            [0, 1],
+        ),
         (["N = 5", solution("q = 3"), "assert q == 3"], [(["N = 7"], "q = N - 2", [])], [1]),
         (["N = 5\ndef ok(q): return q > N", solution("q = 6"), "assert ok(q)"], ["N = 0\nq = 1"], [0]),
         (
@@ -131,6 +142,25 @@ def test_a_slow_given_statement_runs_only_for_tests_that_can_notice_it(tmp_path,
     log.write_text("")
     assert quiz.grade(quiz.filled(MAJORITY, "def expire(): pass")) == [1, 0]
     assert log.read_text() == "x"
+
+
+def test_a_pause_after_a_call_of_the_answer_is_kept(tmp_path, forks):
+    lease = "def lease(): return time.time() + {}"
+    lesson = [
+        "import time",
+        solution(lease.format(3600)),
+        "until = lease()",
+        "time.sleep(0.6)",
+        "assert until > time.time()",
+    ]
+    quiz = Quiz(tmp_path, lesson, forks)
+    assert quiz.grade(quiz.filled(lease.format(0.5))) == [0]
+
+
+def test_an_answer_that_is_an_import_stays_out_of_the_released_file(tmp_path, forks):
+    first = [solution("from heapq import heappush as push"), code("push([], 1)", "points-1")]
+    quiz = Quiz(tmp_path, [*first, MAJORITY, "push([], 1)\nassert majority(3)"], forks)
+    assert "heapq" not in quiz.solved.public.text()
 
 
 def test_a_server_that_no_test_uses_does_not_start(tmp_path, forks):
