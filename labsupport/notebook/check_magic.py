@@ -2,41 +2,15 @@
 
 from __future__ import annotations
 
-import traceback
-from typing import Any, NamedTuple
+from typing import Any
 
-
-class Ran(NamedTuple):
-    """A cell that has run: its ID if the front end sent one, and the line and the exception that ended it."""
-
-    cell_id: str = ""
-    line: int = 0
-    kind: str = ""
-    message: str = ""
-
-
-ran: dict[int, Ran] = {}  # The keys are indexes in the shell's history, which has neither IDs nor failures.
+from labsupport.notebook import ran_cells
 
 
 def install(shell: Any) -> None:
     """Register the magic with an IPython shell."""
     shell.register_magic_function(_check, "cell", "check")
-
-    def note(result: Any) -> None:
-        if result and result.info.store_history and result.info.raw_cell.strip():
-            ran[len(shell.history_manager.input_hist_raw) - 1] = _ran(result, shell.user_ns)
-
-    shell.events.register("post_run_cell", note)
-
-
-def _ran(result: Any, names: dict[str, Any]) -> Ran:
-    cell_id = getattr(result.info, "cell_id", None) or ""
-    error = result.error_in_exec
-    if error is None:
-        return Ran(cell_id)
-    line = next((line for frame, line in traceback.walk_tb(error.__traceback__) if frame.f_globals is names), 0)
-    message = traceback.format_exception_only(error)[-1].partition(": ")[2].strip()
-    return Ran(cell_id, line or 0, type(error).__name__, message)
+    ran_cells.follow(shell)
 
 
 def _check(line: str, cell: str) -> Any:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from labsupport import statements
 from labsupport.checks.answer import Answer
-from labsupport.notebook import check_magic
+from labsupport.notebook import ran_cells
 from labsupport.notebook.slips.code import Code
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.questions import merging
@@ -19,7 +19,7 @@ def in_history(question: Question) -> tuple[Answer, Code]:
     shell = ipython_shell()
     history = []
     for index, source in enumerate(shell.history_manager.input_hist_raw):
-        ran = check_magic.ran.get(index, check_magic.Ran())
+        ran = ran_cells.ran.get(index, ran_cells.Ran())
         stop = (_index_at(source, ran.line), ran.kind, ran.message) if ran.kind else ()
         history.append(Work(ran.cell_id, source, stop))
     return question.answer(history), _code(question, merging.identified(question.script, history))

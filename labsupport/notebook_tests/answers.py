@@ -113,11 +113,11 @@ def _in_notebook(answer: Assembled, exercise: Exercise) -> list[Candidate]:
     if isinstance(exercise, Question):  # Its check runs the cells itself.
         return [
             Candidate(
-                f"notebook.cells.check_cells({exercise.id!r}, {list(map(tuple, one.parts))!r})",
+                f"notebook.cells.check_cells({exercise.id!r}, {list(map(tuple, parts))!r})",
                 [Part("setup", "import labsupport.notebook.cells")],
                 may_be_untouched=not answer.is_begun,
             )
-            for one in (answer, *answer.alternatives)
+            for parts in (answer.parts, *(one.parts for one in answer.alternatives))
         ]
     first = Candidate(exercise.call, answer.parts, answer.files, may_be_untouched=not answer.is_begun)
     further = dataclasses.replace(first, cell_timeout_s=FURTHER_CELL_TIMEOUT_S)

@@ -210,7 +210,8 @@ def _run(script: Script, cells: Sequence[Cell], lost: Sequence[Position], is_ret
         complaints.flush()
     if complaints.has_any:
         return 0
-    return float(value) if isinstance(value, numbers.Real) and not isinstance(value, bool) and value >= 0 else None
+    is_number = isinstance(value, numbers.Real) and not isinstance(value, bool)
+    return float(value) if is_number and float(value) >= 0 else None
 
 
 def _is_stub(error: BaseException) -> bool:

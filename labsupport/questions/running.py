@@ -70,7 +70,8 @@ class Notebook:
         self._shadowed: set[str] = set()
         sys.modules["__main__"] = shell.user_module
         shell.ast_node_interactivity = "last_expr"
-        shell.displayhook = shell.display_trap.hook = _Results(shell=shell)
+        self._results = shell.displayhook = shell.display_trap.hook = _Results(shell=shell)
+        assert shell.display_formatter is not None
         shell.display_formatter.active_types = ["text/plain"]
         os.environ["MPLBACKEND"] = "module://matplotlib_inline.backend_inline"
         code = "\n".join(cell.source for cell in self._cells)
@@ -199,8 +200,8 @@ class Notebook:
         self._reached(number, 0)
         if self._loop:
             asyncio.set_event_loop(self._loop)
-        self._shell.displayhook.source = source
-        self._shell.compile.ast_parse = parse  # type: ignore[method-assign]
+        self._results.source = source
+        self._shell.compile.ast_parse = parse  # type: ignore[method-assign, assignment]
         return self._shell.evaluate(file, source)
 
     def _instrumented(self, cell: Cell, tree: ast.Module, starts: Sequence[tuple[int, int]]) -> Iterator[ast.stmt]:

@@ -70,7 +70,7 @@ class Script(NamedTuple):
     def from_json(cls, fields: Sequence[Any]) -> Script:
         """Build a script from its parsed JSON form."""
         script = cls(*fields)
-        cells = [Cell(name, Role(role), *rest) for name, role, *rest in script.cells]
+        cells = [Cell(*one)._replace(role=Role(one[1])) for one in script.cells]
         return script._replace(cells=cells, slow=[(name, index) for name, index in script.slow])
 
 
