@@ -92,12 +92,19 @@ def link(source: str, above: Sequence[Cell], is_marked: bool, own: int | None = 
 
     mentioned = set(re.findall(r"\w+", "\n".join([source, *(c.source for c in above if c.role is not Role.ANSWER)])))
     read = wanted.union(*(reads(cell.source) for cell in above if cell.role is Role.GIVEN))
+    constants = {
+        ast.unparse(node.targets[0])
+        for cell in above
+        for node in nodes(cell.source)
+        if isinstance(node, ast.Assign) and isinstance(node.value, ast.Constant)
+    }
     cells = []
     for index, cell in enumerate(above):
         if index not in answers:
             cells.append(cell)
             continue
-        meant = _meant(cell.source, is_effect=index == own and not _defined(cell.source, is_marked)) & mentioned
+        is_effect = index == own and not _defined(cell.source, is_marked)
+        meant = _meant(cell.source, is_effect, constants) & mentioned
         has_effects = not all(one.binds and not one.changes for one in statements.statements(cell.source))
         role = Role.OWN if index == own else Role.ANSWER
         cells.append(Cell(cell.name, role, names=sorted(meant), has_effects=has_effects))
@@ -125,13 +132,15 @@ def _defined(solution: str, is_marked: bool) -> frozenset[str]:
     return statements.bound(solution).difference(*(one.binds for one in found if one.is_import))
 
 
-def _meant(solution: str, is_effect: bool) -> set[str]:
+def _meant(solution: str, is_effect: bool, constants: Collection[str]) -> set[str]:
     """Return the names that an answer may rebind. Where the solution changes an object, an answer may replace it."""
-    meant = set(statements.bound(solution))
+    changed: set[str] = set()
     for one, node in zip(statements.statements(solution), nodes(solution), strict=True):
         if not (isinstance(node, ast.Assign) and one.binds):
-            meant |= one.uses_now - statements.BUILTIN if is_effect else one.changes
-    return meant
+            changed |= one.changes
+        if is_effect and isinstance(node, ast.Expr) and isinstance(node.value, ast.Call):  # As in `shuffle(deck)`.
+            changed.update(argument.id for argument in node.value.args[:1] if isinstance(argument, ast.Name))
+    return changed.difference(constants) | statements.bound(solution)
 
 
 def _imports(solution: str, names: Collection[str]) -> str:

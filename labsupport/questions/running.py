@@ -7,6 +7,7 @@ import asyncio
 import bisect
 import builtins
 import contextlib
+import inspect
 import os
 import re
 import sys
@@ -112,7 +113,9 @@ class Notebook:
             tree = ast.parse(statements.as_python(tests))
             aliased -= {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
             aliased -= {node.id for node in ast.walk(tree) if isinstance(node, ast.Name) and _is_bound(node)}
-        restored = self._read_by(number, directly=reads(tests) - aliased if aliased and not is_shared else None)
+        # The learner keeps only functions and modules. Their own data would hide a change to the given data.
+        theirs = {name for name in aliased if callable(one := self.names.get(name)) or inspect.ismodule(one)}
+        restored = self._read_by(number, directly=reads(tests) - theirs if theirs and not is_shared else None)
         if "get_ipython" in tests:  # A magic's code is only a string.
             restored = self._read_by(number)
         self.names.update({ALIAS.format(name): self._given.get(name, vars(builtins).get(name)) for name in aliased})

@@ -69,6 +69,16 @@ def graded(tests, points=4):
             ["def majority(n): pass", "q = 3"],
             [0, 1],
         ),
+        (
+            ["data = [2, 1]", solution("def least(): return min(data)"), "assert least() == 1 and data == [2, 1]"],
+            ["data = [2, 1]\ndef least(): return data.pop()"],
+            [0],
+        ),
+        (
+            ["N = 3\nrows = []", solution("rows.append(N)"), code("assert rows == [N]", "points-1")],
+            ["N = 1\nrows.append(1)"],
+            [0],
+        ),
         (["N = 5", solution("q = 3"), "assert q == 3"], [(["N = 7"], "q = N - 2", [])], [1]),
         (["N = 5\ndef ok(q): return q > N", solution("q = 6"), "assert ok(q)"], ["N = 0\nq = 1"], [0]),
         (
