@@ -87,7 +87,7 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
     if answer.checked_file:
         found.candidates.append(_in_file(exercise, answer.checked_file, may_be_untouched=False))
     if answer.parts:
-        found.candidates += _in_notebook(answer, exercise)
+        found.candidates += _in_notebook(answer, exercise, {cell.id: cell.source for cell in pristine.cells})
     elif answer.outcome is not Outcome.NOT_STARTED or answer.review:
         found.problems.append(f"The answer cannot be checked: {answer.review or answer.missing}.")
     else:
@@ -109,16 +109,15 @@ def _in_file(exercise: Exercise, path: str, may_be_untouched: bool) -> Candidate
     return Candidate(f"check_file({exercise.id!r}, {path!r})", may_be_untouched=may_be_untouched)
 
 
-def _in_notebook(answer: Assembled, exercise: Exercise) -> list[Candidate]:
+def _in_notebook(answer: Assembled, exercise: Exercise, given: Mapping[str, str]) -> list[Candidate]:
     if isinstance(exercise, Question):  # Its check runs the cells itself.
-        return [
-            Candidate(
-                f"notebook.cells.check_cells({exercise.id!r}, {list(map(tuple, parts))!r})",
-                [Part("setup", "import labsupport.notebook.cells")],
-                may_be_untouched=not answer.is_begun,
-            )
-            for parts in (answer.parts, *(one.parts for one in answer.alternatives))
-        ]
+        setup = [Part("setup", "import labsupport.notebook.cells")]
+        found = []
+        for parts in (answer.parts, *(one.parts for one in answer.alternatives)):
+            cells = [(name, source or given.get(name, "")) for name, source in parts]
+            call = f"notebook.cells.check_cells({exercise.id!r}, {cells!r})"
+            found.append(Candidate(call, setup, may_be_untouched=not answer.is_begun))
+        return found
     first = Candidate(exercise.call, answer.parts, answer.files, may_be_untouched=not answer.is_begun)
     further = dataclasses.replace(first, cell_timeout_s=FURTHER_CELL_TIMEOUT_S)
     return [first, *(dataclasses.replace(further, cells=one.parts, files=one.files) for one in answer.alternatives)]

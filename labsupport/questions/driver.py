@@ -60,6 +60,8 @@ def run_tests(
     """
     question = Script.from_json(script)
     own = [Work(*one) for one in work]
+    if not is_history and {one.name for one in own}.isdisjoint(cell.name for cell in question.cells):
+        own = merging.identified(question, [Work("", one.source) for one in own])  # Release 1.6.0 stored no IDs.
     cells = merging.merged(question, merging.identified(question, own) if is_history else own)
     written = answer_files.written(cell.source for cell in cells)
     modules = {
