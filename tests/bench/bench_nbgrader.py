@@ -28,7 +28,7 @@ ASSIGNMENT = "ps1"
 NEW_NAMES = {"problem1.ipynb": "50_problem1.ipynb", "problem2.ipynb": "51_problem2.ipynb"}
 LEARNERS = 100
 QUICK_LEARNERS = 12
-SPEEDUP = 5
+SPEEDUP = 10
 
 
 class Work(NamedTuple):
