@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from labsupport.notebook import ran_cells
+
 
 def install(shell: Any) -> None:
     """Register the magic with an IPython shell."""
     shell.register_magic_function(_check, "cell", "check")
+    ran_cells.follow(shell)
 
 
 def _check(line: str, cell: str) -> Any:
