@@ -44,6 +44,7 @@ class AfterRequest(Slot):
 class AfterCell(Slot):
     """These hooks get IPython's `ExecutionResult`, or None. What they display appears in this order."""
 
+    RAN_CELLS = "note how the cell ended"  # notebook.ran_cells
     # Advice belongs directly below the traceback, and must describe the servers before a later hook restores them.
     ERROR_ADVICE = "add advice to the error"  # notebook.error_advice
     GENERATED_MODULES = "compare the modules that protoc has generated"  # notebook.stale_protobuf

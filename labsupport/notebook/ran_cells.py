@@ -5,6 +5,8 @@ from __future__ import annotations
 import traceback
 from typing import Any, NamedTuple
 
+from labsupport.kernel import hooks
+
 
 class Ran(NamedTuple):
     """A cell that has run: its ID if the front end sent one, and the line and the exception that ended it."""
@@ -25,7 +27,7 @@ def follow(shell: Any) -> None:
         if result and result.info.store_history and result.info.raw_cell.strip():
             ran[len(shell.history_manager.input_hist_raw) - 1] = _ran(result, shell.user_ns)
 
-    shell.events.register("post_run_cell", note)
+    hooks.add(shell, hooks.AfterCell.RAN_CELLS, note)
 
 
 def _ran(result: Any, names: dict[str, Any]) -> Ran:
