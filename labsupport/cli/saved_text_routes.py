@@ -51,7 +51,8 @@ class Keeper:
             if model.get("type") == "notebook":
                 saved_text.keep(model.get("content"))
             elif model.get("format") == "text":  # The notebook is open in the text editor.
-                saved_text.keep_file(model["content"].encode())
+                with contextlib.suppress(ValueError):  # A half-repaired file must not displace the damaged original.
+                    saved_text.keep(json.loads(model["content"]))
         except (OSError, ValueError) as error:
             if not self._has_warned:  # The page saves every second.
                 self._log.warning("Earlier versions of %s cannot be kept in %s/: %s", path, backups.FOLDER, error)

@@ -146,6 +146,18 @@ def test_a_damaged_file_is_kept_as_it_is_when_a_save_overwrites_it(server, damag
     assert server.answers() == {"new"}
 
 
+def test_a_repair_in_the_text_editor_keeps_the_file_that_it_replaces_and_the_result(server):
+    def save_as_text(text):
+        asyncio.run(server.manager.save({"type": "file", "format": "text", "content": text}, f"course/{NAME}"))
+
+    server.file.write_text("<<<<<<< mine\nan answer\n=======")
+    save_as_text("=======")
+    [damaged] = server.course.glob("backups/**/*.txt")
+    assert "an answer" in damaged.read_text()
+    save_as_text(nbformat.writes(notebook_with("repaired")))
+    assert server.answers() == {"repaired"}
+
+
 @pytest.mark.filterwarnings("ignore:Overriding existing pre_save_hook")  # Jupyter warns about any configured hook.
 def test_a_failing_copy_warns_once_and_neither_blocks_the_save_nor_the_users_hook(tmp_path, caplog):
     seen = []
