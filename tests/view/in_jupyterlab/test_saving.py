@@ -6,6 +6,7 @@ import re
 
 import nbformat
 import pytest
+import requests
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 from playwright.sync_api import expect
 
@@ -14,7 +15,6 @@ from tests.view.in_jupyterlab.test_walk import NO_TIMED_SAVES, add_notebook_7
 from tests.view.walk import AT_REST, PANEL, WINDOW, Learner
 from tests.waiting import until
 
-pytestmark = pytest.mark.long
 DOT = ".lm-TabBar-tab.jp-mod-dirty"
 
 
@@ -89,6 +89,25 @@ class Desk(Learner):
         return "".join(path.read_text() for path in self.course.glob(f"backups/*/lessons/{self.file.stem}/*.ipynb"))
 
 
+def test_the_routes_need_the_token_and_serve_only_stored_versions(server):
+    course, address = server
+    url, token = re.match(r"(http://[^/]+/).*token=(\w+)", address).groups()
+
+    def send(method, path, token=token, **options):
+        return requests.request(method, url + path, params={"token": token}, timeout=120, **options)
+
+    versions = "course-versions/routes.ipynb"
+    notebook = new_notebook(cells=[new_code_cell("private = 1")])
+    version = "course-backups/" + send("POST", versions, json=notebook).json()["path"]
+    assert "private = 1" in send("GET", version).text
+    for method, path in (("GET", versions), ("POST", versions), ("GET", version)):
+        assert send(method, path, token=None, json=notebook).status_code == 403
+    assert send("POST", versions, json={"cells": [1]}).status_code == 400
+    lesson = course / "lessons" / "00_start_here.ipynb"
+    for path in (".gitignore", "..%2F..%2Flessons%2F00_start_here.ipynb", str(lesson)):
+        assert send("GET", f"course-backups/saved-text/{path}").status_code == 404
+
+
 def test_a_checkout_names_a_copy_that_opens_and_the_reader_types_on_in_the_same_place(desk):
     page = desk.page
     desk.type("print('an hour of ' + 'work')")
@@ -120,6 +139,7 @@ def test_a_checkout_names_a_copy_that_opens_and_the_reader_types_on_in_the_same_
     expect(page.locator(".jp-Dialog")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_the_file_menu_opens_an_answer_that_the_learner_has_deleted(desk):
     page = desk.page
     desk.type("# a deleted answer")
@@ -138,6 +158,7 @@ def test_the_file_menu_opens_an_answer_that_the_learner_has_deleted(desk):
     assert "a deleted answer" in desk.text()
 
 
+@pytest.mark.long
 def test_a_reload_waits_for_a_running_cell_and_keeps_its_output_and_a_tag_is_saved(desk):
     page = desk.page
     desk.type("import os, time\nwhile not os.path.exists('go'): time.sleep(0.05)\nprint('the ' + 'end')")
@@ -157,6 +178,7 @@ def test_a_reload_waits_for_a_running_cell_and_keeps_its_output_and_a_tag_is_sav
     desk.wait_until_saved("instructor-only")
 
 
+@pytest.mark.long
 def test_a_reload_shows_exactly_the_file_and_does_not_trust_its_outputs(desk):
     desk.type("6 * 7")
     desk.page.keyboard.press("ControlOrMeta+Enter")
@@ -180,6 +202,7 @@ def test_a_reload_shows_exactly_the_file_and_does_not_trust_its_outputs(desk):
     assert desk.active_id() == "answer" and not desk.page.evaluate("window.ran")
 
 
+@pytest.mark.long
 def test_without_a_place_for_copies_the_page_still_saves_but_asks_before_it_reloads(desk):
     blocked = desk.course / "backups" / "saved-text" / "lessons" / desk.file.stem
     blocked.parent.mkdir(parents=True, exist_ok=True)
@@ -193,7 +216,7 @@ def test_without_a_place_for_copies_the_page_still_saves_but_asks_before_it_relo
     desk.wait_until_saved("the only copy")
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.long)])
 def test_every_answer_survives_a_random_mix_of_edits_reloads_reverts_and_outside_changes(desk, seed):
     def write_outside(answer):
         notebook = nbformat.reads(desk.original.decode(), 4)
@@ -241,6 +264,7 @@ def test_every_answer_survives_a_random_mix_of_edits_reloads_reverts_and_outside
         page.evaluate("window.jupyterapp.commands.execute('apputils:dismiss-notification')")
 
 
+@pytest.mark.long
 def test_the_next_day_starts_one_kernel_shows_no_dot_and_changes_no_file(page, tmp_path):
     computer = Computer(tmp_path, NO_TIMED_SAVES)
     lessons = computer.course / "lessons"
@@ -274,15 +298,19 @@ def test_the_next_day_starts_one_kernel_shows_no_dot_and_changes_no_file(page, t
         learner.wait_for_kernel()
         learner.sees("restored", page.get_by_role("tab", name="notes.txt"))
         assert page.evaluate(count_kernels) == 1
+        assert (lessons / paths[0]).read_bytes() == before[0]
+        page.evaluate("window.jupyterapp.commands.execute('docmanager:save-all')")
+        assert (lessons / paths[1]).read_bytes() == before[1]  # The hidden tab's saved views are still there.
         page.get_by_role("tab", name="2_remote").click()
         learner.wait_for_kernel()
         learner.sees("old-prediction", learner.scroll_to("predict").get_by_text("no longer"))
         assert page.evaluate(count_kernels) == 2
         assert page.locator(DOT).count() == 0
         page.goto("about:blank")
-    assert [(lessons / path).read_bytes() for path in paths] == before
+    assert [(lessons / path).read_bytes() for path in paths[1:]] == before[1:]
 
 
+@pytest.mark.long
 def test_an_address_the_map_and_a_link_lead_to_an_exercise_in_notebook_7(page, tmp_path):
     def arrives_at(tab, exercise):
         heading = tab.get_by_role("heading", name=f"Exercise {exercise}")
