@@ -33,9 +33,9 @@ def first(script: Script, cells: Sequence[Cell], modules: Collection[str]) -> li
         own = _own_index(cells)
         answer = [one for one in names.statements if one.cell >= own and cells[one.cell].role in LEARNERS]
         slow = [one for one in names.statements if (cells[one.cell].name, one.statement) in script.slow]
-        kept = names.affecting(reads(script.tests), also=answer)
+        kept = names.affecting(reads(script.tests), also=answer, doubtful=slow)
         # A pause matters once something has been started, such as a thread or an answer's lease.
-        started = [one for one in kept if _may_start_clock(one, names, cells) or script.servers]
+        started = [one for one in kept if _may_start_clock(one, names, cells)]
         kept.update(one for one in slow if "sleep" in ast.unparse(names.nodes[one]) and one > min(started, default=one))
         left_out |= names.depending_on(slow, kept)
         if has_other_servers:

@@ -55,9 +55,10 @@ def check(answer: Answer, run: Run) -> str:
     _require_score(tester.test(visible, work, question.files), visible, question)
     if graded.tests != visible.tests:
         _test_in_secret(tester, graded, {**work, "is_secret": True}, files, question)
+    condition = ", but only without your experiments" if tester.has_retried else ""
     if run.interactive and question.has_hidden:
-        return "the tests in this cell pass. Hidden tests will also run when your notebook is graded"
-    return "all tests pass"
+        return f"the tests in this cell pass{condition}. Hidden tests will also run when your notebook is graded"
+    return f"all tests pass{condition}"
 
 
 def _with_hidden_files(question: Question, run: Run) -> Mapping[str, str]:
@@ -106,8 +107,10 @@ def _test_in_secret(
     answer = tester.answer
     secret = answer.bare()
     secret.children = []  # A verdict shows the output and the exceptions of the answer's own children.
+    in_secret = Tester(secret, tester.run, tester.endless)
     try:
-        _require_score(Tester(secret, tester.run, tester.endless).test(script, work, files), script, question)
+        _require_score(in_secret.test(script, work, files), script, question)
+        tester.has_retried |= in_secret.has_retried
     except (Decided, ChildEnded) as ending:
         if isinstance(ending, Decided) and ending.outcome is Outcome.UNKNOWN:
             raise

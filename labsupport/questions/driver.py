@@ -104,6 +104,8 @@ def _prepare(folder: Path, files: Mapping[str, str], written: Mapping[str, str])
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(base64.b64decode(content))
         os.utime(folder / name, (UNCHANGED_S, UNCHANGED_S))
+    for path in {folder, *(folder / parent for name in files for parent in Path(name).parents)}:
+        os.utime(path, (UNCHANGED_S, UNCHANGED_S))
     sys.path.insert(0, str(folder))
 
 
@@ -131,7 +133,7 @@ def _retries(script: Script, cells: Sequence[Cell], may_guess: bool) -> list[lis
 
 
 class _Progress:
-    """Reports each statement before it runs, and each given one that was slow and wrote no file."""
+    """Reports each statement before it runs, and each given one that was slow and changed no file."""
 
     def __init__(self, cells: Sequence[Cell], tell: Any) -> None:
         self._cells = cells
@@ -159,7 +161,8 @@ class _Progress:
         if not has_waited and usage.ru_utime - self._usage.ru_utime < SLOW_S:  # The machine is only busy.
             return False
         paths = (path for path in Path().rglob("*") if not beside.IGNORED.search(str(path)))
-        return not any(path.is_file() and path.stat().st_mtime > self._since - FILE_CLOCK_S for path in paths)
+        # A folder's time shows that a file was removed.
+        return not any(path.lstat().st_mtime > self._since - FILE_CLOCK_S for path in (Path(), *paths))
 
 
 class _Complaints(io.TextIOWrapper):
@@ -213,7 +216,7 @@ def _run(script: Script, cells: Sequence[Cell], lost: Sequence[Position], is_ret
     if complaints.has_any:
         return 0
     is_number = isinstance(value, numbers.Real) and not isinstance(value, bool)
-    return float(value) if is_number and float(value) >= 0 else None
+    return max(0.0, float(value)) if is_number else None
 
 
 def _is_stub(error: BaseException) -> bool:

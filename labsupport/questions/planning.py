@@ -32,7 +32,7 @@ class Plan(NamedTuple):
 
 
 _plans: dict[str, Plan] = {}
-_slow: set[tuple[str, int]] = set()  # Each is the source of a given cell, and the index of a statement.
+_slow: dict[str, set[tuple[str, str, int]]] = {}  # For each lesson, a given cell's ID and source, and a statement.
 _endless: dict[str, set[str]] = {}  # See `Tester.endless`. Each lesson has its own.
 
 
@@ -55,7 +55,9 @@ class _Trial:
         self._files = files
         self._solution = Answer((), "source", b"", launch=answer.launch)
         self._solution.interrupted = answer.interrupted
-        self._tester = Tester(self._solution, run, _endless.setdefault(str(getattr(run.exercise, "folder", "")), set()))
+        lesson = str(getattr(run.exercise, "folder", ""))
+        self._slow = _slow.setdefault(lesson, set())
+        self._tester = Tester(self._solution, run, _endless.setdefault(lesson, set()))
         self.outputs: set[str] = set()
 
     def choose(self) -> Script | None:
@@ -76,11 +78,11 @@ class _Trial:
 
     def _without_slow(self, script: Script) -> Script | None:
         """Return `script` if the solution passes, with its slow statements if it also passes without them."""
-        tried = _with_slow(script)
+        tried = self._with_slow(script)
         found = self._passed(tried)
         if not found:
             return self._passed(script) if tried.slow else None
-        now = _with_slow(script)
+        now = self._with_slow(script)
         return found if now.slow == tried.slow else self._passed(now) or found
 
     def _passed(self, script: Script) -> Script | None:
@@ -95,7 +97,7 @@ class _Trial:
         finally:
             sources = {cell.name: cell.source for cell in script.cells}
             for child in self._solution.children[-1:]:
-                _slow.update((sources[event["name"]], event["index"]) for event in child.heard(SLOW))
+                self._slow.update((one["name"], sources[one["name"]], one["index"]) for one in child.heard(SLOW))
                 self.outputs.update(*(event["names"] for event in child.heard(CHANGED)))
         script = script._replace(cells=[self._without_endless(cell) for cell in script.cells])
         if score is not None and score > script.full_score:  # This number is some other result.
@@ -106,11 +108,12 @@ class _Trial:
         endless = {index for index in range(len(nodes(cell.source))) if cell.key(index) in self._tester.endless}
         return cell._replace(left_out=sorted({*cell.left_out, *endless}))
 
-
-def _with_slow(script: Script) -> Script:
-    given = [cell for cell in script.cells if cell.role is Role.GIVEN]
-    slow = sorted((cell.name, index) for cell in given for source, index in _slow if source == cell.source)
-    return script._replace(slow=slow)
+    def _with_slow(self, script: Script) -> Script:
+        if script.servers:  # Any statement may write to a server, whatever names it uses.
+            return script
+        given = {(cell.name, cell.source) for cell in script.cells if cell.role is Role.GIVEN}
+        slow = sorted((name, index) for name, source, index in self._slow if (name, source) in given)
+        return script._replace(slow=slow)
 
 
 def _candidates(link: Link) -> Iterator[Script]:
@@ -154,7 +157,7 @@ def _notes(link: Link, script: Script) -> Iterator[str]:
             yield "gives no partial credit, because the solution scores 0 or too much, or the cell prints to stderr"
     cells = link.script.cells
     running = {cell.name: cell.left_out for cell in script.cells}
-    given = Names([cell.source for cell in cells if cell.role is Role.GIVEN])
+    given = Names([link.solutions.get(cell.name, cell.source) for cell in cells if cell.role is not Role.TEST])
     shared = given.reach(reads(script.tests)) & given.mutable
     for cell in (cell for cell in cells if cell.role is Role.TEST and running.get(cell.name, True)):
         for index, one in enumerate(statements.statements(cell.source)):

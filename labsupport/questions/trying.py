@@ -36,11 +36,13 @@ class Tester:
     Attributes:
         endless: The keys of the notebook's statements that never end or that end the process. They are left out, unless
             they belong to the tested answer.
+        has_retried: Whether tests have passed only in a later attempt.
     """
 
     answer: Answer
     run: Run
     endless: set[str]
+    has_retried: bool = False
 
     def test(self, script: Script, work: Mapping[str, Any], files: Mapping[str, str]) -> float | None:
         """Return the tests' best score, if they have one. If no attempt passes, raise the first one's failure."""
@@ -54,6 +56,7 @@ class Tester:
                 try:
                     score = self._attempt(tried, script, {**work, "attempt": attempt, "files": files})
                     if score is None or score >= script.full_score:
+                        self.has_retried |= attempt > 0
                         return score
                     scores.append((score, tried.children[-1]))
                 except _NoAttempt:

@@ -99,6 +99,8 @@ def graded(tests, points=4):
         ([MAJORITY, graded("assert majority(3)\nmajority(4)")], [MAJORITY], [4]),
         ([MAJORITY, graded("assert majority(3)\nmajority(4)")], [WRONG], [2]),
         ([MAJORITY, code("assert majority(3)\nmajority(4)", "points-3")], [WRONG], [3]),
+        ([MAJORITY, graded("4 - 5 * (majority(4) != 3)")], [WRONG], [0]),
+        ([MAJORITY, graded("assert majority(3)\n-majority(4)")], [MAJORITY], [4]),
     ],
 )
 def test_the_grader_and_the_learners_check_give_the_promised_marks(tmp_path, forks, lesson, answers, marks):
@@ -152,6 +154,57 @@ def test_a_slow_given_statement_runs_only_for_tests_that_can_notice_it(tmp_path,
     log.write_text("")
     assert quiz.grade(quiz.filled(MAJORITY, "def expire(): pass")) == [1, 0]
     assert log.read_text() == "x"
+
+
+@pytest.mark.parametrize(
+    ("effect", "clean", "test"),
+    [
+        ("os.environ['LEASE'] = 'ann'", "os.environ.pop('LEASE', None)", "'LEASE' not in os.environ"),
+        ("Lease.owner = 'ann'", "Lease.owner = None", "not getattr(Lease, 'owner', None)"),
+        ("seed(7)", "random.seed(8)", "random.random() != random.Random(7).random()"),
+        ("os.mkdir('lease')", "shutil.rmtree('lease', ignore_errors=True)", "not Path('lease').exists()"),
+    ],
+)
+def test_a_slow_given_statement_keeps_its_effect_on_a_library_a_class_or_a_folder(tmp_path, forks, effect, clean, test):
+    imports = "import os, random, shutil, time\nfrom pathlib import Path\nfrom random import seed"
+    given = f"{imports}\nclass Lease: pass\ndef load():\n    time.sleep(0.6)\n    {effect}"
+    quiz = Quiz(tmp_path, [given, "load()", solution(f"def clean(): {clean}"), f"clean()\nassert {test}"], forks)
+    assert quiz.grade(quiz.filled("def clean(): pass")) == [0]
+
+
+def test_a_slow_given_statement_runs_for_every_test_on_a_server(tmp_path, forks):
+    given = "import os\nfrom labsupport import Redis\nurl = Redis.shared().start().url\nos.environ['URL'] = url"
+    fill = "import os, time, redis; time.sleep(0.6); redis.from_url(os.environ['URL']).set('lock', 1)"
+    lesson = [
+        f"{given}\nimport redis, sys\nclient = redis.from_url(url)",
+        f'!{{sys.executable}} -c "{fill}"',
+        solution("def release(): client.delete('lock')"),
+        "release()\nassert not client.exists('lock')",
+    ]
+    quiz = Quiz(tmp_path, lesson, forks)
+    assert [quiz.grade(quiz.filled(f"def release(): {body}")) for body in ("client.flushall()", "pass")] == [[1], [0]]
+
+
+def test_a_statement_is_not_slow_because_another_lesson_has_a_slow_one_like_it(tmp_path, forks):
+    for pause in (0.6, 0):
+        lesson = [f"import time\ndef load(): time.sleep({pause})", "load()", MAJORITY, MAJORITY_TESTS]
+        quiz = Quiz(tmp_path / str(pause), lesson, forks)
+        assert ((quiz.cells[2]["id"], 0) in quiz.plan(quiz.questions[0]).script.slow) == bool(pause)
+
+
+@pytest.mark.parametrize("tests", ["assert late == []", f"assert late is not None\n{hidden('assert late == []')}"])
+def test_a_verdict_says_if_the_tests_pass_only_without_some_of_the_learners_code(tmp_path, forks, tests):
+    quiz = Quiz(tmp_path, [solution("late = []"), tests], forks)
+    for added, is_told in [("print(late)", False), ("late.append(1)", True)]:
+        work = [Work(quiz.cells[1]["id"], "late = []"), Work("", added)]
+        verdict = quiz._judged(quiz.questions[0], work, False)
+        assert verdict and ("only without your experiments" in verdict.summary) == is_told
+
+
+def test_release_names_what_an_earlier_test_does_through_an_answer(tmp_path, forks):
+    first = ["rows = []", solution("def add(): rows.append(1)"), "add()\nassert rows"]
+    quiz = Quiz(tmp_path, [*first, solution(EXPIRE), "expire()\nassert not rows"], forks)
+    assert "an earlier test cell does to `rows`" in quiz.plan(quiz.questions[1]).notes[0]
 
 
 def test_a_pause_after_a_call_of_the_answer_is_kept(tmp_path, forks):
