@@ -174,7 +174,7 @@ def test_a_slow_given_statement_keeps_its_effect_on_a_library_a_class_or_a_folde
 
 def test_a_slow_given_statement_runs_for_every_test_on_a_server(tmp_path, forks):
     given = "import os\nfrom labsupport import Redis\nurl = Redis.shared().start().url\nos.environ['URL'] = url"
-    fill = "import os, time, redis; time.sleep(0.6); redis.from_url(os.environ['URL']).set('lock', 1)"
+    fill = "import os, redis; one = redis.from_url(os.environ['URL']); one.blpop('jobs', 0.6); one.set('lock', 1)"
     lesson = [
         f"{given}\nimport redis, sys\nclient = redis.from_url(url)",
         f'!{{sys.executable}} -c "{fill}"',
