@@ -162,7 +162,7 @@ class _Progress:
             return False
         paths = (path for path in Path().rglob("*") if not beside.IGNORED.search(str(path)))
         # A folder's time shows that a file was removed.
-        return not any(path.lstat().st_mtime > self._since - FILE_CLOCK_S for path in (Path(), *paths))
+        return not any(one.exists() and one.stat().st_mtime > self._since - FILE_CLOCK_S for one in (Path(), *paths))
 
 
 class _Complaints(io.TextIOWrapper):
