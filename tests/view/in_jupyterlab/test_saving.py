@@ -140,6 +140,18 @@ def test_a_checkout_names_a_copy_that_opens_and_the_reader_types_on_in_the_same_
 
 
 @pytest.mark.long
+def test_text_typed_during_an_undecided_conflict_is_kept(desk):
+    desk.type("# before")
+    desk.wait_until_saved("before")
+    desk.change_file(lambda cells: cells[0].update(source="# Changed elsewhere"))
+    desk.type("# during the conflict")
+    expect(desk.page.get_by_text("your latest edits are not saved")).to_be_visible()
+    desk.type("# and later")
+    until(lambda: "and later" in desk.copies(), "a copy of the unsaved text")
+    assert "Changed elsewhere" in desk.file.read_text() and "during" not in desk.file.read_text()
+
+
+@pytest.mark.long
 def test_the_file_menu_opens_an_answer_that_the_learner_has_deleted(desk):
     page = desk.page
     desk.type("# a deleted answer")

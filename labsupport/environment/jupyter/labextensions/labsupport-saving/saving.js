@@ -93,11 +93,13 @@
       return file[field] === context.contentsModel[field] ? null : file[field];
     }
 
+    const keepVersion = () => app.commands.execute("labsupport:keep-version", { path: context.path, notebook: model.toJSON() });
+
     // Load another program's version, and return false if the learner must choose between the two instead.
     async function follow(version) {
       if (isEdited() || version === rejectedVersion) return false;
       if (isRunning()) return true; // The end of the run leads here again.
-      const copy = await app.commands.execute("labsupport:keep-version", { path: context.path, notebook: model.toJSON() });
+      const copy = await keepVersion();
       if (!copy || isEdited()) return false;
       if (isRunning()) return true;
       rejectedVersion = version; // This stays if the file is unreadable, which JupyterLab then reports.
@@ -116,6 +118,7 @@
         const consequence = isEdited() ? ", so your latest edits are not saved" : "";
         const message = `${context.contentsModel.name} has changed on disk${consequence}.`;
         warning ??= await notify("warning", message, { autoClose: false, actions });
+        await keepVersion(); // The learner may close the page without choosing.
       }
     }
 
