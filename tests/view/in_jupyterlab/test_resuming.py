@@ -20,7 +20,7 @@ CELLS = {
 
 
 class Lesson:
-    """A small released lesson, with a learner's scratch cell and their copy of a marked cell."""
+    """A small released lesson, with two cells that a learner added, and their copy of a marked cell."""
 
     def __init__(self, lab, open_notebook, has_marks=True):
         name = next(names)
@@ -33,6 +33,7 @@ class Lesson:
         convert = conversion.marked if has_marks else conversion.converted
         notebook = convert(json.dumps(solved))
         notebook["cells"][3:3] = [notebook["cells"][2] | {"id": "copy"}, scratch]
+        notebook["cells"].insert(-1, new_code_cell("print(limit)", id="question"))
         self.limit.with_suffix(".ipynb").write_text(json.dumps(notebook))
         self.notebook = open_notebook(name=name)
         self.page = self.notebook.page
@@ -106,8 +107,17 @@ def test_a_notebook_without_a_kernel_resumes_too(lab, open_notebook):
 def test_a_learners_cell_may_be_the_first_to_run(lab, open_notebook):
     lesson = Lesson(lab, open_notebook)
     lesson.arrive()
-    assert lesson.run("scratch") == ["scratch"]
-    assert lesson.run("answer") == ["setup", "helper", "answer"]
+    assert lesson.run("question") == ["setup", "helper", "sample", "question"]
+    assert lesson.run("answer") == ["answer"]
+
+
+@pytest.mark.long
+def test_a_learners_cell_runs_alone_in_a_used_kernel_because_a_course_cell_would_end_an_experiment(lab, open_notebook):
+    lesson = Lesson(lab, open_notebook)
+    assert lesson.run("setup") == ["setup"]
+    lesson.arrive()
+    lesson.page.evaluate(f"{PANEL}.sessionContext.session.kernel.requestKernelInfo().then(() => null)")
+    assert lesson.run("question") == ["question"]
 
 
 @pytest.mark.long

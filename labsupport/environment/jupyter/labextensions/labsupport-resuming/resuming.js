@@ -45,7 +45,8 @@
     return !hasError && !localStorage.getItem(unfinishedKey(panel, cell)) && history.has(sharedModel.getSource().trim());
   }
 
-  // A learner's own cell has no marks. If it is the first to run, it borrows those of the course's cells around it.
+  // A learner's own cell has no marks. If it is the kernel's first, it borrows those of the course's cells around it.
+  // Any later one runs alone, because a cell of the course would end a live experiment.
   function neededCells(panel, cell, isFirst) {
     const marks = marksOf(panel);
     const cells = panel.content.widgets;
@@ -95,7 +96,8 @@
       if (!arrival || isSending) return;
       // A starting kernel has not sent its history yet, and has run nothing.
       const history = arrival.history ?? new Set();
-      const missing = neededCells(panel, cell, !arrival.hasRunCell).filter((one) => !hasRun(panel, one, history));
+      const isFirst = !arrival.hasRunCell && !history.size;
+      const missing = neededCells(panel, cell, isFirst).filter((one) => !hasRun(panel, one, history));
       arrival.hasRunCell = true;
       if (!missing.length) return;
       isSending = true;
