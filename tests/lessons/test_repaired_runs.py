@@ -23,23 +23,27 @@ def repeated(lesson, cell_ids, function, *classes):
 
 
 def test_the_question_is_delivered_first():
-    demo = repeated("19", ["broadcast-messages", "naive-broadcast", "x-19-2"], "chat_over_slow_link", "CausalBroadcast")
+    demo = repeated(
+        "19", ["broadcast-messages", "naive-broadcast-code", "x-19-2"], "chat_over_slow_link", "CausalBroadcast"
+    )
     at_n3 = [one.fields["text"] for one in demo.world.packets.values() if (one.sender, one.type) == ("n3", "deliver")]
     assert at_n3 == ["question", "answer"]
 
 
 def test_the_comment_does_not_disappear():
-    demo = repeated("19", ["session-messages", "naive-gateway", "x-19-3"], "read_at_two_replicas", "Gateway")
+    demo = repeated("19", ["session-messages", "naive-gateway-code", "x-19-3"], "read_at_two_replicas", "Gateway")
     assert [comments for comments, _ in sent(demo, "comment_list")] == [["Noon?", "Yes"]] * 2
 
 
 def test_the_transfer_is_reported_as_in_flight():
-    demo = repeated("19", ["snapshot-messages", "naive-snapshot", "x-19-4"], "snapshot_during_transfer", "Branch")
+    demo = repeated("19", ["snapshot-messages", "naive-snapshot-code", "x-19-4"], "snapshot_during_transfer", "Branch")
     assert ("busy", 1000, {"west": [20]}) in sent(demo, "report")
 
 
 def test_the_backup_replaces_the_restarted_primary():
-    demo = repeated("20", ["naive-views", "naive-views-restart", "x-20-1"], "restart_the_primary", "ViewService")
+    demo = repeated(
+        "20", ["naive-views-code", "naive-views-restart-code", "x-20-1"], "restart_the_primary", "ViewService"
+    )
     assert sent(demo, "view")[-1][:2] == (3, "n2")
 
 
@@ -49,12 +53,16 @@ def test_the_deposed_primary_does_not_answer():
 
 
 def test_the_tail_has_every_append():
-    demo = repeated("20", ["naive-chain", "naive-chain-crash", "x-20-3"], "crash_the_middle_server", "ChainServer")
+    demo = repeated(
+        "20", ["naive-chain-code", "naive-chain-crash-code", "x-20-3"], "crash_the_middle_server", "ChainServer"
+    )
     assert sent(demo, "command_result")[-1] == (1, "abc")
 
 
 def test_the_cache_returns_no_old_value_after_the_append():
-    demo = repeated("20", ["naive-lease", "naive-lease-late", "x-20-4"], "delay_the_first_fill", "Origin", "Cache")
+    demo = repeated(
+        "20", ["naive-lease-code", "naive-lease-late-code", "x-20-4"], "delay_the_first_fill", "Origin", "Cache"
+    )
     values = [value for _, value in sent(demo, "command_result")]
     assert len(values) == 3
     assert "" not in values[values.index("b") :]

@@ -114,6 +114,18 @@ def test_the_tour_is_recognized_without_a_record_and_gets_the_new_cells_around_i
     assert updated == [answers.get(cell.id, cell.source) for cell in new.cells]
 
 
+@pytest.mark.parametrize("solved", solved_notebooks("e0ac5953"), ids=label_of)
+def test_an_added_cell_stays_below_both_halves_of_a_cell_that_was_split(solved, tmp_path):
+    old = {cell.id: cell.source for cell in answered(solved).cells if cell.cell_type == "code"}
+    cells = nbformat.read(update(solved, tmp_path, dict.fromkeys(old, "pass")), 4).cells
+    separated = [
+        above.id
+        for above, added, below in zip(cells, cells[1:], cells[2:], strict=False)
+        if added.id == f"after-{above.id}" and below.id not in old and old[above.id].endswith(below.source)
+    ]
+    assert separated == [], "give the old ID to the second half"
+
+
 def test_the_reworded_starters_since_1_4_0_get_no_note(tmp_path):
     for solved in files_of("26eb0237").glob("*.ipynb"):
         assert corrections.HEADING not in update(solved, tmp_path / solved.stem).read_text("utf-8")
