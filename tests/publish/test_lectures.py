@@ -102,6 +102,7 @@ def test_a_lecture_is_complete_and_has_no_solution(number):
     assert "**The question:**" in texts(lecture)[0]
     assert set(cell(lesson, "summary").source.split()) - set(shown.split()) <= set(re.findall(r"\S*[\[\]]\S*", source))
     assert "## Demonstration: " in shown
+    assert not any("panel.play(" in text for text in projected(lecture))  # The class need not read the widgets' code.
     assert lecture.cells[-1].source.endswith("clean_up()")
 
 
