@@ -1,8 +1,10 @@
 """Whatever replaces a notebook's text, the page or a file still has it. Coming back starts one kernel."""
 
 import json
+import os
 import random
 import re
+import time
 
 import nbformat
 import pytest
@@ -233,7 +235,10 @@ def test_every_answer_survives_a_random_mix_of_edits_reloads_reverts_and_outside
     def write_outside(answer):
         notebook = nbformat.reads(desk.original.decode(), 4)
         notebook.cells[9].source = answer
+        # After Overwrite, JupyterLab has no hash, and ignores a change within half a second of its own save.
+        modified = max(time.time(), desk.file.stat().st_mtime + 1)
         nbformat.write(notebook, desk.file)
+        os.utime(desk.file, (modified, modified))
 
     def replace(answer):
         desk.scroll_to("answer").locator(".cm-line").first.click()
