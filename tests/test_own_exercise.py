@@ -180,7 +180,7 @@ def test_the_grader_uses_the_instructors_check_and_not_a_submitted_one(course, t
         ({"lesson": "LESSON = Lesson("}, "cannot be loaded: SyntaxError"),
         ({"lesson": ""}, "does not define the lesson"),
         ({"lesson": LESSON.replace('"50.1"', '"07.4"')}, "number the exercises 50.1"),
-        ({"solution": SOLUTION.replace("###", "#")}, "learners would receive it"),
+        ({"solution": SOLUTION.replace(" SOLUTION", " ANSWER")}, "learners would receive it"),
         ({"call": 'check("50.2", TokenServer)'}, 'check("50.1", TokenServer)'),
         ({"lesson": LESSON.replace('("TokenServer",)', '("TokenServer")')}, "with the comma"),
         ({"lesson": LESSON.replace("        ),\n    ),\n)", "        )\n    ),\n)")}, "after the only exercise"),

@@ -21,7 +21,7 @@ NEEDS = {
     1: "setup worker",
     2: "setup protoc program",
     3: "setup subscribers fan-out",
-    4: "setup api",
+    4: "setup connect",
     5: "setup candidates",
     6: "setup producer",
     7: "setup protoc api worker reporter open audit",
