@@ -114,7 +114,8 @@ class Player:
         self.expect_controls_in_place()
 
     def expect_controls_in_place(self):
-        assert self.view.evaluate(MOVED_CONTROLS) == []
+        moved = self.view.evaluate(MOVED_CONTROLS)
+        assert moved == [], moved
 
 
 @pytest.fixture(name="play")
