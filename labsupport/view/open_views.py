@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from labsupport.kernel import hooks
-from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
+from labsupport.processes.notebook_kernel import ipython_shell, this_run
 
 _open: dict[Any, tuple[str, int]] = {}  # This holds the ID and the execution count of each view's cell.
 _if_cell_fails: list[Callable[[], None]] = []
@@ -14,8 +14,7 @@ _if_cell_fails: list[Callable[[], None]] = []
 
 def add(view: Any, if_cell_fails: Callable[[], None] | None = None) -> None:
     """Track a view, and close those that an earlier run of the same cell has left."""
-    cell = running_cell_id()
-    run = ipython_shell().execution_count if cell else 0
+    cell, run = this_run()
     for other, (its_cell, its_run) in _open.copy().items():
         if cell == its_cell and run > its_run:
             other.close()
