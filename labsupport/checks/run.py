@@ -407,12 +407,13 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
                 run.scene.proof = child
                 return _ended(ChildEnded(child, "a response from it"))
         lines = traceback.format_exception(type(bug), bug, bug.__traceback__)
-        return Decided(
-            Outcome.UNKNOWN,
-            f"{CHECK_FAILED}: {textwrap.shorten(f'{type(bug).__name__}: {bug}', MAX_ERROR_CHARACTERS)}",
-            evidence=tuple("".join(lines).splitlines()[-12:]),
-            cause=Cause.CHECK_RAISED,
-        )
+        return check_failed(f"{type(bug).__name__}: {bug}", evidence="".join(lines).splitlines()[-12:])
+
+
+def check_failed(error: str, evidence: Sequence[str] = ()) -> Decided:
+    """Return the unknown result for an exception of the check or of its driver."""
+    summary = f"{CHECK_FAILED}: {textwrap.shorten(error, MAX_ERROR_CHARACTERS)}"
+    return Decided(Outcome.UNKNOWN, summary, evidence=tuple(evidence), cause=Cause.CHECK_RAISED)
 
 
 def _lacks_resource(error: Exception) -> Decided:
@@ -462,9 +463,11 @@ def load_check(exercise: Exercise) -> Callable[..., Any]:
 
 
 def _ended(ended: ChildEnded) -> Decided:
-    """Return a failing result that explains how a child process ended while the check was still waiting for it."""
+    """Return the result that explains how a child process ended while the check was still waiting for it."""
     child = ended.child
     failure = ended.child.failure
+    if failure and failure.is_drivers:
+        return check_failed(failure.message)
     if failure and failure.kind == CannotCopy.__name__:
         return Decided(Outcome.UNKNOWN, failure.message)
     if failure and failure.kind == FailedAssertion.__name__:

@@ -93,7 +93,7 @@ from typing import Any, ClassVar, NoReturn, TypeVar
 from labsupport.checks.answer import Answer
 from labsupport.checks.inputs import Inputs
 from labsupport.checks.lanes import play_lanes
-from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, proved
+from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, check_failed, proved
 from labsupport.node.verdict import FailedAssertion
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import Interrupted
@@ -238,8 +238,12 @@ class Stage:
         return self
 
     def __exit__(self, *error: Any) -> None:
+        # Look before the servers stop, because that can make a driver fail.
+        failures = [child.failure for child in self._names if child.failure and child.failure.is_drivers]
         # Pass the exception to the servers' context managers, so that a server that may be broken is not reused.
         self._open.__exit__(*error)
+        if failures:
+            raise check_failed(failures[0].message)
         if isinstance(error[1], Exception):
             self._end_if_undecoded()
             self._end_if_stall_caused_timeout()

@@ -15,7 +15,7 @@ from typing import Any
 import nats
 
 from labsupport.checks.stage import PATIENCE_S
-from labsupport.observe.child import Tell, learner_frames
+from labsupport.observe.child import Tell, learner_frames, own_work
 from labsupport.observe.child.clock import CLOCK
 from labsupport.observe.child.peer import Peer
 
@@ -49,11 +49,14 @@ async def skip(nc: Any, seconds: float, times: int, despite_requests: bool) -> N
         await _let_tasks_run()
         round_trips = 0
         while not (despite_requests or nc.is_closed):
-            if nc.stats["out_msgs"] == answered and not (nc._resp_map or nc._pongs):
+            with own_work():
+                requests = nc._resp_map
+                pings = nc._pongs
+            if nc.stats["out_msgs"] == answered and not (requests or pings):
                 break
             if (round_trips := round_trips + 1) > MAX_ROUND_TRIPS:
                 return
-            if nc._resp_map:  # JetStream's response can follow a later PONG.
+            if requests:  # JetStream's response can follow a later PONG.
                 await asyncio.sleep(POLL_S)
             answered = nc.stats["out_msgs"]
             await _round_trip_unless_closed(nc)
@@ -120,7 +123,8 @@ async def obeying(tell: Tell, check: Peer, url: str, **commands: Callable[..., A
     CLOCK.share_with("asyncio.base_events", "nats.js.client")  # `fetch` reads the monotonic clock itself.
     loop = asyncio.get_running_loop()
     loop.set_task_factory(watched_task)
-    connection = await nats.connect(url, connect_timeout=PATIENCE_S, error_cb=report_error)
+    with own_work():
+        connection = await nats.connect(url, connect_timeout=PATIENCE_S, error_cb=report_error)
     commands |= {"turn": lambda: None, "flush": functools.partial(round_trip, connection)}
     commands["skip"] = functools.partial(skip, connection)
     check.offer({name: in_event_loop(command) for name, command in commands.items()})

@@ -8,6 +8,6 @@ between the two sides, `peer` lets them call each other's functions, and `fork_s
 from labsupport.observe.child.failures import ChildEnded, Failure
 from labsupport.observe.child.main import BESIDE
 from labsupport.observe.child.process import Child
-from labsupport.observe.child.reporting import Tell, learner_frames
+from labsupport.observe.child.reporting import Tell, learner_frames, own_work
 
-__all__ = ["BESIDE", "Child", "ChildEnded", "Failure", "Tell", "learner_frames"]
+__all__ = ["BESIDE", "Child", "ChildEnded", "Failure", "Tell", "learner_frames", "own_work"]

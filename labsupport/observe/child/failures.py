@@ -8,7 +8,7 @@ import pathlib
 from collections.abc import Sequence
 from typing import Any, Protocol
 
-from labsupport.observe.child.reporting import MAX_FRAMES
+from labsupport.observe.child.reporting import MAX_FRAMES, DriverError
 from labsupport.observe.child.reports import Frame
 
 MAX_OUTPUT_BYTES = 10_000  # A verdict shows at most this many bytes of the child processes' output.
@@ -46,6 +46,11 @@ class Failure:
             for file, line, function, source in frames
         ]
         return cls(str(kind)[:MAX_LINE_LENGTH], str(message)[:MAX_OUTPUT_BYTES], tuple(validated[-MAX_FRAMES:]))
+
+    @property
+    def is_drivers(self) -> bool:
+        """Return whether the exception arose in the driver's `own_work`, and not in the learner's code."""
+        return self.kind == DriverError.__name__ and not self.frames
 
     @property
     def lines(self) -> tuple[str, ...]:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
 import site
 import sysconfig
 import threading
 import traceback
+from collections.abc import Iterator
 from typing import Any
 
 from labsupport.copying.own_modules import is_compiled_source
@@ -65,6 +67,26 @@ class Tell:
     def _record(self, error: BaseException) -> None:
         if self._recorder:
             self._recorder.guarded(self._recorder.exception, error, True)
+
+
+class DriverError(Exception):
+    """The course's own code has failed in a child process, so the verdict is *unknown*."""
+
+
+@contextlib.contextmanager
+def own_work(tell: Tell | None = None) -> Iterator[None]:
+    """Turn any exception of a block into `DriverError`. Pass `tell` if that exception would not end the driver.
+
+    A traceback cannot tell whose fault an exception is, because a wrong result raises one in the driver's lines too.
+    So a driver marks the work that nothing in an answer can break, such as the use of a library's private name.
+    """
+    try:
+        yield
+    except Exception as cause:
+        error = DriverError(f"{type(cause).__name__}: {cause}")
+        if tell:
+            tell.send(reports.Failed(DriverError.__name__, str(error), frames=()))
+        raise error from cause
 
 
 def learner_frames(error: BaseException) -> list[reports.Frame]:

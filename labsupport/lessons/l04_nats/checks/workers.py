@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from labsupport.checks.nats import NatsStage, decoded, is_obeyed, obeying
 from labsupport.checks.rpc import ShownCall
 from labsupport.checks.run import situation
-from labsupport.observe.child import Child, Tell
+from labsupport.observe.child import Child, Tell, own_work
 from labsupport.observe.child.peer import Peer
 from labsupport.observe.wiretap import WireEvent
 
@@ -69,7 +69,8 @@ async def run_both(given: Any, tell: Tell, check: Peer, url: str) -> None:
         return type(await given.serve(nc, subject, compute)).__name__
 
     async with obeying(tell, check, url, ask=ask, serve=serve) as nc:
-        nc._process_pong = functools.partial(tolerate_late_pong, nc._process_pong)
+        with own_work():
+            nc._process_pong = functools.partial(tolerate_late_pong, nc._process_pong)
         await asyncio.Event().wait()
 
 

@@ -19,7 +19,7 @@ from labsupport.checks.rpc import obey
 from labsupport.checks.run import situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.checks.warm_servers import keep_schema
-from labsupport.observe.child import Child, Tell
+from labsupport.observe.child import Child, Tell, own_work
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.observe.child.peer import Peer
 from labsupport.observe.wiretap import WireEvent
@@ -77,6 +77,7 @@ def run_booking(given: Any, tell: Tell, check: Peer, url: str, seat: str, times:
                     raise
             time.sleep(RECONNECT_DELAY_S / 10)
 
+    @own_work(tell)
     def time_out() -> None:
         """Fire the timers of the pending requests. A short timeout would also expire unasked on a busy machine."""
         for request in [request for request in requests if not request._event.is_set()]:

@@ -14,7 +14,7 @@ from labsupport.checks.rabbitmq import Queues
 from labsupport.checks.run import situation
 from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.checks.store import StoreStage
-from labsupport.observe.child import ChildEnded
+from labsupport.observe.child import ChildEnded, own_work
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.observe.wiretap import Stop
 
@@ -29,7 +29,8 @@ def preload() -> None:
 def work(given: Any, tell: Any, broker_url: str, store_url: str) -> None:
     # pika times the answer's `inactivity_timeout`, and notices a jump of the clock only when it wakes up.
     CLOCK.share_with("pika")
-    select_connection._PollerBase._MAX_POLL_TIMEOUT = TICK_S
+    with own_work():
+        select_connection._PollerBase._MAX_POLL_TIMEOUT = TICK_S
     # With these defaults, the jump breaks no connection.
     Parameters.DEFAULT_HEARTBEAT_TIMEOUT = 0
     Parameters.DEFAULT_SOCKET_TIMEOUT = 2 * MUCH_LATER_S
