@@ -100,19 +100,24 @@ class History:
         return bool(further - unreliable) and self._checks[-1].code not in further
 
     def _overtaken_case(self) -> str:
-        """Return the test case at which the previous version stopped, if the latest gets further in the same runs."""
+        """Return the test case at which the previous version stopped, if the latest gets further than all before."""
         latest = self._checks[-1]
         versions = itertools.groupby(reversed(self._checks), key=lambda check: check.code)
-        last_two = [list(checks) for _, checks in itertools.islice(versions, 2)]
-        if latest.stop is None or len(last_two) < 2:
+        if latest.stop is None or latest.done < self._best:
             return ""
         test = latest.stop.test
-        now, before = ([one.stop for one in checks if one.stop and one.stop.test == test] for checks in last_two)
-        if not before or any(check.done > latest.done for check in last_two[1]):
+        now, *earlier = ([one.stop for one in checks if one.stop and one.stop.test == test] for _, checks in versions)
+        if not earlier or not earlier[0]:
             return ""
-        # Timing can vary on real servers, so every check of the two versions has to agree.
-        is_further = min(stop.runs_passed for stop in now) > max(stop.runs_passed for stop in before)
-        return before[0].case if is_further else ""
+        # Timing can vary on real servers, so every check of each version has to agree.
+        best = max(stop.runs_passed for stops in earlier for stop in stops)
+        return earlier[0][0].case if min(stop.runs_passed for stop in now) > best else ""
+
+    @property
+    def _is_undo(self) -> bool:
+        """Whether the learner has returned to a version that has been checked before."""
+        *earlier, latest = (code for code, _ in itertools.groupby(check.code for check in self._checks))
+        return bool(latest) and latest in earlier
 
     def climb(self, verdict: Verdict) -> Climb:
         """Compare the latest check, which has failed with `verdict`, with the earlier ones."""
@@ -121,8 +126,8 @@ class History:
         before = self._checks[-len(streak) - 1].done if len(streak) < len(self._checks) else 0
         # The first version to stop at a stage was written for the previous one. Any other version is a try.
         is_tried = done == 0 or done < self._best or _is_edited(check for check in self._checks if check.done == done)
-        is_gain = done > before and not _is_edited(streak)
-        case = self._overtaken_case()
+        is_gain = done > before and not _is_edited(streak) and not self._is_undo
+        case = "" if self._is_undo else self._overtaken_case()
         mended = case if not is_gain and (case, "passed") in verdict.situations else ""
         if not self._exercise._staircase:
             return Climb((), 0, is_tried=not mended, mended=mended)

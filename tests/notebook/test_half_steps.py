@@ -63,6 +63,8 @@ def test_a_half_step_in_the_simulator(check):
     assert "diagnosis:" not in after.text() and "Why this happens" in after.html()
     assert views(check("07.2", f"{counting}\n# Only a comment.")) == views(after)
     assert check("07.2", first).headline.startswith("FAIL")
+    undone = check("07.2", counting)
+    assert undone.headline.startswith("FAIL") and "diagnosis:" in undone.text()
 
 
 @pytest.mark.xdist_group("12.1")
@@ -112,7 +114,7 @@ def test_a_gain_names_the_fault_and_its_exception_but_only_a_failed_try_points_a
 
 @pytest.mark.parametrize("exercise_id", ["00.1", "10.1"])
 @pytest.mark.parametrize("seed", range(3))
-def test_generated_checks_show_progress_exactly_if_an_edit_got_past_the_shown_case(
+def test_generated_checks_show_progress_exactly_if_an_edit_got_further_than_ever(
     exercise_id, seed, monkeypatch, tmp_path
 ):
     """Three cases run in two rounds, so a later case can fail in an earlier run."""
@@ -130,10 +132,11 @@ def test_generated_checks_show_progress_exactly_if_an_edit_got_past_the_shown_ca
 
     record.add("check", exercise=exercise_id, outcome="fail", stop="damaged")
     before = None
+    positions = []
     for version in range(15):
-        position = dice.randrange(6)
+        position = dice.randrange(min(6, 1 + version))
         card = checked(version, position)
-        if before is not None and position > before.verdict.runs_passed and (position - before.verdict.runs_passed) % 3:
+        if before is not None and position > max(positions) and (position - before.verdict.runs_passed) % 3:
             assert_mends(before, card)
         else:
             assert card.headline.startswith("FAIL")
@@ -141,5 +144,8 @@ def test_generated_checks_show_progress_exactly_if_an_edit_got_past_the_shown_ca
         assert checked(-version, 5, Outcome.UNKNOWN).headline.startswith("UNKNOWN")
         assert checked(version, position).text() == card.text()
         before = card
+        positions.append(position)
+    for version in dice.sample(range(14), 14):
+        assert checked(version, positions[version]).headline.startswith("FAIL"), "an undo is not progress"
     # On real servers, an unchanged answer can get further by chance.
     assert all(checked(99, position).headline.startswith("FAIL") for position in (0, 5))

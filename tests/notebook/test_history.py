@@ -71,7 +71,7 @@ def test_generated_sequences_of_checks_agree_with_a_model_learner(check, seed):
             before = done
             done = {"gain": min(done + 1, COUNT), "try": done, "break": generator.randint(done // 2, done)}[action]
             version = generator.choice([step, first_version.get(done, step)]) if done != before else step
-            is_gain = done > before
+            is_gain = done > before and version == step  # An earlier version is an undo.
         best = max(best, done)
         if first_version.setdefault(done, version) != version:
             tried.add(done)
