@@ -29,6 +29,7 @@ from cloudpickle import cloudpickle
 from labsupport.copying import rebuilding
 from labsupport.copying.own_modules import imported_by, is_own, nested_code
 from labsupport.copying.reducers import LOCK, REENTRANT_LOCK, reduce_standard
+from labsupport.errors import ServiceError
 
 _IDENTITY = ("__name__", "__package__", "__file__")
 _OF_THE_IMPORT_SYSTEM = {"__builtins__", "__loader__", "__spec__", "__path__", "__annotate__"}
@@ -54,6 +55,8 @@ def dumps(value: Any, *, with_modules: bool, persistent_id: Callable[[Any], Any]
         pickler = kind(written, with_modules, omitted)
         try:
             pickler.dump(value)
+        except ServiceError:  # A stopped service has no address for `persistent_id`, which is no fault of the code.
+            raise
         except Exception as error:  # Pickling runs arbitrary `__reduce__` methods, which can raise anything.
             holder = pickler.find_holder()
             reason = f"`{holder.removeprefix('__main__.')}` ({error})" if holder else str(error)

@@ -122,7 +122,7 @@ def _examine(pin: Pin, to_come: str, find: Callable[[], FoundProgram], kind: typ
         if kind is not None:
             with kind() as service:
                 found.ready_ms = service.ready_ms
-                found.note = pin.note if service.title != pin.title else ""
+                found.note = pin.note if service._program_title != pin.title else ""
     except LabError as error:
         found.ok = False
         found.error = f"{error.what} {error.cause}".strip()

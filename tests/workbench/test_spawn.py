@@ -11,7 +11,7 @@ import psutil
 import pytest
 import redis
 
-from labsupport import LearnerError, spawn
+from labsupport import LearnerError, Redis, ServiceError, spawn
 from labsupport.processes import platforms
 from labsupport.workbench.process import stop_processes
 from tests.kernels import lab_variables, started_kernel
@@ -136,3 +136,11 @@ def test_only_a_killed_process_looks_crashed():
     assert not stopped.running
     stop_processes()
     assert [repr(one).partition(": ")[2] for one in (killed, stopped, left)] == ["ended by SIGKILL", *["stopped"] * 2]
+
+
+def test_a_stopped_server_is_not_a_problem_in_the_code():
+    with Redis().start(external=False) as stopped:
+        pass
+    for call in [(lambda: stopped.url,), (print, stopped)]:
+        with pytest.raises(ServiceError, match=r"^This Redis has been stopped"):
+            spawn(*call)

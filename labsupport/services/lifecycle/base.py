@@ -397,6 +397,11 @@ class Service:
         return self.pin.title
 
     @property
+    def _program_title(self) -> str:
+        """The name that belongs with the program's version. It differs from `title` for a fork."""
+        return self.title
+
+    @property
     def nodes(self) -> list[ServiceNode]:
         """The nodes, ordered by name."""
         self._must_run()
@@ -654,7 +659,7 @@ class Service:
         if self._phase != "running":
             return f"{self.title}, {self._phase}"
         version = f" {self.program.version}" if self.program else ""
-        return f"{self.title}{version} at {without_password(self.url)}"
+        return f"{self._program_title}{version} at {without_password(self.url)}"
 
     def _node_states(self) -> list[str]:
         return [f"{node.name} {node.state}" for node in self._nodes] if self._phase == "running" else []
