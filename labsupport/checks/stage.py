@@ -98,7 +98,7 @@ from labsupport.node.verdict import FailedAssertion
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import Interrupted
 from labsupport.observe.child.peer import Peer, run_with_peer
-from labsupport.observe.record.scene import Proof
+from labsupport.observe.record.scene import Proof, Wait
 from labsupport.observe.wiretap import Kind, Stop, WireEvent, Wiretap
 from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
 from labsupport.processes.stalls import MAX_UPDATE_GAP_S
@@ -282,6 +282,7 @@ class Stage:
             driver: A module-level function that calls the learner's code. It may be ``async``.
             args: Keyword arguments for the driver, which must be JSON values.
         """
+        self.run.scene.expired_wait = None
         child = self.answer.start(driver, **args)
         self._names[child] = child.name = who
         if self.needs_servers:
@@ -314,6 +315,7 @@ class Stage:
         If a failing verdict has no room for all messages of its test case, it prefers those that mention any of the
         strings in `about`.
         """
+        self.run.scene.expired_wait = None
         self._since = len(self.wire.events)
         self.about = self.run.scene.about = about
 
@@ -439,6 +441,8 @@ class Stage:
         actor = by or self.worker
         timer = self._progress_timer(actor, silence_s)
         done = progress()
+        began_at = time.monotonic()
+        self.run.scene.expired_wait = None
         for _ in self.run.polls(LOOK_S):
             # Check whether the process has exited before evaluating `condition`. In the opposite order, a process that
             # meets the condition and exits between the two tests would be reported as failing.
@@ -466,7 +470,10 @@ class Stage:
             elif not timer.grant_grace_period():
                 break
         actor.sync()
-        return condition() or None
+        if result := condition():
+            return result
+        self.run.scene.expired_wait = Wait(actor, began_at, time.monotonic())
+        return None
 
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None, *, requirement: Cited = "") -> T:
         """Return the first truthy result of `condition`, or fail the learner's answer on timeout.
@@ -741,6 +748,7 @@ class Stage:
         """
         if not actor.tape:  # A program of the check has no record of its own.
             self.wire.show(f"check: kills {actor.name} with SIGKILL; {why}")
+        self.run.scene.expired_wait = None
         actor.kill(why)
         if held:
             held.cut()

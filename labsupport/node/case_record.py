@@ -80,6 +80,13 @@ class Raised(NamedTuple):
     nature: Nature
 
 
+class Timeout(NamedTuple):
+    """How long a check waited in vain, and the learner's line that was running when it gave up, if one is known."""
+
+    waited_s: float
+    place: Place | None
+
+
 @dataclasses.dataclass(eq=False)
 class CaseEvent:
     """One event of a test case.
@@ -160,6 +167,8 @@ class CaseRecord:
         findings: What the check found at the end, such as the contents of a database.
         setup: The first events of the processes that an earlier test case has started, such as their subscriptions.
         output: What the learner's code has printed and logged, in the earlier test cases too.
+        escaped: A library's exception with which the learner's code ended, unless the case demands exceptions.
+        timeout: The check's last wait, if it timed out.
     """
 
     title: str
@@ -169,3 +178,5 @@ class CaseRecord:
     findings: tuple[str, ...]
     setup: tuple[CaseEvent, ...] = dataclasses.field(default=(), repr=False)
     output: str = dataclasses.field(default="", repr=False)
+    escaped: Raised | None = dataclasses.field(default=None, repr=False)
+    timeout: Timeout | None = dataclasses.field(default=None, repr=False)

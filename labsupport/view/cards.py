@@ -12,7 +12,7 @@ from typing import Any
 
 from labsupport.compat.old_names import old_name
 from labsupport.node.ladder import Ladder
-from labsupport.node.text import is_stated
+from labsupport.node.text import is_stated, quotable
 from labsupport.node.verdict import NO_EXCEPTION, Cause, Outcome, Verdict
 from labsupport.view import help_folds
 from labsupport.view.citations import label_and_text
@@ -196,7 +196,7 @@ class VerdictCard(Card):
         verdict = self.verdict
         if verdict and self._climb.is_gain:  # The next stage has not run, so there is no symptom to show.
             return list(self.remarks)
-        lines = self._failure()
+        lines = [*self._failure(), *self._ending()]
         if verdict.requirement:
             label, text = label_and_text(verdict.exercise, verdict.requirement)
             lines.append((label, as_sentence(text)))
@@ -219,6 +219,21 @@ class VerdictCard(Card):
                 ("result" if case or self._climb.mended else "", as_sentence(verdict.symptom or verdict.summary)),
             ]
         return [(label, text) for label, text in lines if text]
+
+    def _ending(self) -> Iterator[tuple[str, str]]:
+        """Yield what ended a failing case on real servers, as far as the other lines do not say it."""
+        verdict = self.verdict
+        if verdict.outcome is not Outcome.FAIL or not verdict.record:
+            return
+        said = f"{verdict.summary} {verdict.got}"
+        if (escaped := verdict.record.escaped) and escaped.kind not in said:
+            error = quotable(f"{escaped.kind}: {escaped.message}".removesuffix(": "))
+            yield "exception", f"`{error}` escaped from your code."
+        if timeout := verdict.record.timeout:
+            sentence = f"The check stopped waiting after {timeout.waited_s:.1f} s"
+            if (place := timeout.place) and place.code not in said:
+                sentence += f", while your code was at line {place.line}: `{place.code}`"
+            yield "timeout", f"{sentence}."
 
     def _explanation(self) -> list[tuple[str, str]]:
         """Return the lines that can give away the remedy."""

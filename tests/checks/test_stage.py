@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import itertools
+import re
 
 import pytest
 import redis
@@ -22,6 +23,7 @@ from labsupport.observe.wiretap.reader import MalformedMessage, UnreadableMessag
 from labsupport.observe.wiretap.resp import RespDecoder
 from labsupport.processes import platforms
 from labsupport.services import Redis
+from labsupport.view.cards import HAPPENED, VerdictCard
 from tests.checks.own_exercises import once_known, own
 
 CONNECT = "import time, redis\ndef work(url):\n    store = redis.Redis.from_url(url)\n"
@@ -75,6 +77,31 @@ def waits_for_a_key(actors: Stage, worker) -> None:
 def demands_a_key(actors: Stage, worker) -> None:
     worker.wait(stage.SERVERS_S)
     actors.must(asked(actors, "key"), misconception="known", sentence="no key was set")
+
+
+def top_of_card(tmp_path, store, lines, play) -> str:
+    return VerdictCard(once_known(lambda: verdict_on(tmp_path, store, lines, play))).text().partition(HAPPENED)[0]
+
+
+@pytest.mark.parametrize("goes_on", [False, True])
+def test_a_card_tells_of_a_timeout_only_if_it_ended_the_case(tmp_path, store, goes_on):
+    def play(actors, worker):
+        actors.until(lambda: worker.sleeps, "a sleep", by=worker)
+        actors.happens(lambda: False, silence_s=0.1, by=worker)
+        if goes_on:
+            actors.happens(lambda: True, by=worker)
+        actors.must(False, misconception="", sentence="no key was set")
+
+    card = top_of_card(tmp_path, store, "store.ping(); time.sleep(600)", play)
+    told = re.findall(r"stopped waiting after [\d.]+ s(.*)", card)
+    assert told == ([] if goes_on else [", while your code was at line 5: `time.sleep(600)`."]), card
+
+
+@pytest.mark.parametrize(("caught", "mentions"), [("TimeoutError", 1), ("redis.RedisError", 0)])
+@pytest.mark.parametrize("play", [demands_a_key, waits_for_a_key])
+def test_a_card_names_an_exception_once_if_it_escaped(tmp_path, store, play, caught, mentions):
+    card = top_of_card(tmp_path, store, f"try: store.execute_command('NONSENSE'); except {caught}: pass", play)
+    assert card.count("ResponseError") == mentions, card
 
 
 def forbids_a_key(actors: Stage, worker) -> None:

@@ -51,6 +51,11 @@ def test_a_mistake_gets_its_diagnosis(task, requirement, misconception, symptom,
     assert not [line for line in blamed_lines(verdict) if line in source_of(task, {})], verdict.summary
 
 
+def test_a_card_names_the_error_that_the_wrong_except_clause_missed(verdict_on):
+    verdict = verdict_on("T.2", {"except grpc.RpcError": "except TimeoutError"})
+    assert "an RpcError with the status DEADLINE_EXCEEDED, which escaped" in VerdictCard(verdict).text()
+
+
 @pytest.mark.parametrize(("task", "remark", "replacements"), OTHER_DESIGNS)
 def test_another_design_passes_with_a_remark_only_if_it_is_unwise(task, remark, replacements, verdict_on):
     verdict = verdict_on(task, replacements)

@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from labsupport.node.case_record import ACTIONS, CaseEvent, CaseRecord, EventKind, Nature
+from labsupport.node.case_record import ACTIONS, CaseEvent, CaseRecord, EventKind, Nature, Raised, Timeout
 from labsupport.node.text import masked
 from labsupport.observe.child import Child
 from labsupport.observe.record import folding
@@ -75,7 +75,35 @@ def assemble(
         event.at_s = max(0.0, event.at_s - start)
         if event.ended_s is not None:
             event.ended_s -= start
-    return CaseRecord(cases[-1][0], tuple(events), opening, is_named, tuple(map(masked, findings)), tuple(earlier))
+    return CaseRecord(
+        cases[-1][0],
+        tuple(events),
+        opening,
+        is_named,
+        tuple(map(masked, findings)),
+        tuple(earlier),
+        escaped=None if scene.expects_exceptions else _final_escape(found),
+        timeout=_timeout(scene, activities),
+    )
+
+
+def _final_escape(found: Sequence[_Found]) -> Raised | None:
+    """Return the last library's exception that left the learner's code, unless its process has returned since."""
+    has_returned: set[Activity | None] = set()
+    for event, owner, _ in reversed(found):
+        if event.kind is EventKind.RETURN:
+            has_returned.add(owner)
+        elif event.is_escape(Nature.FAULT) and owner not in has_returned:
+            return event.raised
+    return None
+
+
+def _timeout(scene: Scene, activities: Mapping[Child, Activity]) -> Timeout | None:
+    wait = scene.expired_wait
+    if wait is None:
+        return None
+    line = activities[wait.actor].line_at(wait.ended_at) if wait.actor in activities else None
+    return Timeout(wait.ended_at - wait.began_at, line.place if line else None)
 
 
 def _proof_in(

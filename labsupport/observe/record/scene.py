@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import math
 import time
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from labsupport.observe.child import Child
@@ -14,6 +14,14 @@ if TYPE_CHECKING:
 
 # This names the event that a verdict is about. See the argument `at` of `Stage.must`.
 Proof: TypeAlias = "WireEvent | EndedProcess | str | tuple[str, ...] | None"
+
+
+class Wait(NamedTuple):
+    """A period in which the check waited for a process, on the monotonic clock."""
+
+    actor: Child
+    began_at: float
+    ended_at: float
 
 
 @dataclasses.dataclass
@@ -29,6 +37,7 @@ class Scene:
         expects_exceptions: Whether the last case demands exceptions. Only a mistake that the verdict cites is blamed.
         inputs: The inputs that were generated for the last case, by name.
         ended_earlier: The processes that had already ended when the last case began.
+        expired_wait: The last wait, if it timed out and the check has not gone on to another step.
     """
 
     children: list[Child] | None = None
@@ -40,6 +49,7 @@ class Scene:
     expects_exceptions: bool = False
     inputs: dict[str, str] = dataclasses.field(default_factory=dict)
     ended_earlier: list[Child] = dataclasses.field(default_factory=list)
+    expired_wait: Wait | None = None
 
     def begin(self, title: str) -> None:
         """Note that a test case begins now."""
@@ -50,6 +60,7 @@ class Scene:
         self.proof = None
         self.expects_exceptions = False
         self.inputs = {}
+        self.expired_wait = None
 
     def describe_inputs(self) -> list[str]:
         """Return the line of evidence that tells the last case's generated inputs, if it has any."""

@@ -186,6 +186,7 @@ class Retrying(Stage):
             len(statuses) == MAX_CALLS,
             misconception="gives_up_early",
             sentence=f"your function gave up after call {len(statuses)} of {MAX_CALLS} failed with {statuses[-1]}",
+            got=f"{outcome}, which escaped from your function" if ending.has_raised else outcome,
             requirement=3,
         )
         self.must(
