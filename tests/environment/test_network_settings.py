@@ -3,6 +3,7 @@
 import http.server
 import os
 import random
+import types
 
 import pytest
 import tomlkit
@@ -109,3 +110,18 @@ def test_a_download_uses_tls_through_a_socks_proxy_unless_its_host_is_exempt(var
         monkeypatch.setenv("no_proxy", "localhost")
         assert downloads.Downloader().read(url) == b"content"
         assert proxy.hosts == ["localhost"] * 2
+
+
+def test_the_silence_of_a_download_counts_from_its_latest_data(monkeypatch, tmp_path):
+    now_s = 0
+    monkeypatch.setattr(downloads, "time", types.SimpleNamespace(monotonic=lambda: now_s))
+    (tmp_path / "file").write_text("content")
+    with downloads.without_retries(max_silence_s=5):
+        downloader = downloads.Downloader()
+    now_s = 4
+    downloader.read((tmp_path / "file").as_uri())
+    now_s = 8
+    downloader.check_silence()
+    now_s = 10
+    with pytest.raises(downloads.DownloadError, match="no data arrived for 5 s"):
+        downloader.check_silence()
