@@ -16,6 +16,7 @@ from types import CodeType, SimpleNamespace
 from typing import Any
 
 from labsupport.node.verdict import FailedAssertion
+from labsupport.observe.child import own_work
 
 MAX_LINES = 20
 MAX_LINE_LENGTH = 300
@@ -43,9 +44,10 @@ def rewritten(source: str, filename: str) -> ast.Module:
         if isinstance(node, ast.Assert)
     }
     if headlines:
-        from _pytest.assertion.rewrite import rewrite_asserts  # This import is slow.
+        with own_work():
+            from _pytest.assertion.rewrite import rewrite_asserts  # This import is slow.
 
-        rewrite_asserts(tree, source.encode(), filename)
+            rewrite_asserts(tree, source.encode(), filename)
     for node in ast.walk(tree):
         match node:
             case ast.Call(func=ast.Attribute(value=ast.Name("@pytest_ar"), attr="_call_reprcompare")):
@@ -79,8 +81,6 @@ def _explain_comparison(
 
     pytest itself adds them only during one of its sessions, whose default settings `config` stands in for.
     """
-    from _pytest.assertion import pytest_assertrepr_compare
-
     config: Any = SimpleNamespace(
         get_verbosity=lambda *_: 0,
         getini={"assertion_text_diff_style": "ndiff"}.get,
@@ -90,6 +90,8 @@ def _explain_comparison(
     index = 0
     with contextlib.suppress(Exception):  # An odd value or another version of pytest may cost the details only.
         index = next((number for number, holds in enumerate(results) if not holds), len(results) - 1)
+        from _pytest.assertion import pytest_assertrepr_compare
+
         if lines := pytest_assertrepr_compare(config, operators[index], operands[index], operands[index + 1]):
             shown = [VERBOSITY_ADVICE.sub("", line).replace("\n", "\\n") for line in lines]
             return "\n~".join(shown).replace("%", "%%")  # The result becomes a part of pytest's format string.

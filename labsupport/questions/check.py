@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.checks.answer import Answer, Child, ChildEnded
-from labsupport.checks.run import Decided, Run
+from labsupport.checks.run import Decided, Run, check_failed
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.questions import beside, planning, reading
 from labsupport.questions.events import TESTS_FILE
@@ -112,6 +112,8 @@ def _test_in_secret(
         _require_score(in_secret.test(script, work, files), script, question)
         tester.has_retried |= in_secret.has_retried
     except (Decided, ChildEnded) as ending:
+        if isinstance(ending, Decided) and ending.fields.get("cause") is Cause.CHECK_RAISED:
+            raise check_failed("the hidden tests could not be prepared") from None  # The message may reveal them.
         if isinstance(ending, Decided) and ending.outcome is Outcome.UNKNOWN:
             raise
         [child] = secret.children

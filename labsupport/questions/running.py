@@ -19,7 +19,7 @@ from IPython.core.displayhook import DisplayHook
 from labsupport import statements
 from labsupport.checks import assertions
 from labsupport.checks.shell import Shell
-from labsupport.observe.child import learner_frames
+from labsupport.observe.child.reporting import DriverError, learner_frames
 from labsupport.questions.events import TESTS_FILE
 from labsupport.questions.names import Names, nodes, reads
 from labsupport.questions.script import LEARNERS, Cell, Role
@@ -95,6 +95,8 @@ class Notebook:
                     self._note_shadows(cell, before)
                 else:
                     error = self._run_given(number)
+            if isinstance(error, DriverError):
+                raise error
             if error:
                 self.errors.append((error, cell))
 

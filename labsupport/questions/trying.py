@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from labsupport.checks.answer import Answer, Child, ChildEnded
-from labsupport.checks.run import Decided, Run
+from labsupport.checks.run import Decided, Run, check_failed
 from labsupport.node.verdict import FailedAssertion, Outcome
 from labsupport.observe.child.failures import Stuck
 from labsupport.observe.child.process import POLL_INTERVAL_S
@@ -109,6 +109,8 @@ class Tester:
             advice = "look for an endless loop" if child.is_endless else "look for a call that waits forever"
             run.reject("", f"your code was still running after {limit_s:g} seconds; {advice}", evidence=child.where())
         failure = child.failure
+        if failure and failure.is_drivers:
+            raise check_failed(failure.message)
         if has_servers and child.longest_stall_s() > HARMLESS_DELAY_S:
             run.unknown("the tests failed while the machine was busy, so run them again")
         if failure and failure.kind == FailedAssertion.__name__:

@@ -134,6 +134,27 @@ def test_the_instructor_gets_the_failed_hidden_test_with_its_values(tmp_path, fo
     assert all("line 4," in line for line in full.evidence if line.startswith("the test cell"))
 
 
+@pytest.mark.parametrize(
+    ("name", "lesson", "answer", "outcome"),
+    [
+        ("rewrite.rewrite_asserts", [MAJORITY, MAJORITY_TESTS], MAJORITY, "unknown"),
+        ("rewrite.rewrite_asserts", [MAJORITY, f"majority(3)\n{hidden('assert majority(4)')}"], MAJORITY, "unknown"),
+        ("pytest_assertrepr_compare", [MAJORITY, MAJORITY_TESTS], WRONG, "fail"),
+    ],
+)
+def test_a_name_that_pytest_lacks_is_not_blamed_on_the_answer(judge, name, lesson, answer, outcome):
+    verdict = judge(lesson, [f"import _pytest.assertion.rewrite\ndel _pytest.assertion.{name}\n{answer}"])
+    assert verdict.outcome.value == outcome and "raised" not in verdict.summary, verdict
+
+
+@pytest.mark.parametrize(("stall_s", "outcome"), [(0, "fail"), (60, "unknown")])
+def test_a_failure_on_servers_is_unknown_after_a_stall(judge, monkeypatch, stall_s, outcome):
+    monkeypatch.setattr(process.Child, "longest_stall_s", lambda child: stall_s)
+    setup = "from labsupport import Redis\nserver = Redis.shared().start()"
+    verdict = judge([setup, MAJORITY, f"assert server.url\n{MAJORITY_TESTS}"], [WRONG], interactive=True)
+    assert verdict.outcome.value == outcome and ("was busy" in verdict.summary) == bool(stall_s), verdict
+
+
 def test_a_failure_in_a_loop_shows_the_loops_variables(judge):
     tests = "for k in [1]: pass\nfor n in range(3, 9):\n    size = majority(n)\n    assert 2 * size > n"
     assert judge([MAJORITY, tests], [WRONG]).summary.endswith("in the loop, with n = 4")

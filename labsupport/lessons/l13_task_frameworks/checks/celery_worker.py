@@ -14,6 +14,7 @@ from collections.abc import Callable
 from importlib.machinery import ModuleSpec
 from typing import Any
 
+from labsupport.observe.child import own_work
 from labsupport.observe.child.main import pass_breakpoints
 from labsupport.processes import platforms
 
@@ -23,9 +24,10 @@ POOL_POLL_S = 0.03
 
 def run_celery(given: Any, tell: Callable[..., None], rabbit_url: str, store_url: str, queue: str) -> None:
     """Run a worker with one pool process until it is killed."""
-    from celery.apps import worker
-    from celery.concurrency.asynpool import AsynPool
-    from celery.exceptions import SecurityWarning
+    with own_work():
+        from celery.apps import worker
+        from celery.concurrency.asynpool import AsynPool
+        from celery.exceptions import SecurityWarning
 
     warnings.simplefilter("ignore", SecurityWarning)  # A container may run the notebook as root.
     # This handler would print pages of output whenever the check asks for the worker's stack.

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.errors import ServiceError
-from labsupport.observe.child import ChildEnded, Tell, reports
+from labsupport.observe.child import ChildEnded, Tell, own_work, reports
 from labsupport.observe.child.failures import display_name
 from labsupport.observe.child.recording import relay
 from labsupport.observe.child.reporting import learner_frames, user_frames
@@ -102,7 +102,8 @@ def start_context(java: str, directory: pathlib.Path) -> SparkContext:
     settings = {**SETTINGS, **java_settings(directory), "spark.eventLog.dir": directory.as_uri()}
     settings["spark.driver.extraJavaOptions"] += f' -Duser.home="{directory}"'
     launch_driver(settings, directory / "log")
-    jvm: Any = SparkContext._jvm
+    with own_work():
+        jvm: Any = SparkContext._jvm
     try:
         users = jvm.org.apache.hadoop.security.UserGroupInformation
         users.setLoginUser(users.createRemoteUser("answer"))
