@@ -56,13 +56,16 @@ def test_a_lesson_runs_as_it_is_given_out_and_then_its_solutions_pass(lesson, om
         if omitted:
             book.nb.cells = [cell for cell in book.nb.cells if cell.id not in cell_ids(lesson, omitted)]
         numbers = [number for number, cell in enumerate(book.nb.cells) if cell.cell_type == "code"]
-        cleanup = [numbers.pop()] if book.nb.cells[numbers[-1]].id == "cleanup" else []
+        # The solutions need the servers, so the clean-up and Going further wait for them.
+        ends = (number for number in numbers if book.nb.cells[number].id in ("cleanup", "going-further-setup"))
+        end = next(ends, len(book.nb.cells))
         try:
-            book.execute_cell(numbers)
+            book.execute_cell([number for number in numbers if number < end])
         finally:
             _keep(book.nb, f"{lesson}-in_part" if omitted else lesson)
-        _says_what_is_true(book.nb.cells, lesson, "not started")
-        book.execute_cell([*solved(book.nb.cells, lesson), *cleanup])
+        _says_what_is_true(book.nb.cells[:end], lesson, "not started")
+        book.execute_cell([*solved(book.nb.cells[:end], lesson), *(number for number in numbers if number >= end)])
+        _keep(book.nb, f"{lesson}-solved")
         _says_what_is_true(book.nb.cells, lesson, "pass")
 
 

@@ -15,7 +15,8 @@ from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, contradictions, verdicts
 
-MARKER_ID = re.compile(r"sitting-\d+")
+FURTHER = "going-further"
+MARKER_ID = re.compile(rf"sitting-\d+|{FURTHER}")
 # A folded cell may use this test to keep an object from its earlier run.
 GUARDED_NAME = re.compile(r'^if "(\w+)" not in globals\(\):', re.MULTILINE)
 
@@ -31,10 +32,14 @@ def sittings(lesson: str) -> list[list[dict]]:
     return groups
 
 
+def required_sittings(lesson: str) -> list[list[dict]]:
+    return [cells for cells in sittings(lesson) if cells[0]["id"] != FURTHER]
+
+
 LESSONS = sorted(path.stem for path in (ROOT / "solutions").glob("*.ipynb"))
 DIVIDED = [lesson for lesson in LESSONS if len(sittings(lesson)) > 1]
 SITTINGS = [(lesson, number) for lesson in DIVIDED for number in range(1, len(sittings(lesson)) + 1)]
-LATER_SITTINGS = [(lesson, number) for lesson, number in SITTINGS if number > 1]
+LATER_SITTINGS = [(lesson, number) for lesson, number in SITTINGS if 1 < number <= len(required_sittings(lesson))]
 
 
 def code_of(lesson: str, number: int) -> dict[str, str]:
@@ -75,7 +80,7 @@ def test_a_sitting_defines_every_name_that_it_uses(lesson, number):
 @pytest.mark.parametrize(("lesson", "number"), LATER_SITTINGS)
 def test_a_sitting_begins_with_its_estimated_time_and_a_setup_cell(lesson, number):
     marker, setup, *_ = sittings(lesson)[number - 1]
-    opening = rf"\*\*Sitting {number} of {len(sittings(lesson))}\*\* \(an estimated \d+ to \d+ minutes\)\."
+    opening = rf"\*\*Sitting {number} of {len(required_sittings(lesson))}\*\* \(an estimated \d+ to \d+ minutes\)\."
     assert re.match(opening, marker["source"])
     assert (marker["id"], setup["id"]) == (f"sitting-{number}", f"sitting-{number}-setup")
     assert "sitting" in setup["metadata"]["tags"]
@@ -83,7 +88,19 @@ def test_a_sitting_begins_with_its_estimated_time_and_a_setup_cell(lesson, numbe
 
 @pytest.mark.parametrize("lesson", [lesson for lesson in LESSONS if lesson != "primer"])
 def test_the_clean_up_needs_no_other_cell(lesson):
-    assert undefined_names([code_of(lesson, len(sittings(lesson)))["cleanup"]]) == set()
+    assert undefined_names([code_of(lesson, len(required_sittings(lesson)))["cleanup"]]) == set()
+
+
+@pytest.mark.parametrize("lesson", [lesson for lesson in LESSONS if sittings(lesson) != required_sittings(lesson)])
+def test_going_further_follows_the_end_of_the_lesson_and_holds_nothing_that_is_required(lesson):
+    *_, required, (marker, setup, *topics, cleanup) = sittings(lesson)
+    assert [cell["id"] for cell in required[-2:]] == ["cleanup", "next"]
+    opening = r"## Going further\n\nThis sitting is optional \(an estimated \d+ to \d+ minutes\)"
+    assert re.match(opening, marker["source"])
+    assert (setup["id"], cleanup["id"]) == (f"{FURTHER}-setup", f"{FURTHER}-cleanup")
+    assert "sitting" in setup["metadata"]["tags"]
+    assert "clean_up()" in cleanup["source"] and undefined_names([cleanup["source"]]) == set()
+    assert [cell["id"] for cell in topics if re.match(r"x-|check-|live$|a-\d\d-incident", cell["id"])] == []
 
 
 def has_practice(cells: list[dict]) -> bool:
@@ -97,15 +114,17 @@ def has_practice(cells: list[dict]) -> bool:
 
 
 @pytest.mark.parametrize("lesson", LESSONS)
-def test_the_learner_writes_code_in_every_sitting(lesson):
-    assert [number for number, cells in enumerate(sittings(lesson), start=1) if not has_practice(cells)] == []
+def test_the_learner_writes_code_in_every_required_sitting(lesson):
+    assert [number for number, cells in enumerate(required_sittings(lesson), start=1) if not has_practice(cells)] == []
 
 
 @pytest.mark.long
 @pytest.mark.usefixtures("scratch")
 @pytest.mark.parametrize(("lesson", "number"), SITTINGS)
 def test_a_sitting_runs_alone_in_a_fresh_kernel(lesson, number):
-    wanted = {*code_of(lesson, number), "cleanup"}
+    wanted = set(code_of(lesson, number))
+    if f"{FURTHER}-cleanup" not in wanted:
+        wanted.add("cleanup")
     with opened(ROOT / "solutions" / f"{lesson}.ipynb", given.lessons()) as book:
         indexes = [index for index, cell in enumerate(book.nb.cells) if cell.id in wanted]
         book.execute_cell(indexes)

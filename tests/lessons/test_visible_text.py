@@ -70,9 +70,10 @@ NUMBERED = [lesson for lesson in LESSONS if lesson != "primer"]
 
 
 @pytest.mark.parametrize("lesson", NUMBERED)
-def test_a_title_cell_has_only_the_question_the_objectives_the_time_and_the_prerequisites(lesson):
+def test_a_title_cell_has_only_the_opening_the_question_the_objectives_the_time_and_the_prerequisites(lesson):
     openings = ("# ", "**The question:**", "After this ", "- ", "*Time:*", "*Builds on:*", "*Before you start:*")
-    assert [text for text in cells(lesson)[0]["source"].split("\n\n") if not text.startswith(openings)] == []
+    paragraphs = cells(lesson)[0]["source"].split("\n\n")
+    assert [text for text in paragraphs if not text.startswith(openings)] in ([], [paragraphs[1]])
 
 
 @pytest.mark.parametrize("lesson", NUMBERED)

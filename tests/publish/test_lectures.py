@@ -101,9 +101,22 @@ def test_a_lecture_is_complete_and_has_no_solution(number):
     assert [line for line in secret if any(line in one.source for one in lecture.cells)] == []
     assert "**The question:**" in texts(lecture)[0]
     assert set(cell(lesson, "summary").source.split()) - set(shown.split()) <= set(re.findall(r"\S*[\[\]]\S*", source))
+    assert projected(lecture)[-1].startswith("## Summary")
     assert "## Demonstration: " in shown
     assert not any("panel.play(" in text for text in projected(lecture))  # The class need not read the widgets' code.
     assert lecture.cells[-1].source.endswith("clean_up()")
+
+
+def test_the_side_topics_come_before_the_summary_without_their_directions():
+    parts = [
+        "# Title\n\nThe question.",
+        "## Summary\n\n- LAST",
+        "## Going further\n\nKERNEL",
+        "### Side\n\n![a](a.svg)",
+    ]
+    lecture, _ = lecture_of(new_notebook(cells=[new_markdown_cell(text) for text in parts]))
+    assert [text.splitlines()[0] for text in projected(lecture)] == ["# Title", "## Side", "## Summary"]
+    assert "KERNEL" not in json.dumps(lecture)
 
 
 def test_learners_do_not_get_the_keys():

@@ -2,7 +2,8 @@
 
 A cell that has one of Jupyter's slide types is treated as that type says. Of the other cells, the title, the figures,
 the predictions, the demonstration and the summary become slides. Each remaining paragraph becomes a speaker's note of
-a slide in its section, or of the preceding slide if the section has none. The slides keep the lesson's order.
+a slide in its section, or of the preceding slide if the section has none. The slides keep the lesson's order,
+except that *Going further* comes before the summary.
 
 A poll reveals its answer on its own slide, unless a demonstration stands between its `predict` and its `saw`. The
 answer then follows that demonstration, so the order is always vote, demonstration, answer.
@@ -26,9 +27,9 @@ from labsupport.publish.lectures.blocks import Block
 
 # These sections, cells and paragraphs are for a learner who works through the notebook.
 OMITTED_SECTION = re.compile(
-    r"Exercise \d|Activity:|(Your predictions|Key terms|Review questions|Further reading|Clean up)$"
+    r"Exercise \d|Activity:|(Your predictions|Key terms|Review questions|Further reading|Clean up|Going further)$"
 )
-OMITTED_CELL = re.compile(r"sitting-\d+$")
+OMITTED_CELL = re.compile(r"(sitting-\d+|going-further-cleanup-text)$")
 OMITTED_PARAGRAPH = ("*Time:*", "*Builds on:*", "*Before you start:*", "*To run this notebook", "**Try ")
 PROJECTED = ("slide", "subslide", "fragment")
 SUMMARY_CHARACTERS = 800  # A longer summary is divided among several slides.
@@ -52,7 +53,7 @@ class Part:
 
 def lecture(solved: str, warn: Callable[[str], None]) -> NotebookNode:
     """Return the lecture for a solved notebook, which is JSON text. Call `warn` for each part that is missing."""
-    lesson = list(blocks.split(solved))
+    lesson = _with_summary_last(list(blocks.split(solved)))
     demo = demonstration.cells(lesson, warn)
     first_shown = next((index for index, block in enumerate(demo) if demonstration.SHOWN in block.tags), 0)
     lesson = list(live.arranged(_without_repeated_figures(lesson), demo))
@@ -69,6 +70,16 @@ def lecture(solved: str, warn: Callable[[str], None]) -> NotebookNode:
         cells.append(new_code_cell(CLEAN_UP, id="lecture-cleanup", metadata={"slideshow": {"slide_type": "skip"}}))
     metadata = {key: conversion.NOTEBOOK_METADATA[key] for key in ("kernelspec", "language_info")}
     return nbformat.from_dict(new_notebook(cells=cells, metadata=metadata))
+
+
+def _with_summary_last(lesson: list[Block]) -> list[Block]:
+    headings = [block.heading for block in lesson]
+    try:
+        summary = headings.index("Summary")
+        further = headings.index("Going further", summary)
+    except ValueError:
+        return lesson
+    return [*lesson[:summary], *lesson[further:], *lesson[summary:further]]
 
 
 def _without_repeated_figures(lesson: Sequence[Block]) -> list[Block]:
