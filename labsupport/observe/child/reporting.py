@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from labsupport.copying.own_modules import is_compiled_source
+from labsupport.errors import ServiceError
 from labsupport.observe.child import reports
 from labsupport.observe.child.recording.recorder import Recorder
 
@@ -75,13 +76,15 @@ class DriverError(Exception):
 
 @contextlib.contextmanager
 def own_work(tell: Tell | None = None) -> Iterator[None]:
-    """Turn any exception of a block into `DriverError`. Pass `tell` if that exception would not end the driver.
+    """Turn a block's exception into `DriverError`. Pass `tell` if that exception would not end the driver.
 
     A traceback cannot tell whose fault an exception is, because a wrong result raises one in the driver's lines too.
     So a driver marks the work that nothing in an answer can break, such as the use of a library's private name.
     """
     try:
         yield
+    except ServiceError:  # This explains itself, and is no bug of the course.
+        raise
     except Exception as cause:
         error = DriverError(f"{type(cause).__name__}: {cause}")
         if tell:

@@ -101,8 +101,8 @@ def start_context(java: str, directory: pathlib.Path) -> SparkContext:
     os.environ.update(variables(java, directory), SPARK_CONF_DIR=str(directory), PYTHONPATH=orphans.python_path())
     settings = {**SETTINGS, **java_settings(directory), "spark.eventLog.dir": directory.as_uri()}
     settings["spark.driver.extraJavaOptions"] += f' -Duser.home="{directory}"'
-    launch_driver(settings, directory / "log")
     with own_work():
+        launch_driver(settings, directory / "log")
         jvm: Any = SparkContext._jvm
     try:
         users = jvm.org.apache.hadoop.security.UserGroupInformation
