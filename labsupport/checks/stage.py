@@ -442,6 +442,7 @@ class Stage:
         timer = self._progress_timer(actor, silence_s)
         done = progress()
         began_at = time.monotonic()
+        worked_s = 0.0
         self.run.scene.expired_wait = None
         for _ in self.run.polls(LOOK_S):
             # Check whether the process has exited before evaluating `condition`. In the opposite order, a process that
@@ -467,12 +468,15 @@ class Stage:
                 continue
             if self._was_suspended(actor) or self._round_trip_s() >= SLOW_SERVER_S:
                 timer = self._progress_timer(actor, silence_s)
-            elif not timer.grant_grace_period():
+            elif timer.grant_grace_period():
+                worked_s = actor.worked_s
+            else:
                 break
         actor.sync()
         if result := condition():
             return result
-        self.run.scene.expired_wait = Wait(actor, began_at, time.monotonic())
+        was_computing = actor.worked_s - worked_s > GRACE_PERIOD_S / 2
+        self.run.scene.expired_wait = Wait(actor, began_at, time.monotonic(), was_computing)
         return None
 
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None, *, requirement: Cited = "") -> T:

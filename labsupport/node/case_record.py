@@ -168,7 +168,7 @@ class CaseRecord:
         setup: The first events of the processes that an earlier test case has started, such as their subscriptions.
         output: What the learner's code has printed and logged, in the earlier test cases too.
         escaped: A library's exception with which the learner's code ended, unless the case demands exceptions.
-        timeout: The check's last wait, if it timed out.
+        timeout: The check's last wait, if it timed out while the code was still working.
     """
 
     title: str

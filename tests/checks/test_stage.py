@@ -97,11 +97,35 @@ def test_a_card_tells_of_a_timeout_only_if_it_ended_the_case(tmp_path, store, go
     assert told == ([] if goes_on else [", while your code was at line 5: `time.sleep(600)`."]), card
 
 
+@pytest.mark.parametrize(
+    ("line", "is_working"),
+    [("store.blpop('jobs')", False), pytest.param("while True: sum(range(10**6))", True, marks=pytest.mark.long)],
+)
+def test_a_card_tells_of_a_timeout_only_if_the_code_was_working(tmp_path, store, line, is_working):
+    def play(actors, worker):
+        actors.until(lambda: asked(actors, "first"), "a request", by=worker)
+        actors.must(actors.happens(lambda: False, silence_s=0.1, by=worker), misconception="", sentence="no key")
+
+    lines = f"store = redis.Redis.from_url(url, socket_timeout=None); store.get('first'); {line}"
+    card = top_of_card(tmp_path, store, lines, play)
+    assert "No key" in card and ("stopped waiting" in card) == is_working, card
+
+
 @pytest.mark.parametrize(("caught", "mentions"), [("TimeoutError", 1), ("redis.RedisError", 0)])
 @pytest.mark.parametrize("play", [demands_a_key, waits_for_a_key])
 def test_a_card_names_an_exception_once_if_it_escaped(tmp_path, store, play, caught, mentions):
     card = top_of_card(tmp_path, store, f"try: store.execute_command('NONSENSE'); except {caught}: pass", play)
     assert card.count("ResponseError") == mentions, card
+
+
+def test_a_card_omits_an_exception_after_which_the_case_restarted_the_code(tmp_path, store):
+    def play(actors, worker):
+        worker.wait(stage.SERVERS_S)
+        assert worker.failure.kind == "ResponseError"
+        demands_a_key(actors, actors.launch("worker", call_it, url=actors.wire.relay(store.url, "worker")))
+
+    card = top_of_card(tmp_path, store, "if store.incr('lives') % 2: store.execute_command('NONSENSE')", play)
+    assert "No key was set" in card and "ResponseError" not in card, card
 
 
 def forbids_a_key(actors: Stage, worker) -> None:

@@ -64,6 +64,10 @@ def assemble(
     if not found:
         return None
     events = [one.event for one in found]
+    # A case that has started another process has gone on, so no exception before that has ended it.
+    launched_at = max((child.began for child in activities), default=-math.inf)
+    since_launch = [one for one in found if one.event.at_s > launched_at]
+    escaped = None if scene.expects_exceptions else _final_escape(since_launch)
     proof = _proof_in(found, setup, scene.proof, activities)
     opening, is_named = choose_opening(events, proof, got, scene.expects_exceptions)
     earlier = _shortened_setup(setup, opening, began_at)
@@ -82,7 +86,7 @@ def assemble(
         is_named,
         tuple(map(masked, findings)),
         tuple(earlier),
-        escaped=None if scene.expects_exceptions else _final_escape(found),
+        escaped=escaped,
         timeout=_timeout(scene, activities),
     )
 
@@ -99,11 +103,14 @@ def _final_escape(found: Sequence[_Found]) -> Raised | None:
 
 
 def _timeout(scene: Scene, activities: Mapping[Child, Activity]) -> Timeout | None:
+    """Return the last wait if it expired while the code was computing or in a `sleep`. Idle code lacked no time."""
     wait = scene.expired_wait
     if wait is None:
         return None
     line = activities[wait.actor].line_at(wait.ended_at) if wait.actor in activities else None
-    return Timeout(wait.ended_at - wait.began_at, line.place if line else None)
+    place = line.place if line else None
+    was_working = wait.was_computing or (place and "sleep(" in place.code)
+    return Timeout(wait.ended_at - wait.began_at, place) if was_working else None
 
 
 def _proof_in(

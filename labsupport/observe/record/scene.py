@@ -22,6 +22,7 @@ class Wait(NamedTuple):
     actor: Child
     began_at: float
     ended_at: float
+    was_computing: bool
 
 
 @dataclasses.dataclass
