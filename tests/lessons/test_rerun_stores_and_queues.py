@@ -48,9 +48,10 @@ def run_edited(lesson, cell_id, old, new):
 
 def test_edits_of_the_first_workers_and_of_an_answer_take_effect(tmp_path):
     with opened("12_work_queues", tmp_path) as lesson:
-        lesson.run_cleanly("setup", "services", "document-producer", "document-worker")
-        shown = run_edited(lesson, "document-worker", "{a + b}", "{a * b}")
-        assert "= 24" in shown and "= 10" not in shown
+        lesson.run_cleanly("setup", "services", "helpers", "ack-last")
+        run_edited(lesson, "ack-last", 'job["a"] + job["b"]', 'job["a"] * job["b"]')
+        shown = lesson.run("kill-table").text
+        assert "the result is 6" in shown and "the result is 5" not in shown
 
         assert "total: 15" in lesson.run_cleanly("sitting-2-setup", "x-12-1", "own-12-1")
         run_edited(lesson, "x-12-1", 'job["a"] + job["b"]', 'job["a"] * job["b"]')
@@ -83,10 +84,10 @@ def test_edits_of_a_celery_task_and_of_an_answer_take_effect(tmp_path):
 @pytest.mark.long
 def test_queue_experiments_recover_from_a_broker_error_and_from_later_cells(tmp_path):
     with opened("12_work_queues", tmp_path) as lesson:
-        lesson.run_cleanly("setup", "services", "helpers", "script", "script")
-        source = lesson.cells["first-try"].source
-        assert "NOT_FOUND" in str(lesson.run("first-try", source.replace('exchange=""', 'exchange="typo"')).errors)
-        lesson.run_cleanly("first-try", "share-run")
+        lesson.run_cleanly("setup", "services", "helpers", "script", "script", "sitting-2-setup")
+        source = lesson.cells["poison-run"].source
+        assert "NOT_FOUND" in str(lesson.run("poison-run", source.replace('exchange=""', 'exchange="typo"')).errors)
+        lesson.run_cleanly("poison-run", "dead-letter")
         servers = lesson.state().servers
         lesson.run_cleanly("setup", "services", "sitting-2-setup", "two-workers", "drain-run", "drain-run")
         assert lesson.state().servers == servers
