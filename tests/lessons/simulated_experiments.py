@@ -17,7 +17,7 @@ from labsupport.view import open_views
 NEEDS = {
     "01": "setup network-nodes",
     "07": "sitting-2-setup",
-    "10": "sitting-4-setup",
+    "10": "sitting-2-setup",
     "16": "setup retrying",
 }
 # For each challenge in turn, a setting that meets it. They include those that the folded explanations name.

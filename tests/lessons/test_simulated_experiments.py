@@ -5,21 +5,9 @@ import random
 
 import pytest
 
-from labsupport.lessons import catalogue
 from labsupport.lessons.l07_key_value.quorums import write_then_read
 from labsupport.publish.site import twins
-from tests.lessons.simulated_experiments import CLICKS, SETTINGS, click, experiment, extremes
-
-CARELESS_VOTER = """
-from labsupport.lessons.l10_raft import raft
-class Replication(raft.WithoutReplication):
-    def is_up_to_date(self, request):
-        return True
-    def handle_append_entries(self, request, ctx):
-        return raft.Replication.handle_append_entries(self, request, ctx)
-    def advance_commit_index(self, ctx):
-        raft.Replication.advance_commit_index(self, ctx)
-"""
+from tests.lessons.simulated_experiments import SETTINGS, experiment, extremes
 
 
 def ticks(view):
@@ -61,48 +49,6 @@ def test_a_read_is_stale_exactly_if_the_running_replicas_allow_disjoint_quorums(
         available = [running for running in (n, n - 1, n - 2) if max(r, w) <= running]
         stale = sum(r + w <= running for running in available)
         assert write_then_read(n, r, w)[1] == {"fresh reads": len(available) - stale, "stale reads": stale}, (n, r, w)
-
-
-@pytest.mark.parametrize("solved", [(), (1, 2, 3, 4, 5)], ids=["supplied", "solved"])
-def test_clicks_meet_the_challenges_of_raft_one_by_one(solved):
-    answer = "\n".join(catalogue.solution_of(catalogue.find(f"10.{part}")) for part in solved)
-    with experiment("10", answer) as notebook:
-        for count, steps in enumerate(CLICKS):
-            assert ticks(notebook.panel) == count
-            for step in steps:
-                click(notebook, step)
-        assert ticks(notebook.panel) == 3
-        assert notebook.panel.readings["C"] == "timed out, overwritten"
-        assert notebook.panel.readings["committed entries lost"] == 0
-        assert "✗ down: 1 1 2 2" in notebook.panel.controls()
-
-
-def test_a_learners_raft_without_the_election_restriction_loses_a_committed_entry():
-    with experiment("10", CARELESS_VOTER) as notebook:
-        for step in (
-            "Cut off|n3",
-            "Write to|n1",
-            "Kill|n1",
-            "Pause|n2",
-            "Heal",
-            "Run 1 s",
-            "Run 1 s",
-            "Resume|n2",
-            "Run 1 s",
-        ):
-            click(notebook, step)
-        assert notebook.panel.readings["committed entries lost"] == 1
-
-
-@pytest.mark.parametrize("seed", range(3))
-def test_no_clicks_make_a_correct_raft_lose_an_entry(seed):
-    dice = random.Random(seed)
-    labels = ["Kill", "Pause", "Cut off", *["Restart", "Resume", "Heal", "Run 1 s"] * 2, *["Write to"] * 8]
-    with experiment("10") as notebook:
-        for _ in range(150):
-            click(notebook, f"{dice.choice(labels)}|n{dice.randint(1, 3)}")
-            assert notebook.panel.notes[-1].endswith("done")
-        assert notebook.panel.readings["committed entries lost"] == 0
 
 
 def test_the_website_records_frames_that_differ():

@@ -55,7 +55,7 @@ LESSON = Lesson(
                 Requirement(
                     6,
                     "The server resets its election timer when it grants a vote, and at no other point in your code. "
-                    "An unelectable candidate must not be able to delay the other servers' elections.",
+                    "A candidate whose log is too old to win must not be able to delay the other servers' elections.",
                     ["any_message_calms_it"],
                     known_as=["timer"],
                 ),

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import string
-from typing import Any
+from typing import Any, NamedTuple
 
 from labsupport.errors import LearnerError
 from labsupport.lessons.l10_raft.log import Entry
 from labsupport.lessons.l10_raft.messages import WriteKey
+from labsupport.lessons.l10_raft.yours import whose_code
 from labsupport.node.contract import Node
 from labsupport.node.messages import RequestFailed
 from labsupport.sim.core import Core, Property
@@ -38,14 +39,22 @@ class _Writer(Node):
             self.responses[value] = "refused"
 
 
+class _Commit(NamedTuple):
+    index: int
+    entry_term: int
+    commit_term: int  # This is the term of the server that first applied the entry.
+    is_late: bool  # The client had timed out by then.
+
+
 class _LogWatcher(Property):
     """Compare each server's log with its previous state after every event. This never ends the run."""
 
     hears = ("applied", "leader")
 
     def __init__(self) -> None:
-        self.stored: dict[tuple[str, int], Entry] = {}  # The key is a server's name and a log index.
-        self.committed: dict[str, tuple[int, int]] = {}  # This holds the index and the term of each value.
+        # The key is a server and a log index. A restart makes a new server, so a crash overwrites nothing.
+        self.stored: dict[tuple[Node, int], Entry] = {}
+        self.committed: dict[str, _Commit] = {}
         self.overwritten: set[str] = set()
         self.lost: set[str] = set()
         self.outdated_voters: set[str] = set()
@@ -53,32 +62,40 @@ class _LogWatcher(Property):
     def after(self, world: Core, name: str, node: Any) -> str:
         if name != CLIENT and node is not None:
             for index, entry in enumerate(node.log, node.log.last_included_index + 1):
-                previous = self.stored.get((name, index), entry)
+                previous = self.stored.get((node, index), entry)
                 if previous.term != entry.term and (value := _value_of(previous.command)):
                     self.overwritten.add(value)
-                self.stored[name, index] = entry
+                self.stored[node, index] = entry
+            for server in world.nodes.values():
+                if getattr(server, "role", "") == "leader":
+                    self.lost |= self._lacked_by(server)
         return ""
 
     def heard(self, world: Core, node: str, what: str, facts: dict[str, Any]) -> str:
+        servers: dict[str, Any] = world.nodes
         if what == "leader":
-            servers: dict[str, Any] = world.nodes
-            self.lost |= self._lacked_by(servers[node])
             for name, server in servers.items():
                 has_voted = server and (server.current_term, server.voted_for) == (facts["term"], node)
-                if has_voted and self._lacked_by(server):
+                if name != node and has_voted and self._lacked_by(server):
                     self.outdated_voters.add(name)
-        elif value := _value_of(facts["command"]):
-            self.committed.setdefault(value, (facts["index"], facts["term"]))
+        elif (value := _value_of(facts["command"])) and value not in self.committed:
+            writer: Any = world.hosts[CLIENT].node
+            self.committed[value] = _Commit(
+                index=facts["index"],
+                entry_term=facts["term"],
+                commit_term=servers[node].current_term,
+                is_late=writer.responses.get(value) == "timed out",
+            )
         return ""
 
     def _lacked_by(self, server: Any) -> set[str]:
         """Return the values that were committed in terms up to the server's own, and are missing from its log."""
         return {
             value
-            for value, (index, term) in self.committed.items()
-            if term <= server.current_term
-            and index > server.log.last_included_index
-            and server.log.term_at(index) != term
+            for value, commit in self.committed.items()
+            if commit.commit_term <= server.current_term
+            and commit.index > server.log.last_included_index
+            and server.log.term_at(commit.index) != commit.entry_term
         }
 
 
@@ -108,6 +125,11 @@ class Playground(World):
         self.run(until_s=2)
         self._watcher: Any = self.properties[0]
         self._writer: Any = self[CLIENT]
+        self._whose_code = whose_code(server)
+
+    def running(self) -> str:
+        """Return whose code the servers run, such as "the supplied Raft"."""
+        return self._whose_code
 
     def write(self, server: str) -> None:
         """Send the next of the values A, B, C and so on to `server`, as soon as the world runs."""
@@ -129,19 +151,29 @@ class Playground(World):
         return set(self._watcher.committed)
 
     @property
+    def committed_late(self) -> set[str]:
+        """The values that were committed after their writes had timed out."""
+        return {value for value, commit in self._watcher.committed.items() if commit.is_late}
+
+    @property
+    def lost(self) -> set[str]:
+        """The committed values that a leader of the same or a later term has lacked. A correct Raft has none."""
+        return set(self._watcher.lost)
+
+    @property
     def overwritten(self) -> set[str]:
         """The values whose entries a server has replaced with others."""
         return set(self._watcher.overwritten)
 
     @property
     def outdated_voters(self) -> set[str]:
-        """The servers that have voted for an election's winner while they lacked a committed entry."""
+        """The servers that have helped to elect another server while they lacked a committed entry."""
         return set(self._watcher.outdated_voters)
 
     def outcomes(self) -> dict[str, Any]:
         """Return how many committed entries a later leader has lacked, and the fate of each of the latest writes."""
-        outcomes: dict[str, Any] = {"committed entries lost": len(self._watcher.lost)}
-        fates = {"committed": self.committed, "overwritten": self.overwritten}
+        outcomes: dict[str, Any] = {"committed entries lost": len(self.lost)}
+        fates = {"committed": self.committed, "overwritten": self.overwritten, "lost": self.lost}
         for value, response in list(self._writer.responses.items())[-LISTED_WRITES:]:
             outcomes[value] = ", ".join([response, *(fate for fate, values in fates.items() if value in values)])
         return outcomes

@@ -50,6 +50,7 @@ def your_raft(written: Mapping[str, Any] | None = None) -> type[raft.Server]:
         )
     combined: type[raft.Server] = raft.Raft
     origins = []
+    own_parts = []
     for part in PARTS:
         answer: Any = written.get(part.__name__)
         exercise_base = getattr(raft, f"Without{part.__name__}")
@@ -61,7 +62,19 @@ def your_raft(written: Mapping[str, Any] | None = None) -> type[raft.Server]:
             subclass = next(cls for cls in copy.__mro__ if exercise_base in cls.__bases__)
             subclass.__bases__ = tuple(combined if base is exercise_base else base for base in subclass.__bases__)
             combined = copy
-    return type("Raft", (combined,), {"__doc__": " · ".join(origins), "__module__": "__main__"})
+            own_parts.append(part.__name__)
+    attributes = {"__doc__": " · ".join(origins), "__module__": "__main__", "_OWN_PARTS": tuple(own_parts)}
+    return type("Raft", (combined,), attributes)
+
+
+def whose_code(server: type) -> str:
+    """Return who wrote a class that `your_raft` has assembled, or the name of any other class."""
+    own_parts = vars(server).get("_OWN_PARTS")
+    if own_parts is None:
+        return server.__name__
+    if len(own_parts) == len(PARTS):
+        return "your Raft"
+    return f"the supplied Raft with your {', '.join(own_parts)}" if own_parts else "the supplied Raft"
 
 
 def _has_stub(cls: type) -> bool:
