@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import dataclasses
 import string
-from typing import Any, NamedTuple
+from typing import Any
 
 from labsupport.errors import LearnerError
 from labsupport.lessons.l10_raft.log import Entry
@@ -39,7 +40,8 @@ class _Writer(Node):
             self.responses[value] = "refused"
 
 
-class _Commit(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class _Commit:
     index: int
     entry_term: int
     commit_term: int  # This is the term of the server that first applied the entry.
