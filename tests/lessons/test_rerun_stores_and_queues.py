@@ -96,7 +96,7 @@ def test_queue_experiments_recover_from_a_broker_error_and_from_later_cells(tmp_
 @pytest.mark.long
 def test_a_stopped_worker_in_the_notebook_does_not_spoil_the_audit(tmp_path):
     with opened("12_work_queues", tmp_path) as lesson:
-        lesson.run_cleanly("sitting-2-setup", "send", "x-12-1", "own-12-1")
+        lesson.run_cleanly("sitting-2-setup", "x-12-1", "own-12-1")
         for cell_id in ("own-12-1", "real-run"):
             assert lesson.run("own", OWN_WORKER, stop_on="waiting").stopped
             lesson.run_cleanly(cell_id)
