@@ -61,21 +61,22 @@ on_rabbitmq = pytest.mark.xdist_group("rerun-rabbitmq")
 
 @on_nats
 def test_a_setup_cell_that_runs_twice_keeps_its_server(nats):
-    nats.run_cleanly("first-lines")
+    nats.run_cleanly("wildcards")
     servers = nats.state().servers
-    nats.run_cleanly("setup", "fan-out-run")
+    nats.run_cleanly("setup", "wildcards")
     assert nats.state().servers == servers
 
 
 @on_nats
-def test_an_edit_of_the_first_nats_programs_takes_effect(nats):
-    nats.run_cleanly("first-lines", "document-program", "document-run")
-    assert "greetings Hei, world!" in run_edited(nats, "first-lines", "Hello", "Hei").text
-    nats.run("mine", "old_pid = greeter.pid")
-    run_edited(nats, "document-program", "print(", 'print("edited:", ')
-    nats.run_cleanly("document-run")
-    run_edited(nats, "publish-try", "...", 'await nc.publish("greetings", b"Good morning!")')
-    output_until(nats, "greeter", "edited: Good morning!")
+def test_an_edit_of_a_nats_program_or_an_answer_takes_effect(nats):
+    nats.run_cleanly("wildcards")
+    assert "office.light" in run_edited(nats, "wildcards", "office.heat", "office.light").text
+    nats.run_cleanly("sitting-3-setup", "x-04-3", "orders-example", "try-04-3")
+    output_until(nats, "process", '"total": 42')
+    nats.run("mine", "old_pid = process.pid")
+    run_edited(nats, "x-04-3", "= await price(order)", "= 2 * await price(order)")
+    nats.run_cleanly("try-04-3")
+    output_until(nats, "process", '"total": 84')
     assert nats.run("mine", "import psutil\npsutil.pid_exists(old_pid)").text == "False"
 
 
@@ -83,9 +84,10 @@ def test_an_edit_of_the_first_nats_programs_takes_effect(nats):
 def test_an_experiment_runs_again_after_a_stop_during_a_round_trip(nats):
     # While the server is paused, the round trip is certain to be waiting for its PONG.
     waiting = "server.nodes[0].pause(); asyncio.get_running_loop().call_later(0.1, print, 'waiting'); await nc.flush()"
-    assert run_edited(nats, "race-run", "await nc.flush()", waiting, stop_on="waiting").stopped
+    run_edited(nats, "race-helpers", "await nc.flush()", waiting)
+    assert nats.run("race-run", stop_on="waiting").stopped
     assert nats.run("mine", "server.recover()\nprint('resumed')").text == "resumed\n"
-    nats.run_cleanly("race-run")
+    nats.run_cleanly("race-helpers", "race-run")
 
 
 @on_nats

@@ -47,8 +47,8 @@ def kernel(shared_kernel):
         ('check("04.1", subscriber)', "check-04-1", FIRST),
         ('check("04.3", consume)', "", THIRD),
         ('hint("04.3")', "an unsaved cell", THIRD),
-        ("await nats.connect(server.url)", "fan-out-run", FIRST),
-        ("def edited():\n    return nats\nedited()", "kill-run", THIRD),
+        ("await nats.connect(server.url)", "wildcards", FIRST),
+        ("def edited():\n    return nats\nedited()", "crash-run", THIRD),
         ("DiscardPolicy", "an unsaved cell", THIRD),
     ],
 )
@@ -87,7 +87,7 @@ def test_an_ordinary_error_gets_no_advice(kernel, code):
     assert output.error and output.stderr == ""
 
 
-@pytest.mark.parametrize("cell_id", ["fan-out-run", "an unsaved cell"])
+@pytest.mark.parametrize("cell_id", ["wildcards", "an unsaved cell"])
 @pytest.mark.parametrize("name", ["subscription", "DiscardPolicy"])
 def test_after_the_setup_a_name_of_another_cell_gets_no_advice(kernel, name, cell_id):
     kernel.run(" = ".join([*statements.bound(sittings.read_lesson(NATS)[0].source), "None"]))
