@@ -48,8 +48,9 @@ def test_an_edited_servicer_runs_and_an_edited_proto_file_asks_for_a_restart(tmp
         lesson.run_cleanly("setup", "protoc", "protoc", "document-program", "document-call")
         edit(lesson, "document-program", '"Hello, " + request.name', 'f"Hello, {request.name} {request.languages}"')
         lesson.run_cleanly("document-program")
-        assert lesson.run("client-try", answer("02", "stop-text")).text == "Hello, Ken ['en', 'es']\n"
-        assert "AttributeError" in lesson.run("assign", 'request.languages = ["fr"]').errors[0]
+        edit(lesson, "document-call", 'name="Ada"', 'name="Ken", languages=["en", "es"]')
+        assert lesson.run("document-call").text == "Hello, Ken ['en', 'es']\n"
+        assert "AttributeError" in lesson.run("assign", 'greeter_pb2.HelloRequest().languages = ["fr"]').errors[0]
 
         path = idl_dir / "greeter.proto"
         original = path.read_text()
