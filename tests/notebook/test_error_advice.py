@@ -49,7 +49,7 @@ def kernel(shared_kernel):
         ('hint("04.3")', "an unsaved cell", THIRD),
         ("await nats.connect(server.url)", "wildcards", FIRST),
         ("def edited():\n    return nats\nedited()", "crash-run", THIRD),
-        ("DiscardPolicy", "an unsaved cell", THIRD),
+        ("KeyWrongLastSequenceError", "an unsaved cell", THIRD),
     ],
 )
 def test_a_fresh_kernel_names_the_setup_cell_of_the_sitting(kernel, code, cell_id, named):
@@ -88,7 +88,7 @@ def test_an_ordinary_error_gets_no_advice(kernel, code):
 
 
 @pytest.mark.parametrize("cell_id", ["wildcards", "an unsaved cell"])
-@pytest.mark.parametrize("name", ["subscription", "DiscardPolicy"])
+@pytest.mark.parametrize("name", ["subscription", "KeyWrongLastSequenceError"])
 def test_after_the_setup_a_name_of_another_cell_gets_no_advice(kernel, name, cell_id):
     kernel.run(" = ".join([*statements.bound(sittings.read_lesson(NATS)[0].source), "None"]))
     output = kernel.run(name, cell_id)
