@@ -14,7 +14,7 @@ from labsupport.view.cards import VERDICT_MIME
 from tests.given import ROOT
 
 # Timing or chance can change the results of these predictions, so they are not compared with their polls' keys.
-UNCERTAIN = {"00-kill", "01-scale", "02-slow", "03-fastest", "03-gone", "04-race", "04-group", "04-slow", "04-kill"}
+UNCERTAIN = {"00-kill", "02-slow", "03-fastest", "03-gone", "04-race", "04-group", "04-slow", "04-kill"}
 
 
 def _claims(path: pathlib.Path) -> dict[str, list[str]]:

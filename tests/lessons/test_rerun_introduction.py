@@ -26,9 +26,8 @@ def test_an_edited_etcd_program_shows_only_its_new_value(tmp_path):
     assert "written before" not in shown
 
 
-def test_an_edited_redis_client_and_worker_replace_the_old_ones(tmp_path):
+def test_an_edited_redis_worker_replaces_the_old_one(tmp_path):
     with opened_lesson(ROOT / "solutions" / "01_why_distributed.ipynb", tmp_path) as lesson:
-        lesson.run_cleanly("setup", "services", "redis-first", "add-file", "count-harness", "count-once")
-        assert "count is 8" in output_after_edit(lesson, "redis-first", "7", "8")
+        lesson.run_cleanly("services", "add-file", "count-harness", "count-once")
         output_after_edit(lesson, "add-file", 'incr("count")', 'incr("count", 1234)')
         assert "1234000" in lesson.run("count-once").text

@@ -60,26 +60,6 @@ def test_a_deduplicating_server_must_repeat_its_response(replies_again):
     assert all(world["pinger"].counted == 5 for world in worlds) == replies_again
 
 
-@pytest.mark.long
-def test_wait_in_a_pipeline_and_reads_with_failover_notice_paused_replicas():
-    with Redis(nodes=3).start(external=False) as store, contextlib.ExitStack() as stack:
-        for sentinel in store.sentinels:
-            sentinel.kill()
-        connections = [stack.enter_context(redis.Redis.from_url(node.url, socket_timeout=3)) for node in store.nodes]
-        names = {"primary": connections[0]}
-        snippet = re.search(r"(?s)```python\n(.*?)```", cell("01", "ok-after"))[1]
-
-        def replica_count():
-            exec(snippet, names)
-            return names["replica_count"]
-
-        until(lambda: replica_count() == 2)
-        store.nodes[2].pause()
-        until(lambda: replica_count() == 1)
-        lesson = definitions("01", "kill-run", redis=redis, connections=connections)
-        assert lesson.read_with_failover("course", first_server=2) == (b"updated", 1)
-
-
 def test_watch_rejects_the_write_that_would_lose_an_update():
     with Redis().start(external=False) as store, redis.Redis.from_url(store.url) as client, client.pipeline() as pipe:
         pipe.watch("count")

@@ -4,7 +4,7 @@ from labsupport.checks.exercise import Exercise, Lesson, Requirement
 from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
-    title="Why distributed systems?",
+    title="Failure detection, clocks and coordination",
     notebook="01_why_distributed",
     exercises=(
         Exercise(
