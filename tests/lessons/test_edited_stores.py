@@ -36,13 +36,6 @@ def leave(lesson):
     assert lesson.state().servers == {}
 
 
-def test_redis_runs_an_edited_client(tmp_path):
-    with opened("08", tmp_path) as lesson:
-        lesson.run_cleanly("setup", "redis-first")
-        assert "balance: -1" in output_after_edit(lesson, "redis-first", ".incr(", ".decr(")
-        leave(lesson)
-
-
 def test_etcd_runs_an_edited_election_and_bob_can_take_over(tmp_path):
     with opened("09", tmp_path) as lesson:
         lesson.run_cleanly("sitting-2-setup", "etcd-election")

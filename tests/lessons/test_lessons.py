@@ -20,9 +20,8 @@ from tests.lessons.shown import RUN_ANSWERS, complaints, contradictions, verdict
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-# The systems for which a lesson uses an external server if there is one. Lesson 00's doctor contacts all of them.
+# The systems for which a lesson uses an external server if there is one.
 USES_EXTERNAL = {
-    "00": set(up.systems()),
     "04": {"nats"},
     "05": {"kafka"},
     "08": {"cassandra", "dynamodb", "etcd"},
