@@ -5,10 +5,8 @@ The lessons' own experiments and production cases cover the other items of their
 
 import ast
 import asyncio
-import contextlib
 import json
 import logging
-import re
 import uuid
 from types import SimpleNamespace
 
