@@ -49,6 +49,13 @@ def test_the_tour_does_not_hide_a_damaged_lesson():
     assert (refusal.name, refusal.lesson) == ("work.ipynb", "00")
 
 
+def test_a_damaged_lesson_is_recognized_under_its_earlier_title():
+    text = (given.lessons() / "01_why_distributed.ipynb").read_text("utf-8")[:1000]
+    text = text.replace(catalogue.lesson("01").title, "Why distributed systems?")
+    _, [refusal] = parsed(in_folder({"work.ipynb": text}), NUMBERS)
+    assert refusal.lesson == "01"
+
+
 @pytest.mark.parametrize(("prefix", "owner"), [("", "download"), ("ada/", "ada"), ("ada/course/", "ada")])
 def test_a_whole_course_folder_belongs_to_one_learner(prefix, owner):
     found = submissions.owners([prefix + name for name in given.notebook_names()], "download", NAMES)

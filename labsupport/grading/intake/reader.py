@@ -388,6 +388,11 @@ def _cell_ids(data: bytes) -> set[str]:
     return {match[1].decode() for match in CELL_ID.finditer(data)}
 
 
+def _has_heading(data: bytes, number: str, title: str) -> bool:
+    """Return whether a file begins with a lesson's title or its number, which stays when the lesson is renamed."""
+    return any(text.encode() in data[:TITLE_BYTES] for text in (title, f'"# {number} · '))
+
+
 def _refusal(name: str, data: bytes, error: Unreadable, lessons: Sequence[Pristine]) -> Refusal:
     """Return the record of a refused file, with the lesson that a damaged notebook's title or exercise cells show."""
     ids = _cell_ids(data)
@@ -395,7 +400,7 @@ def _refusal(name: str, data: bytes, error: Unreadable, lessons: Sequence[Pristi
     if not fitting and not archives.is_archive(data):
         error = ungraded.refusal(ids) or error
     if not fitting and error.defect is not Defect.UNGRADED:  # The tour's titles resemble those of the lessons.
-        fitting = [one for one in lessons if ids and one.lesson.title.encode() in data[:TITLE_BYTES]]
+        fitting = [one for one in lessons if ids and _has_heading(data, one.lesson.number, one.lesson.title)]
     return Refusal(name, str(error), fitting[0].lesson.number if len(fitting) == 1 else "", error.defect)
 
 
