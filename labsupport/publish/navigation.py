@@ -11,6 +11,7 @@ from typing import Any
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.lessons import catalogue
 from labsupport.lessons.route import Assignment, Visit
+from labsupport.publish import outlines
 from labsupport.publish.versions import source_of
 from labsupport.questions.question import ends_at
 
@@ -64,9 +65,9 @@ python3 -m labsupport pack {first}                 # writes the zip file to subm
 
 """
 PRIMER = "[primer](lessons/primer.ipynb) explains threads, generators, callbacks and `asyncio`."
-OPTIONAL_TOUR = (
-    f"Two introductions are optional, and carry no points. [The tour](lessons/{catalogue.TOUR[0].notebook}.ipynb) "
-    f"shows the main ideas in seven\nshort notebooks, and the {PRIMER}"
+PREPARATORY_TOUR = (
+    f"Each notebook of [the tour](lessons/{catalogue.TOUR[0].notebook}.ipynb) opens a subject in about half an hour, "
+    f"and carries no points.\nThe optional {PRIMER}"
 )
 ASSIGNED_TOUR = f"In these commands, `tour` takes the place of a lesson's number. The optional\n{PRIMER}"
 HAND_IN = "To hand in your answers, save the notebooks, and run `python3 -m labsupport pack {work}` in a terminal."
@@ -137,11 +138,15 @@ def add_directions(cells: list[Cell], lesson: Lesson, route: Sequence[Visit], en
 def readme(text: str, route: Sequence[Visit], term: Sequence[Assignment]) -> str:
     """Return the README with the route in place of its sections on the tour and on all lessons."""
     steps = []
-    for visit in route:
+    preparation = outlines.preparation([outlines.read(visit.lesson)] for visit in route)
+    for visit, needed in zip(route, preparation, strict=True):
+        unassigned = [stop for stop in needed if not any(one.exercises_in(stop) for one in term)]
+        before = f"First {outlines.tour_links(unassigned, 'lessons')}, and then " if unassigned else ""
         names = {exercise: one.name for one in term for exercise in one.exercises_in(visit.lesson)}
         for name, ids in itertools.groupby(visit.exercises, names.get):
-            steps.append((name or "none", _link(visit, list(ids), "lessons/")))
-    introductions = OPTIONAL_TOUR
+            steps.append((name or "none", before + _link(visit, list(ids), "lessons/")))
+            before = ""
+    introductions = PREPARATORY_TOUR
     for position, assignment in enumerate(term):
         if stops := [stop for stop in catalogue.TOUR if assignment.exercises_in(stop)]:
             link = f"[{catalogue.TOUR_TITLE}](lessons/{stops[0].notebook}.ipynb)"

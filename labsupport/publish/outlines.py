@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from labsupport.checks.exercise import Lesson
@@ -32,6 +33,7 @@ class Outline:
 
     Attributes:
         prerequisites: The numbers of the lessons that the field *Builds on* links to.
+        tour: The notebooks of the tour that the same field links to.
         objectives, readings: Markdown lists, whose links are relative to the notebook.
     """
 
@@ -41,6 +43,7 @@ class Outline:
     systems: str
     objectives: str
     readings: str
+    tour: tuple[Lesson, ...] = ()
 
 
 def read(lesson: Lesson) -> Outline:
@@ -56,7 +59,22 @@ def read(lesson: Lesson) -> Outline:
         systems=_field(title, "Systems started") or str(systems),
         objectives=_list_after("you will be able to:", title),
         readings=_list_after("## Further reading", "\n\n".join(texts.values())),
+        tour=tuple(stop for stop in catalogue.TOUR if f"{stop.notebook}.ipynb" in _field(title, "Builds on")),
     )
+
+
+def preparation(steps: Iterable[Iterable[Outline]]) -> Iterator[list[Lesson]]:
+    """Yield, for each step of a route, the notebooks of the tour that its lessons are the first to build on."""
+    taken: set[str] = set()
+    for step in steps:
+        needed = {stop.notebook for outline in step for stop in outline.tour} - taken
+        taken |= needed
+        yield [stop for stop in catalogue.TOUR if stop.notebook in needed]
+
+
+def tour_links(stops: Iterable[Lesson], folder: str) -> str:
+    """Return Markdown links to notebooks of the tour, for a page from which `folder` is the path of lessons/."""
+    return " and ".join(f"[tour {catalogue.TOUR.index(stop) + 1}]({folder}/{stop.notebook}.ipynb)" for stop in stops)
 
 
 def _field(title: str, name: str) -> str:

@@ -4,7 +4,7 @@ A generated part lies between ``<!-- generated: KIND -->`` and ``<!-- end -->``.
 
     overview        a table of all lessons
     route NN NN …   a table of these lessons, in this order
-    term FILE       a table of the assignments in a term.toml, one per week, and of its exams
+    term FILE       a table of the assignments in a term.toml, one per week with its preparation, and of its exams
 
 A fork may change any lesson or term file, so no part stops a release.
 """
@@ -77,7 +77,8 @@ def _overview(course: Course) -> str:
     rows = [
         (
             _link(outline.lesson),
-            ", ".join(outline.prerequisites) or "none",
+            ", ".join(filter(None, [outlines.tour_links(outline.tour, "../lessons"), *outline.prerequisites]))
+            or "none",
             _hours([number], course),
             len(outline.lesson.exercises),
             outline.lesson.points,
@@ -98,7 +99,8 @@ def _in_browser(lesson: Lesson) -> str:
 
 def _section(outline: Outline, course: Course) -> str:
     lesson = outline.lesson
-    prerequisites = _describe(outline.prerequisites, course)
+    tour = outlines.tour_links(outline.tour, "../lessons")
+    prerequisites = "; ".join(filter(None, [tour, _describe(outline.prerequisites, course)]))
     paragraphs = [
         f"## {lesson.number} · {lesson.title}",
         f"**Builds on:** {prerequisites or 'no other lesson'}. **Systems started:** {outline.systems or NOT_STATED}.",
@@ -120,12 +122,16 @@ def _term(path: Path, course: Course) -> str:
     rows: list[tuple[object, ...]] = []
     all_work: list[str] = []
     weeks = itertools.count(1)
-    for _, exam, work, weight in assignments(path):
-        rows.append(
-            ("", exam, "", weight) if exam else (next(weeks), _describe(work, course), _hours(work, course), weight)
-        )
+    term = assignments(path)
+    steps = ([outline for item in work if (outline := _find(item, course)[0])] for _, _, work, _ in term)
+    for (_, exam, work, weight), stops in zip(term, outlines.preparation(steps), strict=True):
+        if exam:
+            rows.append(("", "", exam, "", weight))
+        else:
+            preparation = outlines.tour_links(stops, "../lessons")
+            rows.append((next(weeks), preparation, _describe(work, course), _hours(work, course), weight))
         all_work += work
-    return f"{_table(('Week', 'Work', 'Hours', 'Weight'), rows)}\n\n{_summary(all_work, course)}"
+    return f"{_table(('Week', 'Preparation', 'Work', 'Hours', 'Weight'), rows)}\n\n{_summary(all_work, course)}"
 
 
 def assignments(path: Path) -> list[tuple[str, str, list[str], object]]:

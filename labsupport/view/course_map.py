@@ -68,8 +68,8 @@ class CourseMap(Table):
         stops = self.standing.get("tour", {}).get("stops", ())
         if any(stop["notebook"] in self._notebooks for stop in stops):
             links = [self._link(f"{SIGNS[stop['state']]}\xa0{stop['id']}", stop) for stop in stops]
-            is_optional = self.standing.get("for_class") and not self.standing["tour"].get("is_assigned")
-            name = "The tour (optional)" if is_optional else "The tour"
+            is_preparation = self.standing.get("for_class") and not self.standing["tour"].get("is_assigned")
+            name = "The tour (no points)" if is_preparation else "The tour"
             caption += f"<p>{name}: {'&ensp; '.join(links)}</p>"
         return f"{caption}<table><thead><tr>{head}</tr></thead><tbody>{''.join(rows)}</tbody></table>"
 

@@ -155,6 +155,18 @@ def test_all_guides_lead_through_the_assigned_exercises_in_order(built, lessons)
     assert f"labsupport pack {order[0][:2]} " in files["README.md"].decode()
 
 
+def test_the_readme_names_each_notebook_of_the_tour_before_the_first_lesson_that_builds_on_it(built):
+    files, order = built
+    expected = []
+    for number in dict.fromkeys(one[:2] for one in order):
+        title = sources(edition.ROOT / "solutions" / notebook_of(number))["title"]
+        expected += [*sorted(re.findall(r"\((tour/\d)_", title.partition("*Builds on:*")[2])), number]
+    table = files["README.md"].decode().partition("You check each exercise")[0]
+    listed = re.findall(r"\(lessons/(tour/\d|\d\d)_", table)
+    assert list(dict.fromkeys(listed)) == list(dict.fromkeys(expected))
+    assert listed.count("tour/1") == 1
+
+
 def test_the_optional_tour_and_the_maps_lead_into_the_route(built, lessons):
     files, order = built
     first = notebook_of(order[0])

@@ -13,6 +13,7 @@ from labsupport.lessons import catalogue
 from labsupport.publish import outlines, planning, release
 
 PAGE = (ROOT / planning.PAGE).read_text("utf-8")
+TOUR_HOURS = 0.5
 LESSONS = {lesson.number: lesson for lesson in catalogue.lessons()}
 OUTLINES = {number: outlines.read(lesson) for number, lesson in LESSONS.items()}
 
@@ -83,7 +84,22 @@ def test_the_grader_assigns_the_stated_work_hours_and_weight_each_week(weeks, tm
         for end, stated in enumerate((low, high)):
             hours = sum(share * OUTLINES[number].hours[end] for number, share in shares.items())
             assert float(stated) == pytest.approx(hours, abs=0.251)
-            assert hours <= limit
+            assert hours + TOUR_HOURS * work.count("[tour ") <= limit
+
+
+@pytest.mark.parametrize("number", [number for number in LESSONS if number <= "14"])
+def test_a_lesson_of_part_one_builds_on_the_tour(number):
+    assert OUTLINES[number].tour
+
+
+@pytest.mark.parametrize(("weeks", "first_weeks"), [(10, "1 2 3 3 4"), (12, "1 2 4 6 8 5 11"), (14, "1 2 3 3 4")])
+def test_a_term_prepares_with_each_notebook_of_the_tour_in_the_first_week_that_needs_it(weeks, first_weeks):
+    in_table = re.findall(r"(?m)^\| (\d+) \| ([^|]*)", generated(f"{weeks}-weeks")[0])
+    policy = (ROOT / "docs" / "terms" / f"{weeks}-weeks.toml").read_text("utf-8")
+    in_file = re.findall(r"week-(\d+)\]\n# Preparation(.+)", policy)
+    for rows in (in_table, in_file):
+        listed = sorted((int(stop), int(week)) for week, text in rows for stop in re.findall(r"tour (\d)", text))
+        assert listed == list(enumerate(map(int, first_weeks.split()), start=1))
 
 
 def test_the_readme_states_the_size_of_the_course():

@@ -36,7 +36,7 @@ def test_a_term_that_begins_with_some_of_the_tour_starts_there_and_requires_only
     course = tmp_path / "course"
     (tmp_path / "term.toml").write_text('[assignments.warm-up]\nexercises = ["T.1", "T.2"]\n[assignments.00]\n')
     files = edition.write(course, *term.read(tmp_path / "term.toml"))
-    assert b"|---|\n| warm-up | [The tour]" in files["README.md"] and b"carry no points" not in files["README.md"]
+    assert b"|---|\n| warm-up | [The tour]" in files["README.md"] and b"no points" not in files["README.md"]
     assert [stop for stop in catalogue.TOUR if b"not assigned" in files[edition.file_of(stop)]] == [*catalogue.TOUR[2:]]
     assert run(course, "-m", "labsupport", "progress").stdout.startswith("The tour: 0 of")
     done = run(course, "-m", "labsupport", "pytest", LAB_REQUIRED="tour")
