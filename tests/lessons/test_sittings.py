@@ -121,15 +121,17 @@ def test_the_learner_writes_code_in_every_required_sitting(lesson):
 @pytest.mark.long
 @pytest.mark.usefixtures("scratch")
 @pytest.mark.parametrize(("lesson", "number"), SITTINGS)
-def test_a_sitting_runs_alone_in_a_fresh_kernel(lesson, number):
+@pytest.mark.parametrize("solved", [False, True], ids=["starters", "solved"])
+def test_a_sitting_runs_alone_in_a_fresh_kernel(lesson, number, solved):
     wanted = set(code_of(lesson, number))
     if f"{FURTHER}-cleanup" not in wanted:
         wanted.add("cleanup")
-    with opened(ROOT / "solutions" / f"{lesson}.ipynb", given.lessons()) as book:
+    path = ROOT / "solutions" / f"{lesson}.ipynb" if solved else given.path(f"lessons/{lesson}.ipynb")
+    with opened(path, given.lessons()) as book:
         indexes = [index for index, cell in enumerate(book.nb.cells) if cell.id in wanted]
         book.execute_cell(indexes)
         cells = [book.nb.cells[index] for index in indexes]
         book.inject("import labsupport\nassert labsupport.running_services() == []")
     assert complaints(cells) == []
-    assert contradictions(cells, lesson, solved=True) == []
-    assert set(verdicts(cells).values()) <= {"pass"}
+    assert contradictions(cells, lesson, solved=solved) == []
+    assert set(verdicts(cells).values()) <= {"pass" if solved else "not started"}
