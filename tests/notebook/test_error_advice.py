@@ -19,7 +19,7 @@ from tests.kernels import lab_variables, started_kernel
 ROOT = Path(__file__).resolve().parents[2]
 LESSONS = sorted((ROOT / "lessons").glob("*.ipynb"))
 NATS = ROOT / "lessons" / "04_nats.ipynb"
-FIRST = "the first code cell under “How a message gets lost”"
+FIRST = "the first code cell under “The publish–subscribe pattern”"
 THIRD = "the first code cell under “Sitting 3 of 3”"
 
 
