@@ -92,7 +92,7 @@ def test_an_experiment_runs_again_after_a_stop_during_a_round_trip(nats):
 
 @on_nats
 def test_the_jetstream_experiments_give_their_results_twice_and_in_reverse_order(nats):
-    nats.run_cleanly("sitting-3-setup", "stream", "dedupe", "again-run", "consumer-info", "durable", "durable")
+    nats.run_cleanly("sitting-3-setup", "stream", "stream-helpers", "again-run", "consumer-info", "durable", "durable")
     nats.run_cleanly("consumer-info", "dedupe", "dedupe", "push", "stream")
 
 
@@ -109,7 +109,7 @@ def test_the_clean_up_leaves_no_client_reconnecting_and_the_lesson_starts_again(
 @on_nats
 @pytest.mark.long
 def test_the_slow_order_is_delivered_twice_without_in_progress(nats):
-    nats.run_cleanly("sitting-3-setup", "stream", "dedupe", "again-run", "consumer-info", "hood")
+    nats.run_cleanly("sitting-3-setup", "stream", "stream-helpers", "again-run", "consumer-info", "hood")
     assert "order 3, delivery 2" in run_edited(nats, "hood", "await message.in_progress()", "pass").text
 
 
