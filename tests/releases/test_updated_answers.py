@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import itertools
 import shutil
 
 import nbformat
@@ -124,6 +125,17 @@ def test_an_added_cell_stays_below_both_halves_of_a_cell_that_was_split(solved, 
         if added.id == f"after-{above.id}" and below.id not in old and old[above.id].endswith(below.source)
     ]
     assert separated == [], "give the old ID to the second half"
+
+
+@pytest.mark.parametrize("solved", solved_notebooks("e0ac5953"), ids=label_of)
+def test_a_note_follows_its_passage_when_that_moves_and_outlives_it_when_it_is_cut(solved, tmp_path):
+    notes = {cell.id: f"# My note on {cell.id}" for cell in answered(solved).cells}
+    current = [cell.id for cell in nbformat.read(given.path(f"lessons/{name_of(solved)}"), 4).cells]
+    cells = {cell.id: cell.source for cell in nbformat.read(update(solved, tmp_path, notes), 4).cells}
+    assert {name: cells.get(f"after-{name}") for name in notes} == notes
+    assert [name for name in cells if name in current] == current
+    following = dict(itertools.pairwise(cells))
+    assert [name for name in current if name in notes and following[name] != f"after-{name}"] == []
 
 
 def test_the_reworded_starters_since_1_4_0_get_no_note(tmp_path):
