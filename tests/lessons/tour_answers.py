@@ -1,7 +1,7 @@
 """Model-written answers to the tour's tasks. Each is a set of replacements in one right answer of this file."""
 
 FROM_EARLIER_CELLS = """
-import asyncio, json, pickle, time, zlib, grpc, pika, redis
+import asyncio, json, pickle, threading, time, zlib, grpc, pika, redis
 def shard_of(key, count): return zlib.crc32(key.encode()) % count
 def connect(url): return pika.BlockingConnection(pika.URLParameters(url))
 seen = []
@@ -111,6 +111,29 @@ SHARE = 'digest = zlib.crc32(card.encode()); store.hset("texts", digest, card)'
 POINT = 'store.hset("cards", order_id, digest)'
 BLOB = 'json.loads(store.get("cards") or "{}")'
 IN_ONE_STRING = {COUNT: f"len({BLOB})", SAVE: f'store.set("cards", json.dumps({BLOB} | {{order_id: card}}))'}
+PREFIXED = {".set(key": '.set("card:" + key', ".get(key": '.get("card:" + key'}
+HASHED = {".set(key": ".set(shard_of(key, 10**9)", ".get(key": ".get(shard_of(key, 10**9)"}
+ENCODED = {
+    "value)\n": "value[::-1])\n",
+    "def get": "def get(stores, key): return (value := read(stores, key)) and value[::-1]\ndef read",
+}
+SECOND_JOB_FIRST = """second_is_stored = threading.Event()
+    def work(tag, card):
+        if tag == 1 and not store.exists("cards"): second_is_stored.wait()
+        store.rpush("cards", card)
+        second_is_stored.set()
+        channel.connection.add_callback_threadsafe(lambda: channel.basic_ack(tag))
+    for delivery"""
+THREADED = {
+    PUSH: "threading.Thread(target=work, args=(delivery.delivery_tag, card)).start()",
+    ACK: "",
+    "for delivery": SECOND_JOB_FIRST,
+}
+FROM_INBOX = """def finish():
+        while name := store.lindex("inbox", 0):
+            store.pipeline().rpush("cards", b"Hello, " + name).lpop("inbox").execute()
+    finish()
+    for delivery"""
 
 # Each mistake has the requirement that it breaks, its diagnosis, and words of the assertion that must reject it.
 MISTAKES = [
@@ -178,6 +201,9 @@ MISTAKES = [
     ),
     ("T.4", 2, "", "on 1 of 3", {"first + 1": "first"}),
     ("T.4", 2, "", "on 3 of 3", {"(first, (first + 1) % 3)": "range(3)"}),
+    ("T.4", 2, "", "on 3 of 3", HASHED | {"(first, (first + 1) % 3)": "range(3)"}),
+    ("T.4", 2, "", "on 1 of 3", ENCODED | {"first + 1": "first"}),
+    ("T.4", 1, "", "expiry time", {"set(key, value)": "set(key, value, ex=600)"} | PREFIXED),
     ("T.4", 2, "", "no keys", {"shard_of(key, 3)": "0"}),
     ("T.4", 3, "no_fallback", "was down", {"redis.ConnectionError": "ConnectionError"}),
     ("T.4", 3, "", "server 2 was down", {"[(first + 1) % 3]": "[2 if first == 1 else 1]"}),
@@ -212,7 +238,7 @@ MISTAKES = [
     ),
     ("T.6", 1, "", "one greeting for each", {PUSH: f"if not {IS_STORED}: {PUSH}"}),
     ("T.6", 1, "", "one greeting for each", {"body.decode()": "str(body)"}),
-    ("T.6", 1, "", "in the order", {"rpush": "lpush"}),
+    ("T.6", 1, "", "did not append", {"rpush": "lpush"}),
     ("T.6", 1, "", "keep waiting", {'"orders"):': f"{IDLE} break"}),
     ("T.6", 2, "", "acknowledgement", {ACK: ""}),
     ("T.6", 2, "", "acknowledgement", {ACK: f"if not delivery.redelivered: {ACK}"}),
@@ -263,12 +289,18 @@ OTHER_DESIGNS = [
     ("T.3", "", {LOOP: f"{POLL} continue"}),
     ("T.3", "", CALLBACK | {SHOW: lines(SHOW, SUBSCRIBE)}),
     ("T.4", "", {"first + 1": "first - 1"}),
+    ("T.4", "", PREFIXED),
+    ("T.4", "", HASHED | ENCODED),
+    ("T.4", "", {".set(key": '.hset("cards", key', ".get(key": '.hget("cards", key'}),
     ("T.5", "", {TAKE: f"if {TAKE}: return True", 'expire("leader", 3)': 'set("leader", name, xx=True, px=3000)'}),
     ("T.5", "no expiry time", {", ex=3": ""}),
     ("T.5", "`None`", {"return False": ""}),
     ("T.5", "", {RIGHT["T.5"]: WATCHING}),
     ("T.6", "", {'channel.consume("orders")': 'filter(any, iter(lambda: channel.basic_get("orders"), None))'}),
     ("T.6", "", {'"orders"):': f"{IDLE} continue", "(broker_url)": '(broker_url + "?heartbeat=600")'}),
+    ("T.6", "", THREADED),
+    ("T.6", "", {PUSH: 'store.rpush("inbox", body)', ACK: f"{ACK}; finish()", "for delivery": FROM_INBOX}),
+    ("T.6", "", {PUSH: """store.eval("redis.call('RPUSH', 'cards', 'Hello, ' .. ARGV[1])", 0, body)"""}),
     ("T.7", "", {SAVE: f"store.set(order_id, card); {MARK}"} | COUNT_MARKS),
     ("T.7", "", {SAVE: f"{SAVE}; store.set(order_id, pickle.dumps(card))"}),
     ("T.7", "", {SAVE: 'store.zadd("cards", {order_id + card: 0})', "hlen": "zcard"}),

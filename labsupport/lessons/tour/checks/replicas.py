@@ -8,7 +8,8 @@ import redis
 
 from labsupport.checks.ledger import NO_EXPIRY, preload_client
 from labsupport.checks.run import situation
-from labsupport.checks.stage import Stage
+from labsupport.checks.stage import SERVERS_S, Stage
+from labsupport.lessons.tour.cards import items_of
 from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.checks.store import connect
 from labsupport.services import Redis
@@ -52,8 +53,12 @@ class Replicating(Stage):
 
     def begin(self) -> None:
         self.servers = [self.keep_open(self.run.lend(Redis)) for _ in range(3)]
-        self.stores = [self.keep_open(connect(server.url)) for server in self.servers]
+        # A value such as a pickle is not valid text, so these clients do not decode.
+        self.stores: list[Any] = [
+            self.keep_open(redis.Redis.from_url(server.url, socket_timeout=SERVERS_S)) for server in self.servers
+        ]
         self.cards: dict[str, str | None] = {}
+        self.blank = self.run.random.choice(CUSTOMERS)  # This customer's card is replaced with an empty string.
 
     @situation("all servers are up", requirement=1)
     def healthy(self) -> None:
@@ -74,7 +79,7 @@ class Replicating(Stage):
     @situation("a card is replaced, and an unknown one is read", requirement=1)
     def replaced(self) -> None:
         names = self.run.random.sample(CUSTOMERS, len(CUSTOMERS))
-        self.put({name: f"Happy birthday, {name}" for name in names} | {names[0]: ""})
+        self.put({name: f"Happy birthday, {name}" for name in names} | {self.blank: ""})
         self.cards["Zoe"] = None
         # The two unusual keys are read last, so that a general mistake is shown on an ordinary card.
         self.cards = dict(sorted(self.cards.items(), key=lambda card: not card[1]))
@@ -82,13 +87,29 @@ class Replicating(Stage):
 
     @situation("the replicas are counted", requirement=2)
     def placement(self) -> None:
-        contents = [sorted(store.keys()) for store in self.stores]
+        """Find each card by its text, because the learner names the keys. An encoded card is found by its customer."""
+        cards = {name: f"Thank you, {name}" for name in CUSTOMERS}
+        self.put(cards)
+        entries = {
+            (index, key): repr((key, items_of(store, key)))
+            for index, store in enumerate(self.stores)
+            for key in store.keys()
+        }
+
+        def holding(text: str) -> list[tuple[int, bytes]]:
+            return [place for place, entry in entries.items() if text in entry]
+
+        places = {name: holding(card) or holding(name) for name, card in cards.items()}
+        is_opaque = len({index for index, _ in entries}) == len(self.stores) and not any(places.values())
+        if not self.reached("the cards can be recognized", not is_opaque):
+            return
+        contents = [[name for name in cards if index in dict(places[name])] for index in range(len(self.stores))]
         listing = [f"server {index} has {', '.join(keys) or 'nothing'}" for index, keys in enumerate(contents)]
         for key in CUSTOMERS:
             count = sum(key in keys for keys in contents)
             self.must(count == 2, misconception="", sentence=f"{key!r} is on {count} of 3 servers", evidence=listing)
         self.must(all(contents), misconception="", sentence="one server has no keys at all", evidence=listing)
-        expiring = [key for store in self.stores for key in CUSTOMERS if store.ttl(key) > NO_EXPIRY]
+        expiring = [key for name in cards for index, key in places[name] if self.stores[index].ttl(key) > NO_EXPIRY]
         self.must(
             not expiring,
             misconception="",
@@ -98,6 +119,7 @@ class Replicating(Stage):
 
     @situation("one server is down", requirement=3)
     def crashes(self) -> None:
+        self.put({self.blank: ""})
         for index, server in enumerate(self.servers):
             self.wire.show(f"check: kills server {index}")
             server.nodes[0].kill()

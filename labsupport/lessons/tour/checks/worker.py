@@ -16,7 +16,7 @@ from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.checks.store import StoreStage
 from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
-from labsupport.observe.wiretap import Stop
+from labsupport.observe.wiretap import Stop, WireEvent
 
 QUEUE = "orders"
 TICK_S = 0.02
@@ -94,7 +94,11 @@ class Working(StoreStage):
         self.require_recovery("Vint", second)
 
     def hold_card(self, name: str) -> Stop:
-        return self.wire.stop_at(lambda event: event.kind == "command" and event.concerns([f"Hello, {name}"]))
+        def carries_card(event: WireEvent) -> bool:
+            is_script = event.name.startswith("EVAL")  # A script may compose the greeting inside Redis.
+            return event.kind == "command" and event.concerns([name if is_script else f"Hello, {name}"])
+
+        return self.wire.stop_at(carries_card)
 
     def require_recovery(self, name: str, held: Stop) -> None:
         """Kill the worker while a card is on its way. After that, a card may be stored twice, but none may be lost."""
@@ -102,14 +106,17 @@ class Working(StoreStage):
         self.wait_for_reaction(self.worker)
         self.kill(self.worker, held, why="the card never reaches Redis")
         self.settles(lambda: self.queues.take_back(QUEUE), what="the broker to notice the crash")
+        killed = self.worker
+        is_queued = self.queues.waiting(QUEUE)
+        if is_queued or self.store.keys() != ["cards"]:  # A worker may keep its unfinished jobs under another key.
+            self.start_worker()
+            self.wait_for(lambda: not self.missing())
         self.must(
-            self.queues.waiting(QUEUE) >= len(self.missing()),
+            is_queued or not self.missing(),
             misconception="acknowledges_too_early",
             sentence=f"we killed your worker, and {name}'s order was lost: it is neither in Redis nor in the queue",
-            at=self.worker,
+            at=killed,
         )
-        self.start_worker()
-        self.wait_for(lambda: not self.missing())
         self.must(
             not self.missing(),
             misconception="",
@@ -120,6 +127,7 @@ class Working(StoreStage):
         self.require_empty_queue()
 
     def order(self, *names: str) -> None:
+        self.earlier_cards = self.cards()
         self.expected += [f"Hello, {name}" for name in names]
         self.queues.publish(QUEUE, *(name.encode() for name in names))
 
@@ -159,10 +167,17 @@ class Working(StoreStage):
         self.wait_for(lambda: len(self.cards()) >= len(self.expected))
         cards = self.cards()
         self.must(
-            cards == self.expected,
+            Counter(cards) == Counter(self.expected),
             misconception="",
-            sentence="the list 'cards' does not hold one greeting for each job, in the order of the jobs",
+            sentence="the list 'cards' does not hold one greeting for each job",
             expected=self.expected,
+            got=cards,
+        )
+        self.must(
+            cards[: len(self.earlier_cards)] == self.earlier_cards,
+            misconception="",
+            sentence="your worker did not append the new card to the end of the list 'cards'",
+            expected=self.earlier_cards + self.expected[len(self.earlier_cards) :],
             got=cards,
         )
         self.require_empty_queue()
