@@ -124,17 +124,17 @@ LESSON = Lesson(
                 "returns_before_stop": "Your function returned before stop was set. The process exits when the "
                 "function returns, which ends the subscription, so later messages are lost. Wait for the stop event "
                 "before you shut down.",
-                "silence_ends_it": "Your subscriber stopped handling messages after a quiet period. By default, "
-                "next_msg() raises a timeout error after one second, which only means that no message has arrived "
-                "yet. Use a callback, or catch the timeout and keep waiting.",
+                "silence_ends_it": "Your subscriber stopped handling messages after a quiet period. A timeout, "
+                "such as the default of one second in next_msg(), only means that nothing has happened yet. Wait "
+                "without a time limit, or keep waiting after every timeout.",
                 "handles_in_background": "Your subscriber ran several calls to handle() at the same time. With a "
                 "separate task for each message, messages can finish out of order and tasks can pile up without "
                 "limit. Pass handle as the subscription's callback, or await each call before you take the next "
                 "message.",
                 "drops_backlog_on_exit": "Your function returned while messages that it had received were still "
-                "unprocessed. Core NATS does not redeliver messages, so they are lost. Return only when the "
-                "subscription's drain() has finished, however long that takes, and any queue or task of your own has "
-                "finished too.",
+                "unprocessed. Core NATS does not redeliver messages, so they are lost. After stop is set, keep "
+                "handling messages until none is left in the subscription or in a queue or task of your own, however "
+                "long that takes. drain() waits for those in the subscription.",
                 "empties_only_its_own_queue": "Your subscriber processed the messages in its buffer but missed those "
                 "that were still in flight. An empty buffer does not mean that the server has stopped sending. Await "
                 "the subscription's drain(), which unsubscribes and then waits for the remaining messages.",

@@ -168,7 +168,7 @@ LESSON = Lesson(
                 "whose events you have published.",
                 "marked_before_confirmed": "Your relay deleted the outbox event before RabbitMQ had confirmed it. If "
                 "the connection or the broker fails at that point, the event is lost and the order is never packed. "
-                "Enable publisher confirms, and delete each event only after its confirm.",
+                "Delete each event only after its publisher confirm has arrived.",
                 "forgets_persistence": "Your event was lost when the broker restarted. A durable queue keeps only "
                 "persistent messages across a restart, and the outbox no longer had a copy. Publish with "
                 "delivery_mode set to persistent.",

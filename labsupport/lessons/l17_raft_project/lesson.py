@@ -491,7 +491,7 @@ LESSON = Lesson(
                 "beyond the snapshot's last index.",
                 "sessions_not_in_snapshot": "Your group applied a retry again after a server had loaded a snapshot. "
                 "The entries from which the sessions were built are gone. Include the sessions in the snapshot, and "
-                "restore them both at startup and in `on_install_snapshot`.",
+                "restore them both at startup and when an InstallSnapshot message arrives.",
                 "installs_stale_snapshot": "An InstallSnapshot message made your follower lose newer entries "
                 "or newer state. The leader still counts on them. Ignore a snapshot that does not go beyond what you "
                 "have applied, and keep the entries after a snapshot whose last entry matches your log.",

@@ -22,7 +22,7 @@ HEARTBEATS = Exercise(
     hints=(
         "It is now 100, and the timeout is 5. One worker's last heartbeat was at 97, and another's at 90. Which "
         "is alive, and how did you decide?",
-        "Look at how `show_heartbeats` turns the time of a heartbeat into its age. The timeout limits that age.",
+        "Look at how `silence` turns the time of a heartbeat into its age. The timeout limits that age.",
         "Loop over the dictionary's items. Collect each name for which `now` minus its time does not exceed `timeout`.",
     ),
 )
@@ -54,7 +54,7 @@ RETRY = Exercise(
         ),
         "hides_the_failure": (
             "Your function returned normally although every call had failed, so its caller would go on without a "
-            "greeting. After the last attempt, use `raise` inside the `except` block."
+            "greeting. Make sure that the third failure reaches a `raise` inside the `except` block."
         ),
     },
     passage="When a message is lost",

@@ -144,7 +144,7 @@ class Greetings(GrpcStage):
             allowed_replies = {"Chat": position, "SayHelloInEach": greetings}.get(method, 0)
             stopped_responding = len(call.replies) <= allowed_replies
             misconceptions = {
-                "bare_exception": call.status is StatusCode.UNKNOWN and not call.aborts,
+                "bare_exception": call.status is StatusCode.UNKNOWN and not call.aborts and not self.failed_to_abort(),
                 "empty_name_answered_ok": call.status is StatusCode.OK and not invalid_request.name,
                 "catches_its_own_abort": len(call.aborts) > 1,
                 "one_code_for_every_error": call.status in REJECTION_CODES - {expected},
@@ -159,6 +159,11 @@ class Greetings(GrpcStage):
                 at=call.ending,
             )
 
+    def failed_to_abort(self) -> bool:
+        """Return whether an exception came from a line that was about to call `abort`."""
+        self.worker.sync()
+        return any(".abort(" in frame.source for failure in self.worker.noticed for frame in failure.frames)
+
     def call_and_hold_lookup(self, method: str) -> tuple[Call, Any, Stop]:
         """Start a call and block its second lookup; return the call, its request and the stop that blocks it."""
         request = self.new_request(3)
@@ -169,7 +174,7 @@ class Greetings(GrpcStage):
         sentence = f"{method} never looked up its second language{' while other calls were blocked' if others else ''}"
         self.must(
             self.happens(lambda: held.reached),
-            misconception={"one_caller_at_a_time": others},
+            misconception={"one_caller_at_a_time": others and not call.status},
             sentence=sentence,
             at=f": {method}",
         )

@@ -80,6 +80,7 @@ class CalculatorStage(RpcStage):
         "your handler returned correct results and raised CannotCalculate for division by zero and unknown operations"
     )
     gives = ("ends",)  # The server reports what the handler returned or raised, which explains a client's error.
+    keeps_fractions = False
 
     def begin(self) -> None:
         # Loading the IDL first keeps a failed installation from being blamed on the answer.
@@ -140,7 +141,9 @@ class CalculatorStage(RpcStage):
             at=self.last_reply,
             requirement=1,
         )
-        misconceptions = {"integer_division": operation == 4 and got in (math.floor(expected), math.ceil(expected))}
+        self.keeps_fractions |= math.isfinite(got) and not got.is_integer()
+        is_rounded = operation == 4 and got in (math.floor(expected), math.ceil(expected))
+        misconceptions = {"integer_division": is_rounded and not self.keeps_fractions}
         self.must(
             math.isclose(got, expected),
             misconception=if_wrong_value or misconceptions,
@@ -211,6 +214,12 @@ class CalculatorStage(RpcStage):
             self.must_reject(operation, left, right, description=f"the unknown operation {operation}")
         self.must_calculate(1, 6, 3)
 
+    def failed_to_refuse(self) -> bool:
+        """Return whether the latest exception came from a line that was about to raise the declared one."""
+        self.worker.sync()
+        frames = self.worker.noticed[-1].frames if self.worker.noticed else ()
+        return any("api.CannotCalculate(" in frame.source for frame in frames)
+
     def must_reject(self, operation: int, left: int, right: int, description: str) -> None:
         """Require the client to receive CannotCalculate with the right operation and a reason."""
         from thrift.Thrift import TApplicationException
@@ -224,7 +233,7 @@ class CalculatorStage(RpcStage):
             "returns_the_exception": ("returns", "CannotCalculate") in outcomes,
             "text_in_the_first_field": ("CannotCalculate", "str") in outcomes,
             "returns_null_for_errors": isinstance(got, TApplicationException) and got.type == got.MISSING_RESULT,
-            "undeclared_exception": isinstance(got, TApplicationException),
+            "undeclared_exception": isinstance(got, TApplicationException) and not self.failed_to_refuse(),
             "unknown_operation_calculated": got in results,
             "returns_a_number_for_errors": isinstance(got, float),
             "state_shared_between_calls": is_declared_error and got.operation in other_operations,

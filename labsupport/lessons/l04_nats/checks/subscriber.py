@@ -95,16 +95,22 @@ class Listening(NatsStage):
         self._end_subscribers()
 
     def _must_receive_only(self, inside: list[str], subjects: list[str]) -> None:
-        """Infer the subscription from what the server delivers, regardless of any filtering in the client."""
+        """Judge by what the server delivers, regardless of any filtering in the client."""
         self.story(self.prefix)
         payloads = {subject: self._publish(subject)[0] for subject in subjects}
         delivered = self._delivered_subjects()
         missed = [name for name in inside if name not in delivered]
         unwanted = [name for name in subjects if name in delivered and name not in inside]
-        misconception = "no_wildcard" if len(missed) == len(inside) else "star_instead_of_greater"
+        patterns = [
+            event.words[0] for event in self.wire.events if (event.name, event.who) == ("SUB", self.worker.name)
+        ]
+        tokens = {token for pattern in patterns if pattern.startswith(self.prefix) for token in pattern.split(".")}
         self.must(
             not missed,
-            misconception=misconception,
+            misconception={
+                "no_wildcard": tokens and not tokens & {"*", ">"} and missed == inside,
+                "star_instead_of_greater": "*" in tokens and ">" not in tokens,
+            },
             sentence=f"your subscriber did not receive the messages on {', '.join(missed)}",
             expected=f"all subjects below {self.prefix}",
             at=self._subscription(),
@@ -225,10 +231,11 @@ class Listening(NatsStage):
         self.wire.show("check: your function has returned")
         lost = {text for text in buffered + in_flight if not self._reported("handled", [text])}
         received = {*buffered, *self._reported("begun", in_flight)}
-        misconception = "drops_backlog_on_exit" if lost & received else "empties_only_its_own_queue"
+        commands = {event.name for event in self.said(self.worker, *CLIENT_EVENT_KINDS)[sent_before:]}
+        has_drained = {"UNSUB", "PING"} <= commands
         self.must(
             not lost,
-            misconception=misconception,
+            misconception={"drops_backlog_on_exit": lost & received, "empties_only_its_own_queue": not has_drained},
             sentence=f"your function returned without handling {len(lost)} messages that the server had already sent",
             expected="all messages are handled before it returns",
             at=" from subscriber()",

@@ -12,6 +12,8 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
+from confluent_kafka import Producer
+
 from labsupport.checks.kafka import QUICK_PRODUCER_START, LogRecord, Topic
 from labsupport.checks.rpc import LEARNER, RpcStage, obey
 from labsupport.checks.run import production_case, situation
@@ -31,6 +33,7 @@ SMALL_BUFFER = {"queue.buffering.max.messages": 10}
 EARLY_RETURN_S = 0.5  # A function that does not wait for the broker returns within this time.
 RETRY_WINDOW_S = 2.5  # A producer with a one-second timeout retries within this time.
 LONG_DELAY_S = 13.0  # With this further delay, a response outlasts the usual timeouts for `flush`.
+BUFFER_METHODS = ("produce", "poll", "flush", "commit_transaction")
 UNLIMITED_WAIT = re.compile(r"^[^#]*\.(flush|commit_transaction)\(\)")
 
 T = TypeVar("T")
@@ -38,9 +41,23 @@ T = TypeVar("T")
 
 def run_sender(given: Any, tell: Any, check: Peer, options: dict[str, Any], topic: str) -> None:
     """In the child process, send events on request and report the partitions that Python's hash() would choose."""
+    buffered: dict[int, int] = {}
+
+    def count_buffered(frame: object, event: str, function: Any) -> None:
+        # The client is a C extension, whose methods cannot be wrapped.
+        if event == "c_return" and function.__name__ in BUFFER_METHODS and isinstance(function.__self__, Producer):
+            buffered[id(function.__self__)] = len(function.__self__)
+
+    def has_left_messages() -> bool:
+        return any(buffered.values())
 
     def send_events(events: list[list[str]]) -> list[list[str]]:
-        reported = given.send_events(options, topic, [(account, text) for account, text in events])
+        buffered.clear()
+        sys.setprofile(count_buffered)
+        try:
+            reported = given.send_events(options, topic, [(account, text) for account, text in events])
+        finally:
+            sys.setprofile(None)
         return [[part if isinstance(part, str) else repr(part) for part in pair] for pair in reported or ()]
 
     def hashed(account: str) -> list[int]:
@@ -53,7 +70,7 @@ def run_sender(given: Any, tell: Any, check: Peer, options: dict[str, Any], topi
         first, *others = events
         return send_events([first, [first[0], "x" * (CLIENT_LIMIT_BYTES + 1)], *others])
 
-    obey(tell, check, send_events, hashed, configure, send_with_huge_event, waits_without_limit)
+    obey(tell, check, send_events, hashed, configure, send_with_huge_event, waits_without_limit, has_left_messages)
 
 
 def waits_without_limit() -> bool:
@@ -121,7 +138,7 @@ class Sending(RpcStage):
             self.value_of(result, "send_events")
             self.must(
                 False,
-                misconception="never_flushes",
+                misconception={"never_flushes": self._has_left_messages()},
                 sentence="`send_events` returned without sending any event to the broker",
                 at=result.reply,
             )
@@ -157,7 +174,7 @@ class Sending(RpcStage):
         reported = self.value_of(result, "send_events")
         self.must(
             not returned_early,
-            misconception="never_flushes",
+            misconception={"never_flushes": self._has_left_messages()},
             sentence="`send_events` returned before the broker had acknowledged the events",
             at=result.reply,
         )
@@ -260,6 +277,10 @@ class Sending(RpcStage):
     def _event(self, account: str) -> tuple[str, str]:
         return account, f"event {self.run.random.randrange(10**12)}"
 
+    def _has_left_messages(self) -> bool:
+        """Return whether a producer still had messages in its buffer when the learner's function last used it."""
+        return self.value_of(self.peer.ask("has_left_messages"), "has_left_messages")
+
     def _uses_transactions(self) -> bool:
         return any("in a transaction" in event.words for event in self.wire.events)
 
@@ -288,7 +309,7 @@ class Sending(RpcStage):
             records = self._records_of(events)
         self.must(
             self.last_sent("publish"),
-            misconception="never_flushes",
+            misconception={"never_flushes": self._has_left_messages()},
             sentence="`send_events` returned without sending any event to the broker",
             at=self.last_reply,
         )

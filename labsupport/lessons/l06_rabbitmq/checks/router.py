@@ -93,7 +93,7 @@ class Departments(QueueStage):
     @situation("some routing keys have extra words", requirement=3)
     def routing_keys_with_extra_words(self) -> None:
         unwanted = ("us.login.info.payment", "us.login.info.app.fire", "asia.login.info.error", "us.login.info.eu")
-        self.publish_and_check(*unwanted, if_extra="hash_for_one_word")
+        self.publish_and_check(*unwanted, if_extra="hash_for_one_word" if self.has_sent("Queue.Bind", "#.") else "")
         longer = ("eu.login.info.app", "us.payment.info.card.visa", "asia.login.error.app", "us.fire.info.app")
         self.publish_and_check(*longer, if_missing="star_for_many_words")
         draw = self.run.random
@@ -113,7 +113,8 @@ class Departments(QueueStage):
         events = self.publish(*["eu.payment.error"] * self.inputs.tell("events", BACKLOG_SIZE))
         has_backlog = all(map(self.queues.waiting, queues))
         self.start_workers()
-        self.check_deliveries(events, if_missing="" if has_backlog else "gone_with_its_readers")
+        is_temporary = self.has_sent("Queue.Declare", "exclusive=", "auto_delete=")
+        self.check_deliveries(events, if_missing="gone_with_its_readers" if is_temporary and not has_backlog else "")
         expiring = [str(event) for event in self.wire.events if event.concerns(EXPIRY_ARGUMENTS)]
         self.must(
             not expiring,
@@ -124,6 +125,10 @@ class Departments(QueueStage):
         )
 
     # ---------------------------------------------------------------- workers and events
+
+    def has_sent(self, method: str, *texts: str) -> bool:
+        """Return whether a worker has sent an AMQP method whose arguments contain one of these texts."""
+        return any(text in event.text for event in self.wire.events if event.name == method for text in texts)
 
     def start_workers(self, departments: Iterable[str] = SUBSCRIPTIONS) -> None:
         """Start one more worker for each department, all in one process."""

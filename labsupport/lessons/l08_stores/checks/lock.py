@@ -299,10 +299,12 @@ class LockCheck(Stage):
     def must_expire(self, held: Stop, ttl_ms: int) -> None:
         """Require that the lock would expire within `ttl_ms` if its holder crashed before the command in `held`."""
         sets_ttl = "EXPIRE" in held.event.name
+        attempts = [event.words for event in self.events if event.words[:2] == ("SET", "lock") and "NX" in event.words]
+        had_ttl = attempts and {"PX", "EX"}.intersection(attempts[-1])
         remaining_ms = self.store.pttl("lock")  # The value -1 means that the key exists and has no TTL.
         self.must(
             remaining_ms != -1,
-            misconception="expires_in_a_second_step" if sets_ttl else "never_expires",
+            misconception={"expires_in_a_second_step": sets_ttl and not had_ttl, "never_expires": not had_ttl},
             sentence="the lock stays locked forever if its holder is killed at this point",
             expected="the lock expires",
             at=held.event if sets_ttl else ("-> Redis", "SET", "lock"),

@@ -191,10 +191,10 @@ class LeaseLeaderCheck(Stage):
                 at=": work()",
                 requirement=2,
             )
-            misconception = "asks_then_writes" if checked_first else "no_fencing"
+            is_unfenced = any(event.name == "kv/put" and "key=schedule" in event.words for event in self.events)
             self.must(
                 schedule == BOB_SCHEDULE,
-                misconception=misconception,
+                misconception={"asks_then_writes": is_unfenced and checked_first, "no_fencing": is_unfenced},
                 sentence=f"{context} overwrote his schedule",
                 expected=repr(BOB_SCHEDULE),
                 got=repr(schedule),
@@ -257,9 +257,11 @@ class LeaseLeaderCheck(Stage):
         self.must_return(ann, "lead")
         leader = self.leader_name()
         schedule = self.schedule()
+        worked_at = max(self.work_times, default=0)
+        has_revoked = any(event.name == "lease/revoke" and event.at > worked_at for event in self.events)
         self.must(
             not leader,
-            misconception="keeps_the_place",
+            misconception={"keeps_the_place": not has_revoked},
             sentence="lead() returned, but the key 'leader' still exists",
             expected="no leader",
             got=leader,

@@ -12,12 +12,13 @@ import importlib
 import json
 import time
 import uuid
+from typing import Any
 
 from labsupport import environment
 from labsupport.checks.consumer import RECOVERY_SILENCE_S, Job
 from labsupport.checks.ledger import Ledger, preload_client
 from labsupport.checks.rabbitmq import QueueConsumer
-from labsupport.checks.run import production_case, situation
+from labsupport.checks.run import Named, production_case, proved, situation
 from labsupport.lessons.l13_task_frameworks.checks.celery_worker import run_celery
 from labsupport.observe.child import Child
 from labsupport.observe.wiretap import Stop, WireEvent
@@ -70,8 +71,32 @@ class Invoices(QueueConsumer):
         super().begin()
         self.store = self._open.enter_context(Ledger.of(self.run, entries="amounts"))
         self.store.inputs.add("scans")
+        self._task_ids: list[str] = []
         self._open.callback(self.answer.close)  # Celery logs many errors if its servers stop first.
         self.wire.is_own = lambda event: event.name == "HGET" and event.words[1:2] == ("scans",)
+
+    def must(self, holds: object, misconception: Named, *details: Any, **options: Any) -> None:
+        """Keep a diagnosis that a test case infers from its symptom only if the run also shows its cause."""
+        name = proved(misconception)
+        super().must(holds, {name: not holds and self._shows(name)}, *details, **options)
+
+    def _shows(self, misconception: str) -> bool:
+        match misconception:
+            case "not_idempotent":
+                return not (self.store.lacks_any(self.jobs) or "too small" in self.fault())
+            case "reads_then_writes":
+                return not any(event.concerns(["INCRBY", "incrby"]) for event in self.wire.events)
+            case "knows_the_task_only":
+                return any(event.kind == "command" and event.concerns(self._task_ids) for event in self.events)
+            case "acks_early":
+                return not self._acks_late
+            case "acks_late_alone":
+                return not self._retries_lost_tasks
+            case "gives_up_too_soon":
+                return self._max_retries is not None and self._max_retries < MIN_ATTEMPTS - 1
+            case "waits_for_minutes":
+                return self._retry_delay_s >= MAX_RETRY_DELAY_S
+        return True
 
     # ---------------------------------------------------------------- test cases
 
@@ -314,6 +339,8 @@ class Invoices(QueueConsumer):
         made = child.expect("made", LOAD_TIMEOUT_S, what="your application to load")
         self._retry_delay_s = made["retry_delay_s"]
         self._acks_late = made["acks_late"]
+        self._retries_lost_tasks = made["retries_lost_tasks"]
+        self._max_retries = made["max_retries"]
         self.must(
             made["book"],
             misconception="",
@@ -346,6 +373,7 @@ class Invoices(QueueConsumer):
     def publish(self, *jobs: Job, queue: str = "") -> None:
         for job in jobs:
             number = str(uuid.UUID(int=self.run.random.getrandbits(128)))
+            self._task_ids.append(number)
             headers = {"lang": "py", "task": "book", "id": number, "root_id": number, "parent_id": None, "group": None}
             form = {"content_type": "application/json", "content_encoding": "utf-8", "correlation_id": number}
             self.source.publish(queue or self.queue, job.body, headers=headers, **form)

@@ -39,6 +39,8 @@ def run_celery(given: Any, tell: Callable[..., None], rabbit_url: str, store_url
         book=task is not None,
         retry_delay_s=getattr(task, "default_retry_delay", 0) or 0,
         acks_late=bool(getattr(task, "acks_late", False)),
+        retries_lost_tasks=bool(getattr(task, "retry_on_worker_lost", False)),
+        max_retries=getattr(task, "max_retries", None),
     )
     if platforms.START_METHOD == "spawn":
         _prepare_spawning(app, tell, (given.load_again, rabbit_url, store_url))

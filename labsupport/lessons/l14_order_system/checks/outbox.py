@@ -235,6 +235,13 @@ class Outbox(shop.Shop):
         if invariant == shop.PACKED and acknowledged:
             name = ""
             what = "although the packer received its event; check that each order has its own event ID"
+        published = [
+            event.text for event in self.wire.events if event.kind == "publish" and event.concerns([self.order])
+        ]
+        is_refuted = {
+            "strikes_off_unsent": bool(published),
+            "forgets_persistence": all("delivery_mode=2" in text for text in published),
+        }
         proof: tuple[str, ...] = ("-> etcd", self.order)
         if invariant == shop.PACKED_ONCE:
             proof = (": basic.publish ", self.order)
@@ -242,7 +249,7 @@ class Outbox(shop.Shop):
             proof = ("check: kills ",)
         self.must(
             False,
-            misconception=name,
+            misconception="" if is_refuted.get(name) else name,
             sentence=f"{self.order} {VIOLATIONS[invariant]} {what}",
             expected=invariant.sentence,
             got=self.facts()[0],

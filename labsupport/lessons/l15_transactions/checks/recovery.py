@@ -357,6 +357,10 @@ class RecoveryCheck(Stage):
         row = self.log.execute("SELECT decision FROM decisions WHERE txid = %s", [transaction.txid]).fetchone()
         return row[0] if row else None
 
+    def has_logged_a_wrong_id(self) -> bool:
+        known = {transaction.txid for transaction in self.transactions}
+        return any(txid not in known for (txid,) in self.log.execute("SELECT txid FROM decisions"))
+
     # Running the learner's function
 
     def start_recovery(self, order: Sequence[str] = SERVERS) -> Child:
@@ -465,9 +469,10 @@ class RecoveryCheck(Stage):
             expected="an abort",
             at=self.finishing(transaction, "COMMIT"),
         )
+        is_unlogged = outcomes and logged != "abort"
         self.must(
-            not outcomes or logged == "abort",
-            misconception="aborts_without_logging",
+            not is_unlogged,
+            misconception={"aborts_without_logging": is_unlogged and not self.has_logged_a_wrong_id()},
             sentence=f"`recover` rolled back {transaction.gid} while the log had no committed row for it",
             expected="the abort is in the log before the first ROLLBACK PREPARED",
             at=self.finishing(transaction, "ROLLBACK"),

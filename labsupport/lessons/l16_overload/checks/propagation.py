@@ -148,7 +148,8 @@ class PropagationCheck(QueueStage):
     @situation("messages arrive without a valid trace context", requirement=6)
     def messages_without_context(self) -> None:
         traced = self.new_order()
-        invalid: list[dict[str, str] | None] = [None, {"x-source": "legacy"}, {"traceparent": "00-not-a-context"}]
+        # Only an answer that has handled the first of these can be said to fail because the second has no headers.
+        invalid: list[dict[str, str] | None] = [{"x-source": "legacy"}, None, {"traceparent": "00-not-a-context"}]
         invalid.append(dataclasses.replace(traced, parent_id="0" * 16).headers)
         untraced = [(self.new_order(), headers) for headers in invalid]
         first, *results = self.deliver([(traced, traced.headers), *untraced], in_own_span=True)

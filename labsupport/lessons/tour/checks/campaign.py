@@ -92,6 +92,10 @@ class Campaigning(StoreStage):
             name, campaign_once, url=url, direct_url=self.url, candidate=name, leader=leader, has_led=has_led
         )
 
+    def writes(self) -> list[set[str]]:
+        """Return the words of each command with which a candidate has set a key."""
+        return [set(event.words) for event in self.events if event.sent and event.name in ("SET", "SETNX", "GETSET")]
+
     def round_of(self, candidate: Child) -> Round:
         after = Round(*candidate.result())
         if after.returned not in ("True", "False") and not self.run.remark:
@@ -136,7 +140,9 @@ class Campaigning(StoreStage):
                 sentence=f"{name} holds the lease, but the campaign returned {after.returned}",
             )
             self.must(
-                after.remaining_ms != NO_EXPIRY, misconception="never_expires", sentence=f"{name}'s lease never expires"
+                after.remaining_ms != NO_EXPIRY,
+                misconception={"never_expires": any(not words & {"EX", "PX"} for words in self.writes())},
+                sentence=f"{name}'s lease never expires",
             )
             self.must(
                 after.remaining_ms <= LEASE_MS and not after.is_shorter_than(LEASE_MS),
@@ -164,7 +170,8 @@ class Campaigning(StoreStage):
                 continue
             if (time.monotonic() - ann.heard("began")[0]["at"]) * 1000 > REMAINING_MS:
                 self.run.unknown("a lease ran out during the test; the machine may be too busy, so run the check again")
-            has_overwritten = (bobs.leader, anns.leader) == ("Bob", "Ann")
+            has_nx = any(words & {"NX", "SETNX"} for words in self.writes())
+            has_overwritten = (bobs.leader, anns.leader) == ("Bob", "Ann") and not has_nx
             self.must(
                 len(winners) == 1,
                 misconception={"looks_before_it_writes": winners and has_looked and has_overwritten and not leader},

@@ -30,7 +30,7 @@ class Detecting(Stage):
 
     @situation("the example", requirement=1)
     def example(self) -> None:
-        self.require(["ann"], {"ann": 99, "bob": 90, "cy": 97}, now=100, timeout=2)
+        self.require(["ann"], {"ann": 99, "bob": 90, "cy": 97}, now=100, timeout=2, if_reversed=["bob", "cy"])
 
     @situation("a longer timeout", requirement=1)
     def longer_timeout(self) -> None:
@@ -54,13 +54,19 @@ class Detecting(Stage):
     def no_workers(self) -> None:
         self.require([], {}, now=50, timeout=3)
 
-    def require(self, alive: list[str], heartbeats: dict[str, float], now: float, timeout: float) -> None:
+    def require(
+        self,
+        alive: list[str],
+        heartbeats: dict[str, float],
+        now: float,
+        timeout: float,
+        if_reversed: list[str] | None = None,
+    ) -> None:
         result, remark = self.launch("monitor", call, heartbeats=heartbeats, now=now, timeout=timeout).result()
         self.run.remark = self.run.remark or remark
-        silent = sorted(heartbeats.keys() - set(alive))
         self.must(
             result == alive,
-            misconception={"returns_the_silent": alive and silent and result == silent},
+            misconception={"returns_the_silent": result == if_reversed},
             sentence=f"live_workers({heartbeats}, now={now}, timeout={timeout}) returned {result}",
             expected=str(alive),
             got=str(result),

@@ -188,10 +188,12 @@ class Counting(StoreStage):
         )
         for card, wanted in Counter(orders.values()).items():
             copies = self.copies(card)
+            is_under_id = is_repeated and any(card in item and "order-1" in item for item in self.contents())
             holds = f"holds the card {card!r} {'only once' if copies == 1 else f'{copies} times'}"
             self.must(
                 (1 if self.shares_texts else wanted) <= copies <= wanted * self.usual_copies,
-                misconception=diagnosis or {"stores_the_card_again": copies > wanted and is_repeated},
+                misconception=diagnosis
+                or {"stores_the_card_again": copies > wanted and is_repeated and not is_under_id},
                 sentence=f"{history}, but Redis {holds if copies else f'does not hold the card {card!r}'}",
             )
         if allowed := [contents for saved, contents in self.undisturbed if saved == orders]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import traceback
 from typing import Any
 
 import redis
@@ -27,15 +28,30 @@ def put_all(given: Any, tell: Any, urls: list[str], cards: dict[str, str]) -> No
         given.put(stores, key, value)
 
 
-def first_wrong_read(given: Any, tell: Any, urls: list[str], cards: dict[str, str | None]) -> tuple[str, str] | None:
-    """Return the first key for which `get` has the wrong outcome, and that outcome."""
+def is_first_failure(error: BaseException) -> bool:
+    """Return whether the client raised `error` while the learner's code was not handling an earlier failure."""
+
+    def in_client(raised: BaseException) -> list[bool]:
+        frames = traceback.walk_tb(raised.__traceback__)
+        return [frame.f_globals.get("__name__", "").startswith("redis.") for frame, _ in frames]
+
+    earlier = error.__context__
+    while earlier and all(in_client(earlier)):
+        earlier = earlier.__context__
+    return earlier is None and in_client(error)[-1]
+
+
+def first_wrong_read(
+    given: Any, tell: Any, urls: list[str], cards: dict[str, str | None]
+) -> tuple[str, str, bool] | None:
+    """Return the first key for which `get` has the wrong outcome, that outcome, and whether it gave up at once."""
     stores = [connect(url) for url in urls]
     for key, value in cards.items():
         try:
             if (result := given.get(stores, key)) != value:
-                return key, repr(result)
-        except redis.ConnectionError:
-            return key, UNREACHABLE
+                return key, repr(result), False
+        except redis.ConnectionError as error:
+            return key, UNREACHABLE, is_first_failure(error)
     return None
 
 
@@ -93,7 +109,7 @@ class Replicating(Stage):
         entries = {
             (index, key): repr((key, items_of(store, key)))
             for index, store in enumerate(self.stores)
-            for key in store.keys()
+            for key in store.keys("*")
         }
 
         def holding(text: str) -> list[tuple[int, bytes]]:
@@ -137,14 +153,14 @@ class Replicating(Stage):
 
     def require_cards(self, when: str = "", is_down: bool = False) -> None:
         if wrong := self.launch("reader", first_wrong_read, urls=self.urls("reader"), cards=self.cards).result():
-            key, outcome = wrong
+            key, outcome, gave_up = wrong
             self.story(key)
             verb = "raised" if outcome == UNREACHABLE else "returned"
             value = self.cards[key]
             history = {"": "after put had stored an empty string, ", None: "for a key that was never stored, "}
             self.must(
                 False,
-                misconception={"no_fallback": is_down and outcome == UNREACHABLE and value is not None},
+                misconception={"no_fallback": is_down and gave_up and value is not None},
                 sentence=f"{history.get(value, '')}get(stores, {key!r}) {verb} {outcome}{when}",
                 expected="'' (the empty string)" if value == "" else repr(value),
                 got="" if outcome == UNREACHABLE else outcome,

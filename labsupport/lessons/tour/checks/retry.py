@@ -119,6 +119,7 @@ class Retrying(Stage):
     """The test cases of task T.2."""
 
     passed = "your client got its greeting despite two lost replies, and gave up when it had to"
+    has_retried = False  # Until it has, a function may have its three attempts, but catch the wrong exception.
 
     @situation("the first call succeeds", requirement=1)
     def success(self) -> None:
@@ -162,6 +163,7 @@ class Retrying(Stage):
                 requirement=3,
             )
         statuses = [status for _, status in self.calls]
+        self.has_retried |= len(statuses) > 1
         self.must(
             "OK" not in statuses[:-1],
             misconception="",
@@ -184,7 +186,7 @@ class Retrying(Stage):
             return
         self.must(
             len(statuses) == MAX_CALLS,
-            misconception="gives_up_early",
+            misconception={"gives_up_early": self.has_retried},
             sentence=f"your function gave up after call {len(statuses)} of {MAX_CALLS} failed with {statuses[-1]}",
             requirement=3,
         )

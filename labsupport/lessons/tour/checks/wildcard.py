@@ -96,7 +96,7 @@ class Following(Stage):
             error = failure.lines[-1] if failure else ""
             self.must(
                 not error.startswith("TimeoutError"),
-                misconception="silence_ends_it",
+                misconception={"silence_ends_it": "nats: timeout" in error},
                 sentence="your subscriber ended while no card was printed, and missed the next one",
                 got=error,
             )
