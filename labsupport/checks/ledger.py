@@ -79,6 +79,12 @@ class Ledger(Store):
     def lacks_any(self, jobs: Sequence[Job]) -> bool:
         return not set(self.client.hkeys(self.entries)).issuperset(map(str, jobs))
 
+    def has_too_little(self, jobs: Sequence[Job]) -> bool:
+        return self.lacks_any(jobs) or self.fault(jobs).startswith("total is too small")
+
+    def adds_atomically(self, events: Sequence[WireEvent]) -> bool:
+        return any(event.concerns(["INCRBY", "incrby"]) for event in events)
+
     def may_forget(self) -> bool:
         # Keys with a time to live do not count, because `expire_keys` tests them.
         return any(self.client.ttl(key) == NO_EXPIRY for key in self._own_keys())

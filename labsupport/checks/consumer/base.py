@@ -96,6 +96,14 @@ class Store:
         """Return whether the effect of one of `jobs` is missing."""
         return not all(map(self.has, jobs))
 
+    def has_too_little(self, jobs: Sequence[Job]) -> bool:
+        """Return whether the database has provably lost data, which applying a job twice cannot explain."""
+        return False
+
+    def adds_atomically(self, events: Sequence[WireEvent]) -> bool:
+        """Return whether `events` show that the consumer leaves its additions to the database."""
+        return False
+
     def may_forget(self) -> bool:
         """Return whether the consumer may detect duplicates by data that `fault` does not require to be complete."""
         return True

@@ -38,7 +38,7 @@ class CrashCases(ConsumerStage):
 
         Args:
             count: The number of jobs to publish.
-            lost_many: Several jobs were lost, which happens with automatic acknowledgements.
+            lost_many: Several jobs were lost, and the worker had asked for automatic acknowledgements.
             lost_one: The job in progress was lost, because it was acknowledged too early.
             prefetched_too_many: The worker held more than `MAX_UNACKED` jobs.
             never_acknowledged: The new worker applied a job but did not acknowledge it.
@@ -66,7 +66,7 @@ class CrashCases(ConsumerStage):
         expected = f"all {count} jobs are back in the queue"
         self.must(
             lost < 2,
-            misconception=lost_many,
+            misconception={lost_many: any("no_ack" in event.text for event in self.wire.events if event.sent)},
             sentence=(
                 f"{lost} jobs were lost: the worker was killed before it applied any job, but the broker had already "
                 "removed them from the queue"
@@ -171,9 +171,10 @@ class CrashCases(ConsumerStage):
             self.wire.note(f"check: publishes {job} again, for the same worker process")
             self.publish(job)
             self.happens(lambda: self.settled(job, times=2))
+            name = deduplicated_in_memory if self.fault() == fault else applied_twice
             self.must(
                 False,
-                misconception=deduplicated_in_memory if self.fault() == fault else applied_twice,
+                misconception={name: not self.store.has_too_little(self.jobs)},
                 sentence=f"{job} was redelivered after it had been applied, and the store is now wrong: {fault}",
                 expected="the job is applied exactly once",
                 got=fault,

@@ -69,6 +69,8 @@ class DuplicateCases(StoreFailureCases):
             job = self.next_job()
             self.publish(job, queue=self.second_queue)
             self.wait_for(job, by=self.second_worker)
+        if not same_job and self.store.adds_atomically(self.wire.events):
+            misconception = ""  # Whatever goes wrong, it is not a lost update.
         for job, held in self.each_step("command", "ack"):
             self._race(job, held, self.second_worker, job if same_job else self.more()[0])
             self.must_be_right(misconception, "two workers processed jobs concurrently and left the store wrong")

@@ -36,7 +36,7 @@ class ShutdownCases(DuplicateCases):
         worker.terminate("it is idle")
         self.must(
             worker.wait(SHUTDOWN_TIMEOUT_S),
-            misconception=kept_running,
+            misconception={kept_running: not self.last_sent("leave")},
             sentence=f"an idle worker was still running {SHUTDOWN_TIMEOUT_S:g} s after SIGTERM",
             expected="the worker shuts down",
             got="the worker is still running",
@@ -58,7 +58,7 @@ class ShutdownCases(DuplicateCases):
 
         Args:
             took_new_jobs: The worker went on taking jobs from the queue.
-            kept_running: The worker did not exit.
+            kept_running: The worker neither exited nor left the broker.
             abandoned_job: The worker exited without finishing the job in progress.
             dropped_connection: The worker exited without canceling its consumer or closing its connection.
         """
@@ -66,7 +66,7 @@ class ShutdownCases(DuplicateCases):
         context = f"the worker received SIGTERM while processing {job}"
         self.must(
             self.worker.wait(SHUTDOWN_TIMEOUT_S),
-            misconception=kept_running,
+            misconception={kept_running: not self.last_sent("leave")},
             sentence=f"{context}, and was still running {SHUTDOWN_TIMEOUT_S:g} s later",
             at="sends SIGTERM",
         )

@@ -10,7 +10,7 @@ from labsupport.checks.consumer import Job
 from labsupport.checks.consumer.base import NOT_LOST
 from labsupport.checks.ledger import Ledger, preload_client
 from labsupport.checks.rabbitmq import QueueConsumer
-from labsupport.checks.run import Named, production_case, proved, situation
+from labsupport.checks.run import production_case, situation
 from labsupport.observe.child import Child
 
 MAX_SUM = 10**12
@@ -53,23 +53,6 @@ class Sums(QueueConsumer):
         self.new_queue("sums")
         for queue in (self.queue, self.second_queue):
             self.source.declare(queue, **{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": self.dead})
-
-    def must(self, holds: object, misconception: Named, *details: Any, **options: Any) -> None:
-        """Keep a diagnosis that a shared test case infers from its symptom only if the run also shows its cause."""
-        name = proved(misconception)
-        super().must(holds, {name: not holds and self._shows(name)}, *details, **options)
-
-    def _shows(self, misconception: str) -> bool:
-        match misconception:
-            case "auto_ack":
-                return any("no_ack" in event.text for event in self.wire.events if event.sent)
-            case "remembers_in_memory" | "not_idempotent":
-                return not (self.store.lacks_any(self.jobs) or "too small" in self.fault())
-            case "reads_then_writes":
-                return not any(event.concerns(["INCRBY", "incrby"]) for event in self.wire.events)
-            case "ignores_sigterm":
-                return not self.last_sent("leave")
-        return True
 
     # ---------------------------------------------------------------- test cases
 

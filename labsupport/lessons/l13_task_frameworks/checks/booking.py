@@ -12,13 +12,12 @@ import importlib
 import json
 import time
 import uuid
-from typing import Any
 
 from labsupport import environment
 from labsupport.checks.consumer import RECOVERY_SILENCE_S, Job
 from labsupport.checks.ledger import Ledger, preload_client
 from labsupport.checks.rabbitmq import QueueConsumer
-from labsupport.checks.run import Named, production_case, proved, situation
+from labsupport.checks.run import production_case, situation
 from labsupport.lessons.l13_task_frameworks.checks.celery_worker import run_celery
 from labsupport.observe.child import Child
 from labsupport.observe.wiretap import Stop, WireEvent
@@ -75,29 +74,6 @@ class Invoices(QueueConsumer):
         self._open.callback(self.answer.close)  # Celery logs many errors if its servers stop first.
         self.wire.is_own = lambda event: event.name == "HGET" and event.words[1:2] == ("scans",)
 
-    def must(self, holds: object, misconception: Named, *details: Any, **options: Any) -> None:
-        """Keep a diagnosis that a test case infers from its symptom only if the run also shows its cause."""
-        name = proved(misconception)
-        super().must(holds, {name: not holds and self._shows(name)}, *details, **options)
-
-    def _shows(self, misconception: str) -> bool:
-        match misconception:
-            case "not_idempotent":
-                return not (self.store.lacks_any(self.jobs) or "too small" in self.fault())
-            case "reads_then_writes":
-                return not any(event.concerns(["INCRBY", "incrby"]) for event in self.wire.events)
-            case "knows_the_task_only":
-                return any(event.kind == "command" and event.concerns(self._task_ids) for event in self.events)
-            case "acks_early":
-                return not self._acks_late
-            case "acks_late_alone":
-                return not self._retries_lost_tasks
-            case "gives_up_too_soon":
-                return self._max_retries is not None and self._max_retries < MIN_ATTEMPTS - 1
-            case "waits_for_minutes":
-                return self._retry_delay_s >= MAX_RETRY_DELAY_S
-        return True
-
     # ---------------------------------------------------------------- test cases
 
     @situation("the example's invoices are recorded", requirement=1)
@@ -123,7 +99,7 @@ class Invoices(QueueConsumer):
         self.kill(self.worker, held, why=f"{job} was being read")
         self.must(
             self.invoices_in_broker(),
-            misconception="acks_early",
+            misconception={"acks_early": not self._acks_late},
             sentence=f"{job} was lost: it had already been acknowledged when the worker was killed while reading it",
             at=self.settlement(job),
         )
@@ -144,9 +120,12 @@ class Invoices(QueueConsumer):
         # If the deduplication record expires, that also explains a double booking, so no misconception is proved.
         redis = self.store.client
         expires = self.has_expired_keys or any(redis.ttl(key) > 0 for key in redis.scan_iter(f"*{old}*"))
+        commands = [event for event in self.wire.events if event.kind == "command"]
+        # Celery's result backend also puts task IDs into its keys.
+        uses_task_ids = any(event.concerns(self._task_ids) and "celery-" not in event.text for event in commands)
         self.job_is_duplicated(
             old,
-            misconception="" if expires else "knows_the_task_only",
+            misconception="knows_the_task_only" if uses_task_ids and not expires else "",
             what="a recorded invoice was sent again an hour later in a new task",
         )
         varied = [self._invoice(f"{old}-{amount}", amount) for amount in UNUSUAL_AMOUNTS]
@@ -166,7 +145,11 @@ class Invoices(QueueConsumer):
     @situation("the child process is killed twice while it reads an invoice", requirement=2)
     def child_killed_while_reading(self) -> None:
         job, held = self.publish_and_hold_read()
-        for name in ("acks_late_alone", "gives_up_too_soon"):
+        cause_at_each_crash = {
+            "acks_late_alone": not self._retries_lost_tasks,
+            "gives_up_too_soon": self._max_retries is not None and self._max_retries < MIN_ATTEMPTS - 1,
+        }
+        for name, is_in_settings in cause_at_each_crash.items():
             deliveries = self._deliveries_of(job)
             killed_at = time.monotonic()
             held = self.kill_reader(job, held)
@@ -175,7 +158,7 @@ class Invoices(QueueConsumer):
             has_run = self._deliveries_of(job) > deliveries
             self.must(
                 held.reached,
-                misconception="" if has_run else name,
+                misconception={name: is_in_settings and not has_run},
                 sentence=(
                     f"{job} was delivered again after its child process was killed, but your task did not read it"
                     if has_run
@@ -278,7 +261,7 @@ class Invoices(QueueConsumer):
         """Require that an invoice which has not been read again is not merely waiting for a late retry."""
         self.must(
             reading.reached or not self.invoices_in_broker(),
-            misconception="waits_for_minutes",
+            misconception={"waits_for_minutes": self._retry_delay_s >= MAX_RETRY_DELAY_S},
             sentence=f"{job} was not read again in time after its child process was killed",
             at="SIGKILL to the child",
         )
