@@ -117,6 +117,18 @@ ENCODED = {
     "value)\n": "value[::-1])\n",
     "def get": "def get(stores, key): return (value := read(stores, key)) and value[::-1]\ndef read",
 }
+LEAVES_OLD_VERSIONS = """
+def put(stores, key, value):
+    entry = json.dumps([newest(stores, key)[0] + 1, value])
+    for step in (0, 1): stores[shard_of(value, 3) - step].set(key, entry)
+def newest(stores, key):
+    found = [[0, None]]
+    for store in stores:
+        try: found.append(json.loads(store.get(key) or "[0]"))
+        except redis.ConnectionError: pass
+    return max(found)
+def get(stores, key): return newest(stores, key)[1]
+"""
 SECOND_JOB_FIRST = """second_is_stored = threading.Event()
     def work(tag, card):
         if tag == 1 and not store.exists("cards"): second_is_stored.wait()
@@ -202,6 +214,8 @@ MISTAKES = [
     ("T.4", 2, "", "on 1 of 3", {"first + 1": "first"}),
     ("T.4", 2, "", "on 3 of 3", {"(first, (first + 1) % 3)": "range(3)"}),
     ("T.4", 2, "", "on 3 of 3", HASHED | {"(first, (first + 1) % 3)": "range(3)"}),
+    ("T.4", 2, "", "on 3 of 3", HASHED | ENCODED | {"(first, (first + 1) % 3)": "range(3)"}),
+    ("T.4", 2, "", "on 3 of 3", {RIGHT["T.4"]: LEAVES_OLD_VERSIONS}),
     ("T.4", 2, "", "on 1 of 3", ENCODED | {"first + 1": "first"}),
     ("T.4", 1, "", "expiry time", {"set(key, value)": "set(key, value, ex=600)"} | PREFIXED),
     ("T.4", 2, "", "no keys", {"shard_of(key, 3)": "0"}),
@@ -245,6 +259,14 @@ MISTAKES = [
     ("T.6", 3, "acknowledges_too_early", "was lost", {ACK: "", PUSH: f"{ACK}; {PUSH}"}),
     ("T.6", 3, "acknowledges_too_early", "was lost", {ACK: "", '"orders"': '"orders", auto_ack=True'}),
     ("T.6", 3, "acknowledges_too_early", "Vint's order", {ACK: "channel.basic_ack(multiple=True)"}),
+    (
+        "T.6",
+        3,
+        "acknowledges_too_early",
+        "Zoë's order",
+        {PUSH: "", ACK: f'{ACK}; store.rpush("inbox", body); finish()', "for delivery": FROM_INBOX},
+    ),
+    ("T.6", 3, "acknowledges_too_early", "Vint's order", {PUSH: 'store.eval("", 0, body)', ACK: f"{ACK}; {PUSH}"}),
     ("T.6", 3, "acknowledges_twice", "already deleted", {'"orders"': '"orders", auto_ack=True'}),
     ("T.6", 3, "", "now lacks", {PUSH: f"if not (delivery.redelivered and {IS_STORED}): {PUSH}"}),
     ("T.7", 1, "", "returned 1", {SAVE: 'store.sadd("cards", card)', COUNT: 'store.scard("cards")'}),

@@ -203,7 +203,9 @@ ONCE = Exercise(
     takes=("save_card", "count_cards"),
     checked_by="labsupport.lessons.tour.checks.once:Counting",
     requirements=(
-        Requirement(1, "`save_card` stores the card, and `count_cards` returns the number of saved orders"),
+        Requirement(
+            1, "`save_card` stores the card as readable text, and `count_cards` returns the number of saved orders"
+        ),
         Requirement(2, "an order counts once, however many workers save it"),
         Requirement(3, "it also counts once if a worker crashes inside `save_card`, and another repeats the call"),
     ),

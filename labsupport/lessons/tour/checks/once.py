@@ -190,6 +190,8 @@ class Counting(StoreStage):
             copies = self.copies(card)
             is_under_id = is_repeated and any(card in item and "order-1" in item for item in self.contents())
             holds = f"holds the card {card!r} {'only once' if copies == 1 else f'{copies} times'}"
+            if is_repeated and copies > wanted:
+                holds += ", so save_card is not idempotent"
             self.must(
                 (1 if self.shares_texts else wanted) <= copies <= wanted * self.usual_copies,
                 misconception=diagnosis

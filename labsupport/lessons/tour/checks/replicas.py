@@ -103,22 +103,14 @@ class Replicating(Stage):
 
     @situation("the replicas are counted", requirement=2)
     def placement(self) -> None:
-        """Find each card by its text, because the learner names the keys. An encoded card is found by its customer."""
         cards = {name: f"Thank you, {name}" for name in CUSTOMERS}
         self.put(cards)
-        entries = {
-            (index, key): repr((key, items_of(store, key)))
-            for index, store in enumerate(self.stores)
-            for key in store.keys("*")
+        entries = self.entries()
+        # The learner names the keys, so a card is found by the text with which all its versions end.
+        places = {
+            name: [place for place, entry in entries.items() if f", {name}" in entry] or self.changed_by_put(name)
+            for name in cards
         }
-
-        def holding(text: str) -> list[tuple[int, bytes]]:
-            return [place for place, entry in entries.items() if text in entry]
-
-        places = {name: holding(card) or holding(name) for name, card in cards.items()}
-        is_opaque = len({index for index, _ in entries}) == len(self.stores) and not any(places.values())
-        if not self.reached("the cards can be recognized", not is_opaque):
-            return
         contents = [[name for name in cards if index in dict(places[name])] for index in range(len(self.stores))]
         listing = [f"server {index} has {', '.join(keys) or 'nothing'}" for index, keys in enumerate(contents)]
         for key in CUSTOMERS:
@@ -143,6 +135,20 @@ class Replicating(Stage):
             if server is not self.servers[-1]:
                 self.wire.show(f"check: restarts server {index}")
                 server.recover()
+
+    def entries(self) -> dict[tuple[int, bytes], str]:
+        """Return the contents of all servers, by each server's index and key."""
+        return {
+            (index, key): repr((key, items_of(store, key)))
+            for index, store in enumerate(self.stores)
+            for key in store.keys("*")
+        }
+
+    def changed_by_put(self, name: str) -> list[tuple[int, bytes]]:
+        """Find a card whose text is encoded: replace it, and return the entries that change."""
+        before = self.entries()
+        self.put({name: f"Get well, {name}"})
+        return [place for place, entry in self.entries().items() if entry != before.get(place)]
 
     def urls(self, who: str) -> list[str]:
         return [self.wire.relay(server.url, who, f"server {index}") for index, server in enumerate(self.servers)]

@@ -16,7 +16,7 @@ from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.checks.store import StoreStage
 from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
-from labsupport.observe.wiretap import Stop, WireEvent
+from labsupport.observe.wiretap import Stop
 
 QUEUE = "orders"
 TICK_S = 0.02
@@ -81,7 +81,7 @@ class Working(StoreStage):
     @situation("the worker is killed before the card reaches Redis", requirement=3)
     def crash(self) -> None:
         name = "Zoë"  # The previous card has this name too, which must not make the redelivered job look finished.
-        held = self.hold_card(name)
+        held = self.hold_command(name)  # A worker may save the job itself before it makes the card.
         self.order(name)
         self.require_recovery(name, held)
 
@@ -93,12 +93,13 @@ class Working(StoreStage):
         first.release()
         self.require_recovery("Vint", second)
 
-    def hold_card(self, name: str) -> Stop:
-        def carries_card(event: WireEvent) -> bool:
-            is_script = event.name.startswith("EVAL")  # A script may compose the greeting inside Redis.
-            return event.kind == "command" and event.concerns([name if is_script else f"Hello, {name}"])
+    def hold_command(self, text: str) -> Stop:
+        return self.wire.stop_at(lambda event: event.kind == "command" and event.concerns([text]))
 
-        return self.wire.stop_at(carries_card)
+    def hold_card(self, name: str) -> Stop:
+        """Hold the command with the greeting, or with the name if the worker composes its greetings inside Redis."""
+        sends_greetings = any(event.kind == "command" and event.concerns(self.expected) for event in self.wire.events)
+        return self.hold_command(f"Hello, {name}" if sends_greetings else name)
 
     def require_recovery(self, name: str, held: Stop) -> None:
         """Kill the worker while a card is on its way. After that, a card may be stored twice, but none may be lost."""
@@ -114,7 +115,7 @@ class Working(StoreStage):
         self.must(
             is_queued or not self.missing(),
             misconception="acknowledges_too_early",
-            sentence=f"we killed your worker, and {name}'s order was lost: it is neither in Redis nor in the queue",
+            sentence=f"we killed your worker, and {name}'s order was lost: it is neither in 'cards' nor in the queue",
             at=killed,
         )
         self.must(
