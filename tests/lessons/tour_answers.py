@@ -226,6 +226,7 @@ MISTAKES = [
     ("T.5", 1, "", "not 3 s", {"3": "2"}),
     ("T.5", 1, "", "holds None", {'"leader"': '"lease"'}),
     ("T.5", 1, "", "returned False", {f"return {RENEW}": RENEW}),
+    ("T.5", 2, "", "had run out", {TAKE: f"while not {TAKE}: time.sleep(0.1)"}),
     ("T.5", 2, "", "took the lease away", {"nx=True, ": ""}),
     ("T.5", 2, "", "Ann leads", {"False": "True"}),
     ("T.5", 2, "", "Annie leads", {'store.get("leader") == name': 'name in store.get("leader")'}),

@@ -106,6 +106,11 @@ class Campaigning(StoreStage):
         with self.excusing_stalls(HARMLESS_STALL_S, self.store.ping):
             after = self.round_of(self.campaign(name, leader, has_led))
             self.must(
+                after.leader == leader or after.elapsed_ms < REMAINING_MS,
+                misconception="",
+                sentence=f"{name}'s campaign did not return until {leader}'s lease had run out",
+            )
+            self.must(
                 after.leader == leader,
                 misconception="",
                 sentence=f"{name}'s campaign took the lease away from {leader}",
