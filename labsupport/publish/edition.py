@@ -181,6 +181,8 @@ def _fit_to_class(
     visits = route.visits([omitted.applied_to(one) for one in present], assignments)
     end = navigation.HAND_IN.format(work=workshop.work(present)) if leads_with_tour else navigation.END
     notebooks = {file_of(one): one for one in (*present, *catalogue.UNGRADED)}
+    preparation = zip(visits, navigation.preparation(visits, assignments), strict=True)
+    prepared = {file_of(stop): visit for visit, stops in preparation for stop in stops}
     for name, data in files.items():
         if name.endswith(".md"):
             reword = navigation.in_full_course if name.startswith("lessons/") else str
@@ -195,6 +197,8 @@ def _fit_to_class(
             cells = notebook["cells"]
             before = list(map(versions.source_of, cells))
             navigation.add_directions(cells, omitted.applied_to(notebooks[name]), visits, end)
+            if assignments and name in prepared:
+                navigation.lead_back(cells, prepared[name])
             term.label_exercises(cells, notebooks[name], term.Term(assignments, omitted.unassigned))
             if list(map(versions.source_of, cells)) != before:
                 files[name] = conversion.learners_text(json.dumps(notebook)).encode()

@@ -42,6 +42,7 @@ PREVIEWS = (
 )
 SECTION_STARTS = ("#", "**Sitting ")
 END = "You have reached the end of this edition's lessons."
+PREPARED = "If this notebook was your preparation for class, continue with {link}."
 RESUME = "**Continue here for {exercises}.**"
 RUN_ABOVE = " In a fresh kernel, first run the cells above, from the start of the sitting or lesson."
 COURSE_SIZE = re.compile(r": a short tour, and then \d+ lessons with \d+ exercises")
@@ -135,12 +136,23 @@ def add_directions(cells: list[Cell], lesson: Lesson, route: Sequence[Visit], en
         cells[index:index] = added
 
 
+def preparation(route: Sequence[Visit], term: Sequence[Assignment]) -> list[list[Lesson]]:
+    """Return, for each visit, the unassigned notebooks of the tour that it is the first to build on."""
+    needed = outlines.preparation([outlines.read(visit.lesson)] for visit in route)
+    return [[stop for stop in stops if not any(one.exercises_in(stop) for one in term)] for stops in needed]
+
+
+def lead_back(cells: Sequence[Cell], visit: Visit) -> None:
+    """Make a notebook of the tour link to the lesson that it prepares, above its own link to the next notebook."""
+    if cell := _closing_cell(cells):
+        *above, last = source_of(cell).split("\n\n")
+        cell["source"] = "\n\n".join([*above, PREPARED.format(link=_link(visit, visit.exercises, "../")), last])
+
+
 def readme(text: str, route: Sequence[Visit], term: Sequence[Assignment]) -> str:
     """Return the README with the route in place of its sections on the tour and on all lessons."""
     steps = []
-    preparation = outlines.preparation([outlines.read(visit.lesson)] for visit in route)
-    for visit, needed in zip(route, preparation, strict=True):
-        unassigned = [stop for stop in needed if not any(one.exercises_in(stop) for one in term)]
+    for visit, unassigned in zip(route, preparation(route, term), strict=True):
         before = f"First {outlines.tour_links(unassigned, 'lessons')}, and then " if unassigned else ""
         names = {exercise: one.name for one in term for exercise in one.exercises_in(visit.lesson)}
         for name, ids in itertools.groupby(visit.exercises, names.get):

@@ -167,6 +167,12 @@ def test_the_readme_names_each_notebook_of_the_tour_before_the_first_lesson_that
     assert listed.count("tour/1") == 1
 
 
+def test_in_a_term_each_notebook_of_the_tour_links_to_the_lesson_that_it_prepares():
+    files = files_of(*term.read(READY_TERMS["12-weeks"]))
+    endings = [links.targets(links.page_of(name, files[name]))[-2] for name in map(edition.file_of, catalogue.TOUR)]
+    assert endings == [f"../{notebook_of(number)}" for number in ("00", "02", "04", "07", "09", "06", "12")]
+
+
 def test_the_optional_tour_and_the_maps_lead_into_the_route(built, lessons):
     files, order = built
     first = notebook_of(order[0])
