@@ -70,6 +70,7 @@ class Invoices(QueueConsumer):
         super().begin()
         self.store = self._open.enter_context(Ledger.of(self.run, entries="amounts"))
         self.store.inputs.add("scans")
+        self._task_ids: list[str] = []
         self._open.callback(self.answer.close)  # Celery logs many errors if its servers stop first.
         self.wire.is_own = lambda event: event.name == "HGET" and event.words[1:2] == ("scans",)
 
@@ -98,7 +99,7 @@ class Invoices(QueueConsumer):
         self.kill(self.worker, held, why=f"{job} was being read")
         self.must(
             self.invoices_in_broker(),
-            misconception="acks_early",
+            misconception={"acks_early": not self._acks_late},
             sentence=f"{job} was lost: it had already been acknowledged when the worker was killed while reading it",
             at=self.settlement(job),
         )
@@ -119,9 +120,12 @@ class Invoices(QueueConsumer):
         # If the deduplication record expires, that also explains a double booking, so no misconception is proved.
         redis = self.store.client
         expires = self.has_expired_keys or any(redis.ttl(key) > 0 for key in redis.scan_iter(f"*{old}*"))
+        commands = [event for event in self.wire.events if event.kind == "command"]
+        # Celery's result backend also puts task IDs into its keys.
+        uses_task_ids = any(event.concerns(self._task_ids) and "celery-" not in event.text for event in commands)
         self.job_is_duplicated(
             old,
-            misconception="" if expires else "knows_the_task_only",
+            misconception="knows_the_task_only" if uses_task_ids and not expires else "",
             what="a recorded invoice was sent again an hour later in a new task",
         )
         varied = [self._invoice(f"{old}-{amount}", amount) for amount in UNUSUAL_AMOUNTS]
@@ -141,7 +145,11 @@ class Invoices(QueueConsumer):
     @situation("the child process is killed twice while it reads an invoice", requirement=2)
     def child_killed_while_reading(self) -> None:
         job, held = self.publish_and_hold_read()
-        for name in ("acks_late_alone", "gives_up_too_soon"):
+        cause_at_each_crash = {
+            "acks_late_alone": not self._retries_lost_tasks,
+            "gives_up_too_soon": self._max_retries is not None and self._max_retries < MIN_ATTEMPTS - 1,
+        }
+        for name, is_in_settings in cause_at_each_crash.items():
             deliveries = self._deliveries_of(job)
             killed_at = time.monotonic()
             held = self.kill_reader(job, held)
@@ -150,7 +158,7 @@ class Invoices(QueueConsumer):
             has_run = self._deliveries_of(job) > deliveries
             self.must(
                 held.reached,
-                misconception="" if has_run else name,
+                misconception={name: is_in_settings and not has_run},
                 sentence=(
                     f"{job} was delivered again after its child process was killed, but your task did not read it"
                     if has_run
@@ -253,7 +261,7 @@ class Invoices(QueueConsumer):
         """Require that an invoice which has not been read again is not merely waiting for a late retry."""
         self.must(
             reading.reached or not self.invoices_in_broker(),
-            misconception="waits_for_minutes",
+            misconception={"waits_for_minutes": self._retry_delay_s >= MAX_RETRY_DELAY_S},
             sentence=f"{job} was not read again in time after its child process was killed",
             at="SIGKILL to the child",
         )
@@ -314,6 +322,8 @@ class Invoices(QueueConsumer):
         made = child.expect("made", LOAD_TIMEOUT_S, what="your application to load")
         self._retry_delay_s = made["retry_delay_s"]
         self._acks_late = made["acks_late"]
+        self._retries_lost_tasks = made["retries_lost_tasks"]
+        self._max_retries = made["max_retries"]
         self.must(
             made["book"],
             misconception="",
@@ -346,6 +356,7 @@ class Invoices(QueueConsumer):
     def publish(self, *jobs: Job, queue: str = "") -> None:
         for job in jobs:
             number = str(uuid.UUID(int=self.run.random.getrandbits(128)))
+            self._task_ids.append(number)
             headers = {"lang": "py", "task": "book", "id": number, "root_id": number, "parent_id": None, "group": None}
             form = {"content_type": "application/json", "content_encoding": "utf-8", "correlation_id": number}
             self.source.publish(queue or self.queue, job.body, headers=headers, **form)

@@ -82,7 +82,7 @@ class Working(StoreStage):
     @situation("the worker is killed before the card reaches Redis", requirement=3)
     def crash(self) -> None:
         name = "Zoë"  # The previous card has this name too, which must not make the redelivered job look finished.
-        held = self.hold_card(name)
+        held = self.hold_command(name)  # A worker may save the job itself before it makes the card.
         self.order(name)
         self.require_recovery(name, held)
 
@@ -94,8 +94,13 @@ class Working(StoreStage):
         first.release()
         self.require_recovery("Vint", second)
 
+    def hold_command(self, text: str) -> Stop:
+        return self.wire.stop_at(lambda event: event.kind == "command" and event.concerns([text]))
+
     def hold_card(self, name: str) -> Stop:
-        return self.wire.stop_at(lambda event: event.kind == "command" and event.concerns([f"Hello, {name}"]))
+        """Hold the command with the greeting, or with the name if the worker composes its greetings inside Redis."""
+        sends_greetings = any(event.kind == "command" and event.concerns(self.expected) for event in self.wire.events)
+        return self.hold_command(f"Hello, {name}" if sends_greetings else name)
 
     def require_recovery(self, name: str, held: Stop) -> None:
         """Kill the worker while a card is on its way. After that, a card may be stored twice, but none may be lost."""
@@ -103,14 +108,17 @@ class Working(StoreStage):
         self.wait_for_reaction(self.worker)
         self.kill(self.worker, held, why="the card never reaches Redis")
         self.settles(lambda: self.queues.take_back(QUEUE), what="the broker to notice the crash")
+        killed = self.worker
+        is_queued = self.queues.waiting(QUEUE)
+        if is_queued or self.store.keys() != ["cards"]:  # A worker may keep its unfinished jobs under another key.
+            self.start_worker()
+            self.wait_for(lambda: not self.missing())
         self.must(
-            self.queues.waiting(QUEUE) >= len(self.missing()),
+            is_queued or not self.missing(),
             misconception="acknowledges_too_early",
-            sentence=f"we killed your worker, and {name}'s order was lost: it is neither in Redis nor in the queue",
-            at=self.worker,
+            sentence=f"we killed your worker, and {name}'s order was lost: it is neither in 'cards' nor in the queue",
+            at=killed,
         )
-        self.start_worker()
-        self.wait_for(lambda: not self.missing())
         self.must(
             not self.missing(),
             misconception="",
@@ -121,6 +129,7 @@ class Working(StoreStage):
         self.require_empty_queue()
 
     def order(self, *names: str) -> None:
+        self.earlier_cards = self.cards()
         self.expected += [f"Hello, {name}" for name in names]
         self.queues.publish(QUEUE, *(name.encode() for name in names))
 
@@ -160,10 +169,17 @@ class Working(StoreStage):
         self.wait_for(lambda: len(self.cards()) >= len(self.expected))
         cards = self.cards()
         self.must(
-            cards == self.expected,
+            Counter(cards) == Counter(self.expected),
             misconception="",
-            sentence="the list 'cards' does not hold one greeting for each job, in the order of the jobs",
+            sentence="the list 'cards' does not hold one greeting for each job",
             expected=self.expected,
+            got=cards,
+        )
+        self.must(
+            cards[: len(self.earlier_cards)] == self.earlier_cards,
+            misconception="",
+            sentence="your worker did not append the new card to the end of the list 'cards'",
+            expected=self.earlier_cards + self.expected[len(self.earlier_cards) :],
             got=cards,
         )
         self.require_empty_queue()
