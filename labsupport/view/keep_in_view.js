@@ -17,7 +17,9 @@
   function distanceTo(target) {
     const inner = target.getBoundingClientRect();
     const outer = scroller.getBoundingClientRect();
-    return Math.min(inner.top - outer.top - MARGIN_PX, Math.max(0, inner.bottom - outer.bottom + ROOM_BELOW_PX));
+    const toTop = inner.top - outer.top - MARGIN_PX;
+    if (area && area.querySelector(".lab-system")) return toTop; // A map needs room for the processes that join it.
+    return Math.min(toTop, Math.max(0, inner.bottom - outer.bottom + ROOM_BELOW_PX));
   }
 
   const isRunning = () => cell.querySelector(".jp-InputPrompt")?.textContent.includes("*");

@@ -16,7 +16,7 @@ CLAIMS = {
     "T.1": {
         "setup": "Hello from another process",
         "first-order": r"Redis -> ann: .*Ada.*Redis -> shop: .*Hello, Ada",
-        "live": "customers.*Redis.*worker-1.*○ Empty the list",
+        "live": "customers.*Redis.*worker-1.*○ Keep the list empty",
         "failure": "bob's silence.*kill bob, pause cy.*resume cy",
         "saw": "  no  ",
     },

@@ -18,20 +18,23 @@ SAME_TURN_S = 1.5  # The changes of one knob within this time get a single mark.
 
 @dataclasses.dataclass
 class Challenge:
-    """A goal for the reader, which stays met once `test` has been true."""
+    """A goal for the reader, which stays met once `test` has been true for `for_s` seconds."""
 
     text: str
     test: Callable[[Mapping[str, Any]], object]
     is_met: bool = False
     error: str = ""
-    was_true: bool = False
+    for_s: float = 0.0
+    true_since: float | None = None
 
     def observe(self, seen: Mapping[str, Any], is_simultaneous: bool = False) -> None:
         """Run the test. It must hold twice in a row, unless all the readings were taken at the same moment."""
-        if not self.is_met:
-            is_true = bool(user_functions.call(self.test, seen))
-            self.is_met = is_true and (self.was_true or is_simultaneous)
-            self.was_true = is_true
+        since = self.true_since
+        self.true_since = None  # A test that raises, as it does at a gap in a reading, has not held either.
+        if not self.is_met and user_functions.call(self.test, seen):
+            now = time.monotonic()
+            self.true_since = now if since is None else since
+            self.is_met = is_simultaneous or (since is not None and now - since >= self.for_s)
 
     @property
     def sign(self) -> str:

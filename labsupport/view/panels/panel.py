@@ -181,9 +181,15 @@ class Panel(Live):
             do="add it to the list of parts, as in Panel([customers, server])",
         )
 
-    def challenge(self, text: str, test: Callable[[Mapping[str, Any]], object]) -> None:
-        """Show a goal above the map, and tick it once ``test(readings)`` is true. The test must not block."""
-        self._experiment.challenges.append(Challenge(text, test))
+    def challenge(self, text: str, test: Callable[[Mapping[str, Any]], object], *, for_s: float = 0.0) -> None:
+        """Show a goal above the map, and tick it once ``test(readings)`` is true.
+
+        Args:
+            text: The goal.
+            test: A function of the readings by name. It must not block.
+            for_s: How long the test must stay true on a real system.
+        """
+        self._experiment.challenges.append(Challenge(text, test, for_s=for_s))
 
     def play(self, *knobs: Any, keep_running: bool = False) -> None:
         """Display the panel below a row of ipywidgets, as an experiment that lasts until you run another cell.

@@ -124,7 +124,8 @@ class SystemMap:
         one, other = (self._places[name][0] for name in wire.ends)
         label = escape(text) if self._columns <= MAX_LABELED_COLUMNS and abs(one - other) == 1 else ""
         title = escape(whole) if label else ""
-        return f'<span class="lab-message" style="{style};max-width:{abs(x2 - x1):.1f}%" title="{title}">{label}</span>'
+        look = "lab-message" if y1 == y2 else "lab-message lab-slanted"
+        return f'<span class="{look}" style="{style};max-width:{abs(x2 - x1):.1f}%" title="{title}">{label}</span>'
 
     def _box(self, box: Box) -> str:
         x, y = self._corner(box.name)

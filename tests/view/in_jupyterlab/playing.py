@@ -12,20 +12,11 @@ from playwright.sync_api import expect, sync_playwright
 
 from labsupport.lessons import catalogue
 from tests.lessons.shown import complaints
+from tests.lessons.tour_attempts import NEEDS
 from tests.machine import chromium_program
 from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.in_jupyterlab.conftest import CHROMIUM_OPTIONS, LAB_SETTINGS, WAIT_MS, NotebookPage, write_notebook
 
-# The cells that each live cell of the tour builds on.
-NEEDS = {
-    1: "setup worker",
-    2: "setup protoc program",
-    3: "setup subscribers fan-out",
-    4: "setup connect",
-    5: "setup candidates",
-    6: "setup producer",
-    7: "setup protoc api worker reporter open audit",
-}
 LAPTOP = {"width": 1366, "height": 768}
 # A silent request is not a cell, so it does not end the experiment.
 EVALUATE = """async expression => {

@@ -44,6 +44,16 @@ def test_more_workers_empty_the_list_and_the_keyboard_controls_them(play):
 
 
 @pytest.mark.long
+def test_the_chart_stays_in_view_as_workers_are_added(play, screenshot):
+    player = play(1, "cleanup")
+    for number in range(2, 7):
+        player.button("Add a worker").click()
+        expect(player.box(f"worker-{number}")).to_be_visible()
+        expect(player.view).to_be_in_viewport(ratio=0.99)
+        screenshot(player.page, f"workers-{number}")
+
+
+@pytest.mark.long
 def test_a_slow_network_makes_the_server_greet_a_customer_twice(play):
     player = play(2)
     expect(player.box("client")).to_contain_text("Hello, customer")
