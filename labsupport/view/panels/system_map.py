@@ -72,8 +72,8 @@ class SystemMap:
         height = BOX_HEIGHT + ROW_HEIGHT * max(row for _, row in self._places.values())
         down = {box.name for box in boxes if box.state == "stopped"}
         lines = "".join(self._line(wire, is_broken=not down.isdisjoint(wire.ends)) for wire in wires)
-        gaps = [{self._places[name][0] for name in wire.ends} for wire in wires]
-        labels = "".join(self._label(wire, gaps.count(gap) > 1) for wire, gap in zip(wires, gaps, strict=True))
+        gaps = {wire: {self._places[name][0] for name in wire.ends} for wire in wires}
+        labels = "".join(self._label(wire, [other for other in wires if gaps[other] == gaps[wire]]) for wire in wires)
         return (
             '<div class="lab-system-frame">'
             f'<div class="lab-system" style="height:{height:g}px;min-width:{self._columns * MIN_COLUMN_PIXELS}px">'
@@ -111,18 +111,19 @@ class SystemMap:
         style = f"--x1:{x1:.1f}%;--y1:{y1:g}px;--x2:{x2:.1f}%;--y2:{y2:g}px"
         return f'<i id="{dot.key}" class="lab-dot{" lab-reply" * dot.is_reply}" style="{style}"></i>'
 
-    def _label(self, wire: Wire, shares_gap: bool) -> str:
+    def _label(self, wire: Wire, in_gap: Sequence[Wire]) -> str:
         (x1, y1), (x2, y2) = self._ends(*wire.ends)
         style = f"left:{(x1 + x2) / 2:.1f}%;top:{(y1 + y2) / 2:g}px"
         if wire.is_cut is not None and self._clickable:
             control = _button("Heal" if wire.is_cut else "Cut", LINK, BETWEEN.join(wire.ends))
             return f'<span class="lab-switch" style="{style}">{control}</span>'
         whole = cut(wire.label, MAX_LINE_LENGTH)
-        is_cramped = self._columns == MAX_LABELED_COLUMNS or (shares_gap and len(whole) > MAX_SHARED_LABEL_LENGTH)
+        is_cramped = self._columns == MAX_LABELED_COLUMNS or (len(in_gap) > 1 and len(whole) > MAX_SHARED_LABEL_LENGTH)
         text = whole.partition(" ")[0] if is_cramped else whole
-        # Only neighboring columns have a free gap between them. Elsewhere, the text could cover a box.
+        # Only neighboring columns have a free gap between them. Elsewhere, the text could cover a box or a button.
         one, other = (self._places[name][0] for name in wire.ends)
-        label = escape(text) if self._columns <= MAX_LABELED_COLUMNS and abs(one - other) == 1 else ""
+        is_free = abs(one - other) == 1 and all(each.is_cut is None for each in in_gap)
+        label = escape(text) if self._columns <= MAX_LABELED_COLUMNS and is_free else ""
         title = escape(whole) if label else ""
         look = "lab-message" if y1 == y2 else "lab-message lab-slanted"
         return f'<span class="{look}" style="{style};max-width:{abs(x2 - x1):.1f}%" title="{title}">{label}</span>'
