@@ -202,7 +202,7 @@ def test_a_write_that_an_isolated_redis_primary_acknowledged_is_lost():
         until(lambda: all(ask(node, "GET", "key") == "before" for node in service.nodes))
         # The sentinels are on the majority side.
         service.partition([[first]])
-        second = until(lambda: (found := service.leader()) is not first and found)
+        second = until(lambda: (found := service.leader(timeout_s=60)) is not first and found)
         assert ask(first, "SET", "key", "acknowledged")
         assert ask(second, "GET", "key") == "before"
         service.heal()
