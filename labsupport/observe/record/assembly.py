@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from labsupport.node.case_record import ACTIONS, CaseEvent, CaseRecord, EventKind, Nature
+from labsupport.node.case_record import ACTIONS, CaseEvent, CaseRecord, EventKind, Nature, Raised, Timeout
 from labsupport.node.text import masked
 from labsupport.observe.child import Child
 from labsupport.observe.record import folding
@@ -64,6 +64,10 @@ def assemble(
     if not found:
         return None
     events = [one.event for one in found]
+    # A case that has started another process has gone on, so no exception before that has ended it.
+    launched_at = max((child.began for child in activities), default=-math.inf)
+    since_launch = [one for one in found if one.event.at_s > launched_at]
+    escaped = None if scene.expects_exceptions else _final_escape(since_launch)
     proof = _proof_in(found, setup, scene.proof, activities)
     opening, is_named = choose_opening(events, proof, got, scene.expects_exceptions)
     earlier = _shortened_setup(setup, opening, began_at)
@@ -75,7 +79,38 @@ def assemble(
         event.at_s = max(0.0, event.at_s - start)
         if event.ended_s is not None:
             event.ended_s -= start
-    return CaseRecord(cases[-1][0], tuple(events), opening, is_named, tuple(map(masked, findings)), tuple(earlier))
+    return CaseRecord(
+        cases[-1][0],
+        tuple(events),
+        opening,
+        is_named,
+        tuple(map(masked, findings)),
+        tuple(earlier),
+        escaped=escaped,
+        timeout=_timeout(scene, activities),
+    )
+
+
+def _final_escape(found: Sequence[_Found]) -> Raised | None:
+    """Return the last library's exception that left the learner's code, unless its process has returned since."""
+    has_returned: set[Activity | None] = set()
+    for event, owner, _ in reversed(found):
+        if event.kind is EventKind.RETURN:
+            has_returned.add(owner)
+        elif event.is_escape(Nature.FAULT) and owner not in has_returned:
+            return event.raised
+    return None
+
+
+def _timeout(scene: Scene, activities: Mapping[Child, Activity]) -> Timeout | None:
+    """Return the last wait if it expired while the code was computing or in a `sleep`. Idle code lacked no time."""
+    wait = scene.expired_wait
+    if wait is None:
+        return None
+    line = activities[wait.actor].line_at(wait.ended_at) if wait.actor in activities else None
+    place = line.place if line else None
+    was_working = wait.was_computing or (place and "sleep(" in place.code)
+    return Timeout(wait.ended_at - wait.began_at, place) if was_working else None
 
 
 def _proof_in(
