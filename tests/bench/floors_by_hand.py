@@ -180,7 +180,7 @@ def bare_redis(bare: Bare, count: int) -> Callable[[], None]:
     for index, port in enumerate(sentinels):
         text = f"bind 127.0.0.1\nport {port}\nrequirepass {PASSWORD}\nsentinel myid {identities[index]}\n"
         text += f"sentinel monitor m 127.0.0.1 {servers[0]} 2\nsentinel auth-pass m {PASSWORD}\n"
-        text += "sentinel down-after-milliseconds m 2000\nsentinel failover-timeout m 5000\n"
+        text += "sentinel down-after-milliseconds m 2000\nsentinel failover-timeout m 4500\n"
         text += "".join(f"sentinel known-replica m 127.0.0.1 {replica}\n" for replica in servers[1:])
         text += "".join(
             f"sentinel known-sentinel m 127.0.0.1 {other} {identity}\n"
