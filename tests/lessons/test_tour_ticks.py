@@ -26,6 +26,7 @@ def play(number, attempt, cells=("live",), before=""):
         (1, tour_attempts.more_workers_keep_up_but_a_break_in_the_orders_does_not),
         (2, tour_attempts.a_late_reply_repeats_a_greeting_but_a_refused_call_does_not),
         (3, tour_attempts.a_killed_auditor_skips_a_card_but_a_paused_one_does_not),
+        (3, tour_attempts.the_numbers_on_a_readers_own_cards_earn_nothing),
         (4, tour_attempts.switching_replicas_goes_back_in_time_but_a_stale_read_does_not),
         (4, tour_attempts.a_failover_shows_the_writes_that_it_has_lost),
         (5, tour_attempts.a_short_lease_gives_two_leaders_but_a_pause_does_not_count),

@@ -3,6 +3,7 @@
 Each one first comes close and must earn nothing, and then meets the challenge in the obvious way.
 """
 
+import asyncio
 import threading
 
 from tests.waiting import until
@@ -110,6 +111,25 @@ def a_killed_auditor_skips_a_card_but_a_paused_one_does_not(panel, staff, subjec
     expect_ticks(panel, True, True)
 
 
+def the_numbers_on_a_readers_own_cards_earn_nothing(panel, staff, send, publish, cards_of, **_):
+    _, designer, auditor = staff
+
+    def publish_own(subject, card):
+        threading.Thread(target=asyncio.run, args=[publish(subject, card)]).start()
+        auditor.expect(f"{subject} {card}")
+
+    publish_own("cards.lima.printed", "#99")
+    publish_own("cards.paris.ordered", "#99")
+    click(panel, "pause", "auditor")
+    send.click()
+    until(lambda: 2 in cards_of(designer), "a card that waits for the auditor")
+    expect_ticks(panel, False, False)
+
+    click(panel, "resume", "auditor")
+    publish_own("cards.lima.ordered", "Ada")
+    expect_ticks(panel, True, False)
+
+
 def switching_replicas_goes_back_in_time_but_a_stale_read_does_not(panel, source, reads, confirmed, **_):
     until(lambda: any(reads), "a first version")
     click(panel, "link", "redis-0 – redis-1")
@@ -162,8 +182,10 @@ def only_two_of_the_four_crashes_harm_a_card(panel, producer, jobs, acknowledge,
         printer.expect(f"card {jobs[-1]}: stored")
 
     stop_calling(panel, producer)
-    produce("jobs", "99")  # A job from the reader's own cell leaves a gap that is no loss.
-    printer.expect("card 99: stored")
+    early = len(jobs) + 2
+    produce("jobs", str(early))  # A job from the reader's own cell leaves a gap that is no loss.
+    printer.expect(f"card {early}: stored")
+    jobs.extend([early - 1, early])  # The producer's numbers catch up with it.
     for moment, step, expected in [
         ("first", "stored", (False, False)),
         ("last", "printing", (False, False)),
