@@ -1,10 +1,14 @@
 """The capstone leaves the reliable publisher to the learner, and its live shop shows only real losses."""
 
+import random
+from unittest.mock import MagicMock
+
 import nbformat
 import pytest
 
 from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
+from labsupport.lessons.l14_order_system import live_shop
 from tests.checks.own_exercises import once_known
 from tests.climbing import answer_with
 from tests.judging import answer_in
@@ -47,6 +51,45 @@ def test_an_answer_that_calls_the_publisher_of_1_5_0_still_passes(is_updated, tm
     assert verdict, verdict
 
 
+@pytest.mark.parametrize("seed", range(5))
+def test_the_count_of_lost_orders_never_falls_and_never_exceeds_the_losses(seed, monkeypatch):
+    stored = {"orders/": {}, "parcels/": {}, "outbox/": {}}
+    monkeypatch.setattr(live_shop, "pika", MagicMock())
+    monkeypatch.setattr(live_shop, "read", lambda store, prefix: (stored[prefix], 0))
+    shop = live_shop.LiveShop("store", "broker")
+    dice = random.Random(seed)
+    lost = shown = 0
+    for order in map(str, range(30)):
+        stored["orders/"][f"orders/{order}"] = "paid"
+        shop._finished.add(order)
+        if dice.random() < 0.2:
+            lost += 1
+        else:
+            stored["parcels/"][f"parcels/{order}"] = "packed"
+        unrelated_events = dice.randrange(3)
+        rabbitmq = MagicMock(**{"queue_depth.return_value": (unrelated_events, 0)})
+        at_least = shown if unrelated_events else lost
+        shown = shop.audit(rabbitmq)["lost orders"]
+        assert at_least <= shown <= lost
+
+
+@pytest.mark.parametrize(
+    ("outages", "unpacked", "is_met"), [([5], 0, True), ([4], 0, False), ([2, 2], 0, False), ([5], 1, False)]
+)
+def test_the_outboxs_tick_takes_five_payments_and_every_parcel(outages, unpacked, is_met):
+    cells = nbformat.read(catalogue.solved_notebook(catalogue.lesson("14")), 4).cells
+    node = MagicMock()
+    notebook = {"rabbitmq": MagicMock(nodes=[node]), "has_passed": lambda _: False}
+    exec(next(cell.source for cell in cells if cell.id == "live-outbox"), notebook)
+    paid = 0
+    for payments in outages:
+        node.state = "stopped"
+        assert not any(notebook["has_caught_up"]({"paid": paid + more, "packed": paid}) for more in range(payments + 1))
+        node.state = "running"
+        paid += payments + 3
+        assert notebook["has_caught_up"]({"paid": paid, "packed": paid - unpacked}) == is_met
+
+
 # The next three functions run in the notebook's kernel, at the end of a live cell.
 
 
@@ -67,6 +110,10 @@ def crash_during_a_payment(panel, widgets):
 
 
 def lose_an_order(panel, widgets, **_):
+    panel.order("kill", "packer")  # Its orders wait in the queue, which earns no tick.
+    until(lambda: panel.readings, holds=lambda seen: seen.get("paid", 0) > seen.get("packed", 0) + 2)
+    panel.order("restart", "packer")
+    until(lambda: panel.readings, holds=lambda seen: seen.get("paid", -1) == seen.get("packed"))
     shop = crash_during_a_payment(panel, widgets)
     until(lambda: "✓" in panel.text(), "the tick")
     until(lambda: panel.readings.get("lost orders") == shop.orders()["paid"] - shop.orders()["packed"] > 0, "the loss")

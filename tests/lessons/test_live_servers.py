@@ -2,7 +2,10 @@
 
 import os
 import re
+import zlib
+from collections import Counter
 
+import nbformat
 import pytest
 
 from labsupport.lessons import catalogue
@@ -38,24 +41,34 @@ def play_12(thorough, panel, prefetch, run, store, **_):
     until(lambda: panel.readings.get("time saved (%)") == 0, "its reading")
     assert met(panel) == [False, False]
     if thorough:
-        # Sleeps and the proxy's delay set these lower bounds on any machine.
+        # Sleeps and the proxy's delay set this lower bound on any machine.
         assert baseline_s >= 12
-        assert seconds_with(prefetch.max) >= 16
+        # Pausing the fast worker would leave the last jobs to the slow one at any count.
+        prefetch.value = 2
+        run.click()
+        panel.order("pause", "fast")
+        until(lambda: store.llen("batch jobs") >= 5 and store.exists("paused"), "the slow worker to go on alone")
+        panel.order("resume", "fast")
+        until(lambda: panel.readings.get("held by workers") == 0 and store.llen("batch jobs") == 40, "the batch")
+        assert not store.hexists("times", 2)
         prefetch.value = 19
         run.click()
         panel.order("kill", "slow")
         until(lambda: panel.readings.get("held by workers"), "the deliveries")
         until(lambda: panel.readings.get("held by workers") == 0, "the fast worker to do all jobs")
         assert not store.hexists("times", 19)
+        assert met(panel) == [False, False]
         panel.order("kill", "RabbitMQ")
         until(lambda: "kill RabbitMQ: done" in panel.notes, "the crash")
     # If the machine has become busier since the first batch, both batches are repeated.
     if seconds_with(4) > 0.7 * baseline_s:
         until(lambda: 0.7 * seconds_with(1) >= seconds_with(4), "two batches under a similar load")
-    prefetch.value = prefetch.max
-    run.click()
-    until(lambda: "busy" in panel.service[-1]["slow"].output, "the deliveries")
-    panel.order("pause", "slow")  # It keeps its jobs for as long as a busy machine needs to show them.
+    until(lambda: met(panel)[0], "the first tick")
+    assert not met(panel)[1]
+    slowest_s = seconds_with(prefetch.max)
+    assert slowest_s >= 16
+    saved = pytest.approx(100 - 100 * slowest_s / float(store.hget("times", 1)), abs=1)
+    until(lambda: panel.readings.get("time saved (%)") == saved, "the reading of the latest batch")
 
 
 def play_02(thorough, panel, propagate, check_active, minimum_s, **_):
@@ -64,7 +77,8 @@ def play_02(thorough, panel, propagate, check_active, minimum_s, **_):
     def expect_round(served, wasted):
         end = frontend.output.count("call") + 7
         until(lambda: frontend.output.count("call") >= end, "a whole round with these settings")
-        until(lambda: panel.readings, holds=lambda seen: seen == {"served": served, "wasted steps": wasted})
+        expected = {"served": served, "stopped early": 0, "wasted steps": wasted}
+        until(lambda: panel.readings, holds=lambda seen: seen == expected)
 
     until(lambda: panel.readings.get("wasted steps") == 10, "the waste")
     if thorough:
@@ -79,32 +93,39 @@ def play_02(thorough, panel, propagate, check_active, minimum_s, **_):
     if thorough:
         minimum_s.value = minimum_s.max
         expect_round(served=0, wasted=0)
-        assert not any(challenge.test({"served": 0, "wasted steps": 0}) for challenge in panel._experiment.challenges)
-        check_active.value = True
-        minimum_s.value = minimum_s.min
-        until(lambda: met(panel)[0], "less waste")
+        assert not any(each.test(panel.readings) for each in panel._experiment.challenges)
     propagate.value = True
     minimum_s.value = 1
+    until(lambda: met(panel)[1], "no waste")
+    assert not met(panel)[0]
+    minimum_s.value = minimum_s.min
+    check_active.value = True
 
 
 def play_09(thorough, panel, checker, ann, bob, tokens, **_):
-    def outcome_of_pause(moment):
+    def outcome_of_pause(moment, is_overtaken=True):
         until(lambda: any(each.last_line == "planning" for each in (ann, bob)), "an election")
         leader = until(lambda: next((each for each in (ann, bob) if each.last_line == moment), None), moment)
         token = int(leader.output.rpartition("elected with token")[2].split()[0])
         panel.order("pause", leader.name)
-        until(lambda: tokens and tokens[-1] > token, "the rival's schedule")
+        rival = bob if leader is ann else ann
+        # The leader resumes as soon as its rival has written, so that the newer schedule is stored only briefly.
+        pattern = rf"{'wrote' if is_overtaken else 'elected'} with token (\d+)"
+        until(lambda: any(int(each) > token for each in re.findall(pattern, rival.output)), "the rival")
         panel.order("resume", leader.name)
         until(lambda: re.search("gave up|rejected|wrote", leader.last_line), "the end of the turn")
         return re.findall("gave up|rejected|wrote", leader.output)[-1]
 
-    def overwrite():
-        outcome_of_pause("about to write")
-        seen = len(tokens)
-        until(lambda: len(tokens) > seen + 1, "a new reading")
+    def overwrite(is_overtaken=True):
+        outcome_of_pause("about to write", is_overtaken)
+        writes = (ann.output + bob.output).count("wrote")
+        until(lambda: len(tokens) >= writes, "a reading with every write")
         return tokens != sorted(tokens)
 
     # On a busy machine, a pause can come too late. The player then tries again, as a reader would.
+    if thorough:  # A former leader's write that comes before its rival's is late, but overwrites nothing newer.
+        assert not overwrite(is_overtaken=False)
+        assert met(panel) == [False, False, False]
     assert not met(panel)[1]
     checker.value = "etcd"
     until(lambda: "rejected" in outcome_of_pause("about to write"), "a rejected write")
@@ -121,7 +142,13 @@ def play_05(thorough, panel, customers, add, members, server, visits, **_):
     add.click()
     add.click()
     until(shown, holds=lambda reports: "partitions [2]; 0.0 events/s" in reports)
+    until(lambda: panel.readings.get("busy consumers") == 2 and panel.readings.get("partition 0: lag"), "the chart")
     if thorough:
+        # Another consumer takes over from a paused one, so three have reported work on two partitions.
+        owner = next(process for process in members if "partitions [0]" in process.output.splitlines()[-2:])
+        panel.order("pause", owner.name)
+        until(shown, holds=lambda reports: sum("partitions [0" in report for report in reports) == 2)
+        panel.order("resume", owner.name)
         add.click()
         assert add.disabled
         until(shown, holds=lambda reports: {f"partitions {each}; 0.0 events/s" for each in ([], [2])} <= {*reports})
@@ -139,6 +166,16 @@ def play(number, thorough, variables):
     panel = variables["panel"]
     until(panel.text, "all challenges", holds=lambda _: all(met(panel)))
     until(lambda: panel._experiment.errors, "all readings", holds=lambda errors: not errors)
+
+
+def test_the_group_of_lesson_05_can_keep_up_from_nine_keys_on():
+    cells = {cell.id: cell.source for cell in nbformat.read(catalogue.solved_notebook(catalogue.lesson("05")), 4).cells}
+    interval_s, work_s = (float(re.search(r"sleep\((.*?)\)", cells[name])[1]) for name in ("live", "live-helpers"))
+    prefix = re.search(r'key=f"(.*?){', cells["live"])[1]
+    for keys in range(1, 17):
+        shares = Counter(zlib.crc32(f"{prefix}{key}".encode()) % 3 for key in range(keys))  # librdkafka hashes so.
+        assert (len(shares) == 3) == (keys > 6)
+        assert (max(shares.values()) * work_s < keys * interval_s) == (keys >= 9)
 
 
 @pytest.mark.parametrize("thorough", [False, pytest.param(True, marks=pytest.mark.long)], ids=["direct", "extremes"])

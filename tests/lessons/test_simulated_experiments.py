@@ -56,11 +56,63 @@ def test_blocking_too_few_or_too_many_users_misses_the_challenge():
         assert ticks(notebook.sliders) == 0
 
 
-def test_a_read_is_stale_exactly_if_the_running_replicas_allow_disjoint_quorums():
-    for n, r, w in random.Random(1).sample(list(itertools.product(range(1, 8), repeat=3)), 40):
-        available = [running for running in (n, n - 1, n - 2) if max(r, w) <= running]
-        stale = sum(r + w <= running for running in available)
-        assert write_then_read(n, r, w)[1] == {"fresh reads": len(available) - stale, "stale reads": stale}, (n, r, w)
+@pytest.mark.parametrize(
+    ("number", "setting"),
+    [
+        ("01", {"timeout_ms": 175, "misses": 3}),
+        ("01", {"timeout_ms": 175, "misses": 2}),  # It is fast enough, with one false positive.
+        ("01", {"timeout_ms": 350, "misses": 3, "delay_ms": 50}),
+        ("01", {"timeout_ms": 600, "misses": 3, "delay_ms": 60}),  # A timeout is already running at the crash.
+        ("01", {"timeout_ms": 325, "misses": 5, "delay_ms": 60}),  # A reply arrives after its timeout.
+        ("07", {"n": 4, "r": 2, "w": 2}),
+        ("07", {"n": 4, "r": 2, "w": 3}),
+        ("16", {"rate": 17, "attempts": 3}),
+        ("16", {"rate": 12, "attempts": 4, "blocked_percent": 100}),
+        ("16", {"rate": 30, "attempts": 3, "blocked_percent": 80}),
+        ("16", {"rate": 29, "attempts": 3, "blocked_percent": 70}),
+    ],
+)
+def test_a_near_miss_earns_nothing(number, setting):
+    with experiment(number) as notebook:
+        move(notebook.sliders, setting)
+        assert ticks(notebook.sliders) == 0
+
+
+def readings_at(number, count):
+    """Yield the sliders' values and the readings at `count` random settings, or at all if it is None."""
+    with experiment(number) as notebook:
+        sliders = notebook.sliders
+        settings = list(itertools.product(*(range(low, top + 1, *step) for low, top, *step in sliders.ranges.values())))
+        for values in random.Random(1).sample(settings, count or len(settings)):
+            yield values, sliders.run(*values)[1]
+
+
+sampled_and_all = pytest.mark.parametrize("count", [10, pytest.param(None, marks=pytest.mark.long)])
+
+
+@sampled_and_all
+def test_detection_takes_the_timeout_times_the_misses(count):
+    for (timeout_ms, misses, _), seen in readings_at("01", count):
+        if seen["false positives"]:  # The client may then have suspected the server since before its crash.
+            assert seen["ms to detect"] >= timeout_ms * misses
+        else:
+            assert seen["ms to detect"] == timeout_ms * misses and misses > 1
+
+
+@sampled_and_all
+def test_a_storm_lasts_only_if_its_attempts_fill_the_database(count):
+    for (rate, attempts, blocked_percent), seen in readings_at("16", count):
+        if rate * attempts < 50:
+            assert seen["final goodput"] == pytest.approx(rate, rel=0.25), (rate, attempts, blocked_percent)
+        elif rate * attempts * (1 - blocked_percent / 100) > 50:
+            assert seen["final goodput"] == 0, (rate, attempts, blocked_percent)
+
+
+def test_a_read_is_stale_exactly_if_the_quorums_need_not_overlap():
+    for n, r, w in itertools.product(range(1, 8), repeat=3):
+        available = sum(max(r, w) <= n - down for down in range(3))
+        stale = available if r + w <= n else 0
+        assert write_then_read(n, r, w)[1] == {"fresh reads": available - stale, "stale reads": stale}, (n, r, w)
 
 
 @pytest.mark.parametrize("solved", [(), (1, 2, 3, 4, 5)], ids=["supplied", "solved"])

@@ -9,13 +9,12 @@ from labsupport.errors import LearnerError
 from labsupport.node.contract import Node
 from labsupport.node.faults import Crash, Faults, Link
 from labsupport.node.messages import message
-from labsupport.sim.core import Core, Property
 from labsupport.sim.world import World
 from labsupport.view.cards import Card
-from labsupport.view.diagrams.quorum_picture import QuorumPicture, QuorumRun
+from labsupport.view.diagrams.quorum_picture import Quorum, QuorumPicture, QuorumRun
 
 MAX_REPLICAS = 15
-RUNS = ("no crash", "one crash", "two crashes")
+RUNS = ("none down", "one down", "two down")
 WRITE_LAG_S = 0.1  # Each replica stores a write this much later than its left neighbor.
 READ_LAG_S = 0.002  # Each replica responds to a read this much later than its right neighbor.
 POLL_INTERVAL_S = 0.01
@@ -56,42 +55,44 @@ async def _first_responses(request: QuorumAccess, count: int, ctx: Any) -> dict[
     return dict(responses[:count])
 
 
-class _StopAtResult(Property):
-    """End the run with the read, because the write would later reach the remaining replicas."""
-
-    hears = ("finished",)
-
-    def heard(self, world: Core, node: str, what: str, facts: dict[str, Any]) -> str:
-        return "the coordinator has finished"
-
-
 def _simulate(n: int, r: int, w: int, crashes: int) -> QuorumRun:
+    responses: dict[str, dict[str, str]] = {}
+
     class Coordinator(Node):
         async def on_start(self, ctx: Any) -> None:
-            self.written = await _first_responses(QuorumAccess("new"), w, ctx)
-            self.read = await _first_responses(QuorumAccess(), r, ctx) if len(self.written) == w else {}
-            ctx.note("finished")
+            responses["write"] = await _first_responses(QuorumAccess("new"), w, ctx)
+            await ctx.sleep(2 * POLL_INTERVAL_S)  # The replicas restart and crash in this gap.
+            responses["read"] = await _first_responses(QuorumAccess(), r, ctx)
 
-    plan = [Crash(f"n{number}", at_s=0.01, restart_after_s=None) for number in range(1, min(crashes, n) + 1)]
+    replicas = [f"n{number}" for number in range(1, n + 1)]
+    plan = [Crash(name, at_s=0.01, restart_after_s=None) for name in replicas[::-1][:crashes]]
     faults = Faults(plan=plan, client_link=Link(delay_ms=1, distribution="constant"))
-    world = World(_Replica, nodes=n, clients={"coordinator": Coordinator}, faults=faults, properties=[_StopAtResult])
-    world.run()
-    coordinator: Any = world["coordinator"]
-    if len(coordinator.written) < w:
-        result = "write timed out"
-    elif len(coordinator.read) < r:
-        result = "read timed out"
-    else:
-        result = "fresh read" if "new" in coordinator.read.values() else "stale read"
-    values = {name: getattr(node, "value", "✗ down") for name, node in world.nodes.items()}
-    return QuorumRun(values, list(coordinator.written), list(coordinator.read), result)
+    world = World(_Replica, nodes=n, clients={"coordinator": Coordinator}, faults=faults)
+
+    def finish(operation: str) -> Quorum:
+        while operation not in responses:
+            world.advance(world.now_s + POLL_INTERVAL_S)
+        return Quorum(list(responses[operation]), down=[name for name in replicas if world[name] is None])
+
+    write = finish("write")
+    values = {name: getattr(world[name], "value", _Replica.value) for name in replicas}
+    if len(write.members) < w:
+        return QuorumRun(values, write, Quorum([], down=[]), "write timed out")
+    for name in write.down:
+        world.restart(name)
+    for name in replicas[:crashes]:
+        world.crash(name)
+    read = finish("read")
+    if len(read.members) < r:
+        return QuorumRun(values, write, read, "read timed out")
+    return QuorumRun(values, write, read, "fresh read" if "new" in responses["read"].values() else "stale read")
 
 
 def write_then_read(n: int, r: int, w: int) -> tuple[Card, dict[str, int]]:
-    """Simulate a write and a read that follows its acknowledgement, with no, one and two crashed replicas.
+    """Simulate a write and a read that follows its acknowledgement, with no, one and two replicas down.
 
     The write reaches the replicas from left to right, and the read from right to left, so the two quorums overlap only
-    if they must.
+    if they must. The rightmost replicas are down during the write, and the leftmost during the read.
 
     Args:
         n: The number of replicas.

@@ -41,6 +41,7 @@ class LiveShop:
         self._broker = broker
         self._address = f"127.0.0.1:{free_port()}"
         self._finished: set[str] = set()  # The requests for these orders have returned or failed.
+        self._lost = 0
         with pika.BlockingConnection(pika.URLParameters(broker)) as connection:
             channel = connection.channel()
             channel.queue_declare(pieces.QUEUE, durable=True)
@@ -131,7 +132,10 @@ class LiveShop:
         paid = self._orders_under("orders/") & finished
         pending = len(read(self._store, "outbox/")[0]) + sum(rabbitmq.queue_depth(pieces.QUEUE))
         packed = self._orders_under("parcels/") & finished
-        return {"lost orders": max(0, len(paid - packed) - pending), "free parcels": len(packed - paid)}
+        unpacked = len(paid - packed)
+        # A pending event may belong to a newer order, so only a parcel takes back a loss that has been counted.
+        self._lost = min(unpacked, max(self._lost, unpacked - pending))
+        return {"lost orders": self._lost, "free parcels": len(packed - paid)}
 
     def _orders_under(self, prefix: str) -> set[str]:
         return {key.split("/")[1] for key in read(self._store, prefix)[0]}

@@ -8,16 +8,24 @@ from collections.abc import Iterator
 from labsupport.view.cards import Card, Table
 from labsupport.view.looks import BLUE, GREY, ORANGE, svg, text
 
-LEFT, COLUMN, ROW = 100, 70, 104  # These are in pixels.
+LEFT, COLUMN, ROW = 90, 88, 104  # These are in pixels.
+
+
+@dataclasses.dataclass
+class Quorum:
+    """The replicas that responded to one operation, and those that were down during it."""
+
+    members: list[str]
+    down: list[str]
 
 
 @dataclasses.dataclass
 class QuorumRun:
     """The replicas that responded to one write and one read, and the outcome."""
 
-    values: dict[str, str]  # This is each replica's value when the read ended.
-    written: list[str]
-    read: list[str]
+    values: dict[str, str]  # This is each replica's value when the write ended.
+    write: Quorum
+    read: Quorum
     result: str
 
 
@@ -30,8 +38,11 @@ class QuorumPicture(Card):
         self._w = w
 
     def table(self) -> Table:
-        rows = [(name, " ".join(run.written), " ".join(run.read), run.result) for name, run in self._runs.items()]
-        return Table("", ("run", "written to", "read from", "result"), rows)
+        rows = [
+            (name, *map(" ".join, (run.write.members, run.write.down, run.read.members, run.read.down)), run.result)
+            for name, run in self._runs.items()
+        ]
+        return Table("", ("run", "written to", "down for the write", "read from", "down for the read", "result"), rows)
 
     def html(self) -> str:
         rows = [
@@ -49,11 +60,14 @@ class QuorumPicture(Card):
             look = f'stroke="{BLUE}" fill="{BLUE}" fill-opacity=".2"' if value == "new" else f'stroke="{GREY}"'
             yield f'<rect x="{lefts[replica]}" y="30" width="{COLUMN - 8}" height="38" rx="4" {look}/>'
             yield text(lefts[replica] + 5, 45, replica, 'font-weight="600"') + text(lefts[replica] + 5, 62, value)
-        for label, members, color, bar_y, label_y in (
-            (f"write: {len(run.written)} of {self._w}", run.written, BLUE, 25, 18),
-            (f"read: {len(run.read)} of {self._r}", run.read, ORANGE, 73, 89),
+        for label, quorum, color, bar_y, label_y in (
+            (f"write: {len(run.write.members)} of {self._w}", run.write, BLUE, 25, 18),
+            (f"read: {len(run.read.members)} of {self._r}", run.read, ORANGE, 73, 89),
         ):
-            if members:
+            for replica in quorum.down:
+                yield f'<path d="M{lefts[replica]} {bar_y}h{COLUMN - 8}" stroke="{color}" stroke-dasharray="3"/>'
+                yield text(lefts[replica] + 14, label_y, "✗ down")
+            if members := quorum.members:
                 bars = "".join(f"M{lefts[member] - 4} {bar_y}h{COLUMN}" for member in members)
                 yield f'<path d="{bars}" stroke="{color}" stroke-width="4"/>'
                 yield text(min(lefts[member] for member in members), label_y, label)

@@ -42,9 +42,11 @@ def test_a_pause_defeats_the_leaders_check_but_not_etcds(play):
     pauses = [("the leader", "planning"), ("the leader", "about to write"), ("etcd", "about to write")]
     for count, (checker, moment) in enumerate(pauses, start=1):
         player.button(checker).click()
-        expect(player.box("ann")).to_contain_text("elected")
-        expect(player.box("ann")).to_contain_text(moment)
+        # `expect` looks only once a second, which would use up much of the moment.
+        until(player.box("ann").inner_text, holds=lambda shown: "elected" in shown)
+        until(player.box("ann").inner_text, holds=lambda shown, moment=moment: moment in shown)
         player.do("Pause", "ann")
+        assert player.real("ann.last_line") == moment, "the click came too late"
         token = player.real("int(ann.output.rpartition('elected with token')[2].split()[0])")
         until(lambda token=token: player.real("max(tokens, default=0)") > token, "Bob's schedule")
         player.do("Resume", "ann")
