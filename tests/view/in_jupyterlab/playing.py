@@ -33,6 +33,10 @@ EVALUATE = """async expression => {
     const reply = await kernel.requestExecute({code: "", silent: true, user_expressions: {expression}}).done;
     return reply.content.user_expressions.expression;
 }"""
+# A panel arrives in steps, each of which moves controls: its map, its knobs, their labels' widths and its End button.
+UNFINISHED_PARTS = """.lab-experiment:not(:has([data-do=end])),
+    .lab-experiment .widget-box > :empty:not(.jupyter-widgets),
+    .lab-experiment .widget-hslider > .widget-label:not([style*=width])"""
 # List the controls that have left the place within the view where an earlier call saw them.
 MOVED_CONTROLS = """view => {
     const places = (view.firstPlaces ??= {}), origin = view.getBoundingClientRect();
@@ -72,6 +76,7 @@ class Player:
         self.page.locator(".jp-Cell").nth(self.ids.index("live")).locator(".cm-line").last.click()
         self.page.keyboard.press("Shift+Enter")
         self.view.wait_for()
+        expect(self.page.locator(UNFINISHED_PARTS)).to_have_count(0)
 
     def run(self, *names):
         for name in names:
