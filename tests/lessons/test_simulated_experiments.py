@@ -108,8 +108,9 @@ def test_a_storm_lasts_only_if_its_attempts_fill_the_database(count):
             assert seen["final goodput"] == 0, (rate, attempts, blocked_percent)
 
 
-def test_a_read_is_stale_exactly_if_the_quorums_need_not_overlap():
-    for n, r, w in itertools.product(range(1, 8), repeat=3):
+@pytest.mark.parametrize("count", [40, pytest.param(7**3, marks=pytest.mark.long)])
+def test_a_read_is_stale_exactly_if_the_quorums_need_not_overlap(count):
+    for n, r, w in random.Random(1).sample(list(itertools.product(range(1, 8), repeat=3)), count):
         available = sum(max(r, w) <= n - down for down in range(3))
         stale = available if r + w <= n else 0
         assert write_then_read(n, r, w)[1] == {"fresh reads": available - stale, "stale reads": stale}, (n, r, w)

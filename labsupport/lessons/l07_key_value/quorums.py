@@ -70,10 +70,11 @@ def _simulate(n: int, r: int, w: int, crashes: int) -> QuorumRun:
     world = World(_Replica, nodes=n, clients={"coordinator": Coordinator}, faults=faults)
 
     def finish(operation: str) -> Quorum:
-        while operation not in responses:
-            world.advance(world.now_s + POLL_INTERVAL_S)
+        if operation not in responses:
+            world.run()
         return Quorum(list(responses[operation]), down=[name for name in replicas if world[name] is None])
 
+    world.run(until_s=w * WRITE_LAG_S + 2 * POLL_INTERVAL_S)  # A write that can succeed has just done so.
     write = finish("write")
     values = {name: getattr(world[name], "value", _Replica.value) for name in replicas}
     if len(write.members) < w:
