@@ -93,12 +93,12 @@ from typing import Any, ClassVar, NoReturn, TypeVar
 from labsupport.checks.answer import Answer
 from labsupport.checks.inputs import Inputs
 from labsupport.checks.lanes import play_lanes
-from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, proved
+from labsupport.checks.run import Cited, Misconception, Named, Run, all_cases, check_failed, proved
 from labsupport.node.verdict import FailedAssertion
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.failures import Interrupted
 from labsupport.observe.child.peer import Peer, run_with_peer
-from labsupport.observe.record.scene import Proof
+from labsupport.observe.record.scene import Proof, Wait
 from labsupport.observe.wiretap import Kind, Stop, WireEvent, Wiretap
 from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
 from labsupport.processes.stalls import MAX_UPDATE_GAP_S
@@ -238,8 +238,12 @@ class Stage:
         return self
 
     def __exit__(self, *error: Any) -> None:
+        # Look before the servers stop, because that can make a driver fail.
+        failures = [child.failure for child in self._names if child.failure and child.failure.is_drivers]
         # Pass the exception to the servers' context managers, so that a server that may be broken is not reused.
         self._open.__exit__(*error)
+        if failures:
+            raise check_failed(failures[0].message)
         if isinstance(error[1], Exception):
             self._end_if_undecoded()
             self._end_if_stall_caused_timeout()
@@ -278,6 +282,7 @@ class Stage:
             driver: A module-level function that calls the learner's code. It may be ``async``.
             args: Keyword arguments for the driver, which must be JSON values.
         """
+        self.run.scene.expired_wait = None
         child = self.answer.start(driver, **args)
         self._names[child] = child.name = who
         if self.needs_servers:
@@ -310,6 +315,7 @@ class Stage:
         If a failing verdict has no room for all messages of its test case, it prefers those that mention any of the
         strings in `about`.
         """
+        self.run.scene.expired_wait = None
         self._since = len(self.wire.events)
         self.about = self.run.scene.about = about
 
@@ -435,6 +441,9 @@ class Stage:
         actor = by or self.worker
         timer = self._progress_timer(actor, silence_s)
         done = progress()
+        began_at = time.monotonic()
+        worked_s = 0.0
+        self.run.scene.expired_wait = None
         for _ in self.run.polls(LOOK_S):
             # Check whether the process has exited before evaluating `condition`. In the opposite order, a process that
             # meets the condition and exits between the two tests would be reported as failing.
@@ -459,10 +468,16 @@ class Stage:
                 continue
             if self._was_suspended(actor) or self._round_trip_s() >= SLOW_SERVER_S:
                 timer = self._progress_timer(actor, silence_s)
-            elif not timer.grant_grace_period():
+            elif timer.grant_grace_period():
+                worked_s = actor.worked_s
+            else:
                 break
         actor.sync()
-        return condition() or None
+        if result := condition():
+            return result
+        was_computing = actor.worked_s - worked_s > GRACE_PERIOD_S / 2
+        self.run.scene.expired_wait = Wait(actor, began_at, time.monotonic(), was_computing)
+        return None
 
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None, *, requirement: Cited = "") -> T:
         """Return the first truthy result of `condition`, or fail the learner's answer on timeout.
@@ -737,6 +752,7 @@ class Stage:
         """
         if not actor.tape:  # A program of the check has no record of its own.
             self.wire.show(f"check: kills {actor.name} with SIGKILL; {why}")
+        self.run.scene.expired_wait = None
         actor.kill(why)
         if held:
             held.cut()

@@ -19,7 +19,7 @@ from tests.kernels import lab_variables, started_kernel
 ROOT = Path(__file__).resolve().parents[2]
 LESSONS = sorted((ROOT / "lessons").glob("*.ipynb"))
 NATS = ROOT / "lessons" / "04_nats.ipynb"
-FIRST = "the first code cell under “The publish–subscribe pattern”"
+FIRST = "the first code cell under “How a message gets lost”"
 THIRD = "the first code cell under “Sitting 3 of 3”"
 
 
@@ -47,9 +47,9 @@ def kernel(shared_kernel):
         ('check("04.1", subscriber)', "check-04-1", FIRST),
         ('check("04.3", consume)', "", THIRD),
         ('hint("04.3")', "an unsaved cell", THIRD),
-        ("await nats.connect(server.url)", "fan-out-run", FIRST),
-        ("def edited():\n    return nats\nedited()", "kill-run", THIRD),
-        ("DiscardPolicy", "an unsaved cell", THIRD),
+        ("await nats.connect(server.url)", "wildcards", FIRST),
+        ("def edited():\n    return nats\nedited()", "crash-run", THIRD),
+        ("KeyWrongLastSequenceError", "an unsaved cell", THIRD),
     ],
 )
 def test_a_fresh_kernel_names_the_setup_cell_of_the_sitting(kernel, code, cell_id, named):
@@ -87,8 +87,8 @@ def test_an_ordinary_error_gets_no_advice(kernel, code):
     assert output.error and output.stderr == ""
 
 
-@pytest.mark.parametrize("cell_id", ["fan-out-run", "an unsaved cell"])
-@pytest.mark.parametrize("name", ["subscription", "DiscardPolicy"])
+@pytest.mark.parametrize("cell_id", ["wildcards", "an unsaved cell"])
+@pytest.mark.parametrize("name", ["subscription", "KeyWrongLastSequenceError"])
 def test_after_the_setup_a_name_of_another_cell_gets_no_advice(kernel, name, cell_id):
     kernel.run(" = ".join([*statements.bound(sittings.read_lesson(NATS)[0].source), "None"]))
     output = kernel.run(name, cell_id)
