@@ -60,8 +60,13 @@ def play_12(thorough, panel, prefetch, run, store, **_):
         assert met(panel) == [False, False]
         panel.order("kill", "RabbitMQ")
         until(lambda: "kill RabbitMQ: done" in panel.notes, "the crash")
-    # If the machine has become busier since the first batch, both batches are repeated.
-    if seconds_with(4) > 0.7 * baseline_s:
+        store.delete("times")  # A reader who did not wait for the first batch runs prefetch 1 last.
+    faster_s = seconds_with(4)
+    if thorough:
+        assert met(panel) == [False, False]
+        baseline_s = seconds_with(1)
+    # If the machine's load has changed between the two batches, both are repeated.
+    if faster_s > 0.7 * baseline_s:
         until(lambda: 0.7 * seconds_with(1) >= seconds_with(4), "two batches under a similar load")
     until(lambda: met(panel)[0], "the first tick")
     assert not met(panel)[1]
@@ -72,7 +77,7 @@ def play_12(thorough, panel, prefetch, run, store, **_):
 
 
 def play_02(thorough, panel, propagate, check_active, minimum_s, **_):
-    _, frontend, _ = panel.service
+    _, frontend, backend = panel.service
 
     def expect_round(served, wasted):
         end = frontend.output.count("call") + 7
@@ -80,10 +85,23 @@ def play_02(thorough, panel, propagate, check_active, minimum_s, **_):
         expected = {"served": served, "stopped early": 0, "wasted steps": wasted}
         until(lambda: panel.readings, holds=lambda seen: seen == expected)
 
+    def crash_frontend():
+        def is_last_of_round():
+            step = re.match(r"call (\d+): step [12]", backend.last_line)
+            return step and int(step[1]) % 3 == 2
+
+        until(is_last_of_round, "the call with the longest deadline")
+        frontend.kill()
+        frontend.restart()
+        until(lambda: frontend.last_line.startswith("call"), "the next call")
+        return "stopped" in backend.output
+
     until(lambda: panel.readings.get("wasted steps") == 10, "the waste")
     if thorough:
         check_active.value = True
         minimum_s.value = minimum_s.max
+        # The frontend's crash also stops a call, although its client is still waiting.
+        until(crash_frontend, "a crash during a call")
         expect_round(served=1, wasted=10)
         check_active.value = False
         minimum_s.value = minimum_s.min
