@@ -75,6 +75,12 @@ def test_an_entry_that_a_crash_has_erased_does_not_count_as_overwritten():
         assert notebook.playground["n1"].state == {"x": "C"}
 
 
+def test_a_voter_that_has_forgotten_an_entry_does_not_count_as_outdated():
+    with experiment("10", broken(3, "ctx.save(log=list(self.log))", "pass")) as notebook:
+        assert play(notebook, ["Kill|n3", "Kill|n1", "Restart|n3", "Run 1 s", "Run 1 s"]) == []
+        assert notebook.playground["n2"].role == "leader"
+
+
 CARELESS_VOTER = (1, "self.is_up_to_date(message)", "True")
 LONE_COMMITTER = (
     5,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import string
+from collections import defaultdict
 from typing import Any
 
 from labsupport.errors import LearnerError
@@ -56,6 +57,7 @@ class _LogWatcher(Property):
     def __init__(self) -> None:
         # The key is a server and a log index. A restart makes a new server, so a crash overwrites nothing.
         self.stored: dict[tuple[Node, int], Entry] = {}
+        self.received: dict[str, set[str]] = defaultdict(set)
         self.committed: dict[str, _Commit] = {}
         self.overwritten: set[str] = set()
         self.lost: set[str] = set()
@@ -68,6 +70,7 @@ class _LogWatcher(Property):
                 if previous.term != entry.term and (value := _value_of(previous.command)):
                     self.overwritten.add(value)
                 self.stored[node, index] = entry
+                self.received[name].add(_value_of(entry.command))
             for server in world.nodes.values():
                 if getattr(server, "role", "") == "leader":
                     self.lost |= self._lacked_by(server)
@@ -78,7 +81,7 @@ class _LogWatcher(Property):
         if what == "leader":
             for name, server in servers.items():
                 has_voted = server and (server.current_term, server.voted_for) == (facts["term"], node)
-                if name != node and has_voted and self._lacked_by(server):
+                if name != node and has_voted and self._lacked_by(server) - self.received[name]:
                     self.outdated_voters.add(name)
         elif (value := _value_of(facts["command"])) and value not in self.committed:
             writer: Any = world.hosts[CLIENT].node
@@ -169,7 +172,7 @@ class Playground(World):
 
     @property
     def outdated_voters(self) -> set[str]:
-        """The servers that have helped to elect another server while they lacked a committed entry."""
+        """The servers that have helped to elect another server before a committed entry had reached them."""
         return set(self._watcher.outdated_voters)
 
     def outcomes(self) -> dict[str, Any]:
