@@ -87,7 +87,7 @@ def test_queue_experiments_recover_from_a_broker_error_and_from_later_cells(tmp_
         lesson.run_cleanly("setup", "services", "helpers", "script", "script", "sitting-2-setup")
         source = lesson.cells["poison-run"].source
         assert "NOT_FOUND" in str(lesson.run("poison-run", source.replace('exchange=""', 'exchange="typo"')).errors)
-        lesson.run_cleanly("poison-run", "dead-letter")
+        lesson.run_cleanly("poison-run", "dead-letter-helpers", "dead-letter")
         servers = lesson.state().servers
         lesson.run_cleanly("setup", "services", "sitting-2-setup", "two-workers", "drain-run", "drain-run")
         assert lesson.state().servers == servers
