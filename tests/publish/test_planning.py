@@ -49,7 +49,7 @@ def test_a_lesson_states_everything_that_the_page_shows(number):
 def test_an_outline_has_the_values_in_the_notebook():
     assert OUTLINES["00"].hours == (1, 2)  # The notebook states minutes.
     assert OUTLINES["00"].systems == "etcd (three nodes)"
-    assert OUTLINES["05"].hours == (2, 3.5)
+    assert OUTLINES["05"].hours == (2.5, 4)
     assert "Clean up" not in OUTLINES["05"].readings
     assert OUTLINES["18"].prerequisites == ("07", "10", "15")
 
