@@ -138,7 +138,7 @@ def test_a_repaired_billing_service_bills_the_learners_own_orders(nats):
 @on_nats
 @pytest.mark.long
 def test_the_leader_crash_runs_again_after_a_stop_that_left_a_server_down(nats):
-    nats.run_cleanly("sitting-3-setup", "cluster", "writer")
+    nats.run_cleanly("going-further-setup", "cluster", "writer")
     assert run_edited(nats, "kill-run", ".kill()", ".kill(); print('killed', flush=True)", stop_on="killed").stopped
     acknowledged, stored = re.search(r"acknowledged: (\d+), stored: (\d+)", nats.run_cleanly("kill-run")).groups()
     assert acknowledged == stored
@@ -205,6 +205,7 @@ with mock.patch.object(broker, "_rejoin", side_effect=InterruptedError):
         os.kill(broker.nodes[0].pid, signal.SIGSTOP)
 """
     assert rabbitmq.run("mine", f"import os, signal\n{interrupted_restart}").errors == []
-    assert "may still be starting" in rabbitmq.run("shop").errors[0]
+    error, *advice = rabbitmq.run("shop").errors
+    assert "AMQPConnectionError" in error and "may still be starting" in " ".join(advice)
     rabbitmq.run("mine", "os.kill(broker.nodes[0].pid, signal.SIGCONT)")
     rabbitmq.run_cleanly("many-run", "many-run-saw", "shop")
