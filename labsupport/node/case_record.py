@@ -81,7 +81,7 @@ class Raised(NamedTuple):
 
 
 class Timeout(NamedTuple):
-    """How long a check waited in vain, and the learner's line that was running when it gave up, if one is known."""
+    """How long a check waited, and the learner's line that was running when it gave up, if one is known."""
 
     waited_s: float
     place: Place | None
