@@ -45,10 +45,7 @@ LESSON = Lesson(
                         "Where is your `SUB` command at the moment when you call `ready()`? Which reaches the server "
                         "first, that command or the first message?"
                     ),
-                    hint=(
-                        "Subscribing only buffers a command. Await `nc.flush()` twice before you call `ready()`. Do "
-                        "not join a queue group, whose members would share the messages."
-                    ),
+                    hint="Subscribing only buffers a command. Await `nc.flush()` twice before you call `ready()`.",
                 ),
                 "Stop cleanly": StagePlan(
                     "hardening",

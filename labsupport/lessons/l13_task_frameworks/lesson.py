@@ -95,7 +95,7 @@ LESSON = Lesson(
                     "lesson 12 close that gap?",
                     passage="Crashes and late acknowledgement",
                     hint="Replace both writes with one Lua script, which you run with store.eval as in lesson 12. It "
-                    "makes them only if HEXISTS does not find the invoice in the hash.",
+                    "makes them only if HEXISTS, which tests whether a hash has a field, returns 0 for the invoice.",
                 ),
                 "Survive a child crash": StagePlan(
                     "idea",

@@ -127,7 +127,7 @@ LESSON = Lesson(
                     "RabbitMQ. What does your relay do next? Which message in the outbox's figure has it not waited "
                     "for?",
                     passage="The transactional outbox",
-                    hint="Call `confirm_delivery` on the channel before you publish, as in lesson 06. Delete each key "
+                    hint="Call `confirm_delivery` on the channel before you publish, as in lesson 12. Delete each key "
                     "only after the `basic_publish` of its own event has returned.",
                 ),
                 "Survive restarts": StagePlan(
@@ -143,7 +143,7 @@ LESSON = Lesson(
                     "queue is durable, but was your message on disk? If the relay instead crashes before its `delete`, "
                     "how does the packer recognize the second event?",
                     passage="The transactional outbox",
-                    hint="Publish with a persistent `delivery_mode`, as in lesson 06, and give an event the same ID "
+                    hint="Publish with a persistent `delivery_mode`, as in lesson 12, and give an event the same ID "
                     "every time it is sent.",
                 ),
             },

@@ -6,9 +6,6 @@ def retrying_worker(rabbit_url, queue, delays_ms, handle):
     channel = connection.channel()
     channel.basic_qos(prefetch_count=5)
 
-    def on_message(channel, method, properties, body):
+    for method, properties, body in channel.consume(queue):
         handle(body, properties)
         channel.basic_ack(method.delivery_tag)
-
-    channel.basic_consume(queue, on_message)
-    channel.start_consuming()

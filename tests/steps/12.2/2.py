@@ -13,12 +13,9 @@ def retrying_worker(rabbit_url, queue, delays_ms, handle):
     }
     channel.queue_declare(f"{queue}.retry", durable=True, arguments=arguments)
 
-    def on_message(channel, method, properties, body):
+    for method, properties, body in channel.consume(queue):
         try:
             handle(body, properties)
         except Exception:
             channel.basic_publish(exchange="", routing_key=f"{queue}.retry", body=body)
         channel.basic_ack(method.delivery_tag)
-
-    channel.basic_consume(queue, on_message)
-    channel.start_consuming()

@@ -14,7 +14,7 @@ def retrying_worker(rabbit_url, queue, delays_ms, handle):
         }
         channel.queue_declare(f"{queue}.retry.{delay_ms}", durable=True, arguments=arguments)
 
-    def on_message(channel, method, properties, body):
+    for method, properties, body in channel.consume(queue):
         try:
             handle(body, properties)
         except Exception:
@@ -26,6 +26,3 @@ def retrying_worker(rabbit_url, queue, delays_ms, handle):
             properties = pika.BasicProperties(headers={"retries": retries + 1})
             channel.basic_publish(exchange="", routing_key=target, body=body, properties=properties)
         channel.basic_ack(method.delivery_tag)
-
-    channel.basic_consume(queue, on_message)
-    channel.start_consuming()

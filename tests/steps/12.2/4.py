@@ -15,7 +15,7 @@ def retrying_worker(rabbit_url, queue, delays_ms, handle):
         }
         channel.queue_declare(f"{queue}.retry.{delay_ms}", durable=True, arguments=arguments)
 
-    def on_message(channel, method, properties, body):
+    for method, properties, body in channel.consume(queue):
         try:
             handle(body, properties)
         except Exception:
@@ -29,6 +29,3 @@ def retrying_worker(rabbit_url, queue, delays_ms, handle):
             channel.basic_publish(
                 exchange="", routing_key=target, body=body, properties=properties, mandatory=True)
         channel.basic_ack(method.delivery_tag)
-
-    channel.basic_consume(queue, on_message)
-    channel.start_consuming()
