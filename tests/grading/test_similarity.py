@@ -18,6 +18,7 @@ from labsupport.grading.assembly.notebooks import read
 from labsupport.grading.journal import Journal
 from labsupport.lessons import catalogue
 from labsupport.publish import release
+from tests.lessons.edited_solution import full_source
 
 SMALL = Pristine.of(grading_course.LESSON, grading_course.FOLDER)
 RING = RIGHT["99.5"]
@@ -42,6 +43,7 @@ VARIANTS = {
     ("head_answers_after_ack", "periodic_tail_acks"),
     ("one_pass_per_tick", "queue_keyed_by_number", "relays_and_polls"),
     ("polls_predecessor", "pushes_log_on_timer"),
+    ("queue_for_each_delay", "renews_expiring_queues", "renews_queues_passively"),
 }
 # These short answers were written independently and have the same design. docs/grading.md warns of such matches.
 FALSE_MATCHES = {("history_in_batches", "whole_history")}
@@ -113,7 +115,7 @@ def without_given_code(source, pristine):
 def test_independently_written_right_answers_are_not_reported_as_similar(exercise):
     folder = pathlib.Path(__file__).parents[1] / "right_answers" / exercise
     pristine = Pristine.of(catalogue.lesson(exercise[:2]))
-    answers = {path.stem: without_given_code(path.read_text("utf-8"), pristine) for path in folder.glob("*.py")}
+    answers = {path.stem: without_given_code(full_source(path), pristine) for path in folder.glob("*.py")}
     groups = found(pristine, exercise, **answers)
     assert {group.learners for group in groups} <= VARIANTS | FALSE_MATCHES
 

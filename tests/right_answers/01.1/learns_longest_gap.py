@@ -1,35 +1,18 @@
 """After a restore it waits a second longer than the longest silence that the peer came back from, at most 5 s."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Heartbeat:
-    count: int
-    clock_s: float
-
-
-class Detector(Node):
-    def on_start(self, ctx):
-        self.count = 0
-        self.heard = {peer: ctx.now() for peer in ctx.peers}
-        self.patience = {peer: 0.6 for peer in ctx.peers}
-        self.suspected = set()
-        self.on_timer("beat", ctx)
-
-    def on_timer(self, name, ctx):
-        self.count += 1
-        for peer in ctx.peers:
-            ctx.send(peer, Heartbeat(self.count, ctx.now()))
-            if peer not in self.suspected and ctx.now() - self.heard[peer] > self.patience[peer]:
-                self.suspected.add(peer)
-                ctx.note("suspect", peer=peer)
-        ctx.set_timer("beat", 0.1)
-
-    def on_heartbeat(self, message, sender, ctx):
+edited_answer(
+    globals(),
+    "right_answers/01.1/doubling_with_cap.py",
+    (
+        "        self.heard[sender] = ctx.now()",
+        """\
         gap = ctx.now() - self.heard[sender]
-        self.heard[sender] = ctx.now()
-        if sender in self.suspected:
-            self.suspected.remove(sender)
-            self.patience[sender] = min(max(self.patience[sender], gap + 1.0), 5.0)
-            ctx.note("restore", peer=sender)
+        self.heard[sender] = ctx.now()""",
+    ),
+    (
+        "self.patience[sender] = min(2 * self.patience[sender], 5.0)",
+        "self.patience[sender] = min(max(self.patience[sender], gap + 1.0), 5.0)",
+    ),
+)

@@ -1,37 +1,14 @@
 """Takes a lock that lasts for an hour, and remembers the finished IDs for a day."""
 
-import json
-import signal
+from tests.lessons.edited_solution import edited_answer
 
-import pika
-import redis
-
-BOOK = """
-if redis.call('SET', 'done:' .. ARGV[1], 1, 'NX', 'EX', 86400) then
-    redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
-    redis.call('INCRBY', KEYS[2], ARGV[2])
-end
-"""
-
-
-def worker(rabbit_url, store_url, queue):
-    leaving = []
-    signal.signal(signal.SIGTERM, lambda *_: leaving.append(True))
-    store = redis.Redis.from_url(store_url)
-    connection = pika.BlockingConnection(pika.URLParameters(rabbit_url))
-    channel = connection.channel()
-    channel.basic_qos(prefetch_count=10)
-    for method, _, body in channel.consume(queue, inactivity_timeout=0.2):
-        if method:
-            try:
-                job = json.loads(body)
-                name, value = job["id"], int(job["a"] + job["b"])
-            except (ValueError, KeyError, TypeError):
-                channel.basic_reject(method.delivery_tag, requeue=False)
-            else:
+edited_answer(
+    globals(),
+    "right_answers/12.1/keeps_ids_for_a_day.py",
+    (
+        '                store.eval(BOOK, 2, "sums", "total", name, value)',
+        """\
                 with store.lock(f"lock:{name}", timeout=3600):
-                    store.eval(BOOK, 2, "sums", "total", name, value)
-                channel.basic_ack(method.delivery_tag)
-        if leaving:
-            break
-    connection.close()
+                    store.eval(BOOK, 2, "sums", "total", name, value)""",
+    ),
+)

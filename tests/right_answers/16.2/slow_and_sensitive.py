@@ -1,81 +1,25 @@
 """Use a small budget, a low threshold, long timeouts and a long cooldown."""
 
-from labsupport import Error, Node, RequestFailed
-from labsupport.lessons.l16_overload.prices import UNAVAILABLE, PriceQuery
+from tests.lessons.edited_solution import edited_answer
 
-
-class RetryBudget:
-    max_tokens = 3
-    tokens_per_request = 0.1
-
-    def __init__(self):
-        self.tokens = self.max_tokens
-
-    def deposit(self):
-        self.tokens = min(self.max_tokens, self.tokens + self.tokens_per_request)
-
-    def try_withdraw(self):
-        if self.tokens < 1:
-            return False
-        self.tokens -= 1
-        return True
-
-
-class CircuitBreaker:
+edited_answer(
+    globals(),
+    "base_answers/16.2/1.py",
+    ("max_tokens = 10", "max_tokens = 3"),
+    (
+        """\
+    failure_threshold = 5
+    cooldown_s = 1.0""",
+        """\
     failure_threshold = 3
-    cooldown_s = 2.5
-
-    def __init__(self):
-        self.failures = 0
-        self.next_probe_at = 0.0
-
-    def allow(self, now):
-        if self.failures < self.failure_threshold:
-            return True
-        if now < self.next_probe_at:
-            return False
-        self.next_probe_at = now + self.cooldown_s
-        return True
-
-    def record_success(self):
-        self.failures = 0
-
-    def record_failure(self, now):
-        self.failures += 1
-        self.next_probe_at = now + self.cooldown_s
-
-
-class PriceClient(Node):
+    cooldown_s = 2.5""",
+    ),
+    (
+        """\
+    max_attempts = 3
+    timeout_s = 0.2""",
+        """\
     max_attempts = 2
-    timeout_s = 0.45
-
-    def on_start(self, ctx):
-        self.budget = RetryBudget()
-        self.breaker = CircuitBreaker()
-
-    async def on_get_price(self, message, sender, ctx):
-        self.budget.deposit()
-        for attempt in range(self.max_attempts):
-            if attempt > 0:
-                if not self.budget.try_withdraw():
-                    break
-                await ctx.sleep(ctx.random.uniform(0, 0.025 * 2**attempt))
-            if not self.breaker.allow(ctx.now()):
-                break
-            response = await self.query(message.item, ctx)
-            if response is not None:
-                self.breaker.record_success()
-                ctx.reply(message, response)
-                return
-            self.breaker.record_failure(ctx.now())
-        ctx.reply(message, Error(UNAVAILABLE, "the database is unavailable"))
-
-    async def query(self, item, ctx):
-        try:
-            return await ctx.rpc("db", PriceQuery(item), timeout_s=self.timeout_s)
-        except TimeoutError:
-            return None
-        except RequestFailed as error:
-            if error.code == UNAVAILABLE:
-                return None
-            return Error(error.code, error.text)
+    timeout_s = 0.45""",
+    ),
+)

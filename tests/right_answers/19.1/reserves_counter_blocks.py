@@ -1,34 +1,21 @@
 """Save an upper bound on the counter, and continue from it after a restart."""
 
-from labsupport import Error, Node, message
+from tests.lessons.edited_solution import edited_answer
 
-MAX_OFFSET_MS = 500
-
-
-@message
-class Stamp:
-    after: list  # The new event happens after this timestamp. For a local event, it is [0, 0].
-
-
-@message
-class Stamped:
-    timestamp: list  # This is [millis, counter].
-
-
-class HybridClock(Node):
-    def on_start(self, ctx):
+edited_answer(
+    globals(),
+    "right_answers/19.1/maximum_of_successors.py",
+    (
+        '        self.last = ctx.load("last", [0, 0])',
+        """\
         self.last = ctx.load("last", [0, 0])
-        self.bound = self.last
-
-    def on_stamp(self, message, sender, ctx):
-        physical = int(ctx.now() * 1000)
-        after = message.after
-        if after[0] > physical + MAX_OFFSET_MS:
-            ctx.reply(message, Error(22, "too far in the future"))
-            return
-        previous = self.last
-        self.last = max([physical, 0], [previous[0], previous[1] + 1], [after[0], after[1] + 1])
+        self.bound = self.last""",
+    ),
+    (
+        "        ctx.save(last=self.last)",
+        """\
         if self.last > self.bound:
             self.bound = [self.last[0], self.last[1] + 100]
-            ctx.save(last=self.bound)
-        ctx.reply(message, Stamped(self.last))
+            ctx.save(last=self.bound)""",
+    ),
+)

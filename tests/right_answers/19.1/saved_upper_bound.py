@@ -3,42 +3,29 @@
 This answer is model-written, with knowledge of the check.
 """
 
-from labsupport import Error, Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Stamp:
-    after: list  # The new event happens after this timestamp. For a local event, it is [0, 0].
-
-
-@message
-class Stamped:
-    timestamp: list  # This is [millis, counter].
-
-
-MAX_OFFSET_MS = 500
-
-
-class HybridClock(Node):
-    """Issue timestamps that respect happens-before and stay close to physical time."""
-
-    def on_start(self, ctx):
+edited_answer(
+    globals(),
+    "base_answers/19.1/1.py",
+    (
+        '        self.last = ctx.load("last", [0, 0])',
+        """\
         self.last = [0, 0]
-        self.floor = ctx.load("bound", 0)
-
-    def on_stamp(self, message, sender, ctx):
-        physical = int(ctx.now() * 1000)
-        if message.after[0] > physical + MAX_OFFSET_MS:
-            ctx.reply(message, Error(22, "too far in the future"))
-            return
+        self.floor = ctx.load("bound", 0)""",
+    ),
+    (
+        "        millis, counter = max(self.last, message.after)",
+        """\
         if physical <= self.floor:
             return
         self.floor = 0
-        millis, counter = max(self.last, message.after)
-        if physical > millis:
-            self.last = [physical, 0]
-        else:
-            self.last = [millis, counter + 1]
+        millis, counter = max(self.last, message.after)""",
+    ),
+    (
+        "        ctx.save(last=self.last)",
+        """\
         if self.last[0] >= ctx.load("bound", 0):
-            ctx.save(bound=self.last[0] + 200)
-        ctx.reply(message, Stamped(self.last))
+            ctx.save(bound=self.last[0] + 200)""",
+    ),
+)

@@ -1,58 +1,29 @@
 """Relay each delivered post, and examine the queue every 40 ms."""
 
-from labsupport import Node, message
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class Publish:
-    text: str
-
-
-@message
-class Post:
-    origin: str
-    clock: dict  # This maps each node's name to a number of posts.
-    text: str
-
-
-@message
-class Deliver:
-    text: str
-
-
-class CausalBroadcast(Node):
-    def on_start(self, ctx):
-        self.delivered = dict.fromkeys([ctx.me, *ctx.peers], 0)
-        self.held = {}
-        ctx.set_timer("poll", 0.04)
-
-    def on_publish(self, message, sender, ctx):
-        self.delivered[ctx.me] += 1
-        ctx.send("app", Deliver(message.text))
-        clock = dict(self.delivered)
-        for peer in ctx.peers:
-            ctx.send(peer, Post(ctx.me, clock, message.text))
-
-    def on_post(self, message, sender, ctx):
-        self.held[message.origin, message.clock[message.origin]] = message
-
-    def on_timer(self, name, ctx):
-        ctx.set_timer("poll", 0.04)
+edited_answer(
+    globals(),
+    "right_answers/19.2/one_pass_per_tick.py",
+    (
+        "        self.deliver_ready(ctx)",
+        """\
         while self.deliver_ready(ctx):
-            pass
-
-    def deliver_ready(self, ctx):
+            pass""",
+    ),
+    (
+        "        for origin in ctx.peers:",
+        """\
         progress = False
-        for origin in ctx.peers:
-            post = self.held.get((origin, self.delivered[origin] + 1))
-            if post is None:
-                continue
-            others = [node for node in post.clock if node != origin]
-            if all(post.clock[node] <= self.delivered[node] for node in others):
-                del self.held[origin, post.clock[origin]]
-                self.delivered[origin] += 1
+        for origin in ctx.peers:""",
+    ),
+    (
+        '                ctx.send("app", Deliver(post.text))',
+        """\
                 ctx.send("app", Deliver(post.text))
                 for peer in ctx.peers:
                     ctx.send(peer, post)
                 progress = True
-        return progress
+        return progress""",
+    ),
+)

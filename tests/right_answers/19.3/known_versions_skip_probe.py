@@ -1,74 +1,40 @@
 """Insert without a probe when a replica's last known version is recent enough."""
 
-from labsupport import Node, message
-from labsupport.lessons.l19_time.comments import Fetch, Insert
+from tests.lessons.edited_solution import edited_answer
 
-
-@message
-class ListComments:
-    topic: str
-    token: object
-    replicas: list
-
-
-@message
-class CommentList:
-    comments: list
-    token: object
-
-
-@message
-class AddComment:
-    topic: str
-    comment: str
-    token: object
-    replicas: list
-
-
-@message
-class CommentAdded:
-    token: object
-
-
-def encode(version):
-    return [version[name] for name in sorted(version)]
-
-
-def dominates(version, token):
-    return all(have >= need for have, need in zip(encode(version), token or []))
-
-
-class Gateway(Node):
+edited_answer(
+    globals(),
+    "right_answers/19.3/farthest_first_list_token.py",
+    (
+        "    async def find(self, request, ctx):",
+        """\
     def on_start(self, ctx):
         self.known = {}
 
-    async def find(self, request, ctx):
-        while True:
-            for replica in reversed(request.replicas):
-                try:
-                    fetched = await ctx.rpc(replica, Fetch(request.topic), timeout_s=0.1)
-                except TimeoutError:
-                    continue
+    async def find(self, request, ctx):""",
+    ),
+    (
+        "                if dominates(fetched.version, request.token):",
+        """\
                 self.known[replica] = fetched.version
-                if dominates(fetched.version, request.token):
-                    return replica, fetched
-            await ctx.sleep(0.2)
-
-    async def on_list_comments(self, message, sender, ctx):
-        _, fetched = await self.find(message, ctx)
-        ctx.reply(message, CommentList(fetched.comments, encode(fetched.version)))
-
-    async def on_add_comment(self, message, sender, ctx):
-        while True:
+                if dominates(fetched.version, request.token):""",
+    ),
+    (
+        "            replica, fetched = await self.find(message, ctx)",
+        """\
             suitable = [name for name, version in self.known.items() if dominates(version, message.token)]
             if suitable:
                 replica = suitable[0]
             else:
-                replica, _ = await self.find(message, ctx)
-            try:
-                inserted = await ctx.rpc(replica, Insert(message.topic, message.comment), timeout_s=0.1)
-            except TimeoutError:
+                replica, _ = await self.find(message, ctx)""",
+    ),
+    (
+        """\
+                continue
+            ctx.reply(message, CommentAdded(encode(inserted.version)))""",
+        """\
                 self.known.pop(replica, None)
                 continue
-            ctx.reply(message, CommentAdded(encode(inserted.version)))
-            return
+            ctx.reply(message, CommentAdded(encode(inserted.version)))""",
+    ),
+)

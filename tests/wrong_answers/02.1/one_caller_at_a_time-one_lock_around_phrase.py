@@ -1,43 +1,30 @@
 """One lock for all calls is held around the slow lookup. Breaks 'nobody waits for another one's greeting'."""
 
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "right_answers/02.1/one_shared_generator.py",
+    (
+        """\
+
+import greeter_pb2_grpc""",
+        """\
+
 import threading
 
-import greeter_pb2_grpc
-import grpc
-from greeter_pb2 import HelloResponse
-
-
-class Greeter(greeter_pb2_grpc.GreeterServicer):
-    def __init__(self, phrase):
+import greeter_pb2_grpc""",
+    ),
+    (
+        "        self.phrase = phrase",
+        """\
         self.phrase = phrase
-        self.lock = threading.Lock()
-
-    def greetings(self, request, context):
-        if not request.name:
-            context.abort(grpc.StatusCode.INVALID_ARGUMENT, "a name is needed")
-        for language in request.languages:
-            if not context.is_active():
-                context.abort(grpc.StatusCode.CANCELLED, "the caller has gone")
-            try:
+        self.lock = threading.Lock()""",
+    ),
+    (
+        "                phrase = self.phrase(language)",
+        """\
                 with self.lock:
-                    phrase = self.phrase(language)
-            except KeyError:
-                context.abort(grpc.StatusCode.NOT_FOUND, f"unknown language {language}")
-            yield f"{phrase}, {request.name}!"
-
-    def SayHello(self, request, context):
-        return HelloResponse(message=" ".join(self.greetings(request, context)))
-
-    def SayHelloInEach(self, request, context):
-        for text in self.greetings(request, context):
-            yield HelloResponse(message=text)
-
-    def SayHelloToAll(self, requests, context):
-        texts = []
-        for request in requests:
-            texts.extend(self.greetings(request, context))
-        return HelloResponse(message=" ".join(texts))
-
-    def Chat(self, requests, context):
-        for request in requests:
-            yield self.SayHello(request, context)
+                    phrase = self.phrase(language)""",
+    ),
+)

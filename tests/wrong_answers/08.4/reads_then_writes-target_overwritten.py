@@ -1,39 +1,25 @@
 """Reads the target's balance and sets the sum: what another transfer does to it meanwhile is lost."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-
-def key(name):
+edited_answer(
+    globals(),
+    "right_answers/08.4/one_transaction_too.py",
+    (
+        '    return {"id": {"S": name}}',
+        """\
     return {"id": {"S": name}}
 
 
 def balance(client, account):
-    return int(client.get_item(TableName="accounts", Key=key(account), ConsistentRead=True)["Item"]["balance"]["N"])
-
-
-def move(client, transfer, source, target, amount):
-    mark = {"TableName": "transfers", "Item": key(transfer), "ConditionExpression": "attribute_not_exists(id)"}
-    take = {
-        "TableName": "accounts",
-        "Key": key(source),
-        "UpdateExpression": "SET balance = balance - :amount",
-        "ConditionExpression": "balance >= :amount",
-        "ExpressionAttributeValues": {":amount": {"N": str(amount)}},
-    }
-    give = {
-        "TableName": "accounts",
-        "Key": key(target),
+    return int(client.get_item(TableName="accounts", Key=key(account), ConsistentRead=True)["Item"]["balance"]["N"])""",
+    ),
+    (
+        """\
+        "UpdateExpression": "SET balance = balance + :amount",
+        "ExpressionAttributeValues": {":amount": {"N": str(amount)}},""",
+        """\
         "UpdateExpression": "SET balance = :new",
-        "ExpressionAttributeValues": {":new": {"N": str(balance(client, target) + amount)}},
-    }
-    while True:
-        try:
-            client.transact_write_items(TransactItems=[{"Put": mark}, {"Update": take}, {"Update": give}])
-            return True
-        except client.exceptions.TransactionCanceledException as error:
-            codes = [reason.get("Code") for reason in error.response["CancellationReasons"]]
-            if codes[0] == "ConditionalCheckFailed":
-                return True
-            if codes[1] == "ConditionalCheckFailed" and "TransactionConflict" not in codes:
-                return False
-            time.sleep(0.02)
+        "ExpressionAttributeValues": {":new": {"N": str(balance(client, target) + amount)}},""",
+    ),
+)

@@ -1,37 +1,22 @@
 """Returns when its place is gone with its session, though work never told it to leave."""
 
-import queue
-import time
-import uuid
+from tests.lessons.edited_solution import edited_answer
 
-from kazoo.exceptions import ConnectionLoss, NoNodeError, SessionExpiredError
-
-
-def stand_in_line(client, work):
-    me, leaving, unsure = uuid.uuid4().hex, False, False
+edited_answer(
+    globals(),
+    "right_answers/09.3/looks_each_round.py",
+    (
+        "    while True:",
+        """\
     joined = False
-    while True:
-        try:
-            if unsure:
-                client.sync("/line")
-                unsure = False
-            line = sorted(client.get_children("/line"), key=lambda name: name[-10:])
-            mine = next((name for name in line if name.startswith(me)), None)
-            if leaving:
-                if mine:
-                    client.delete(f"/line/{mine}")
-                return
+    while True:""",
+    ),
+    (
+        "            if mine is None:",
+        """\
             if mine is None and joined:
                 return
             joined = mine is not None
-            if mine is None:
-                client.create(f"/line/{me}-", ephemeral=True, sequence=True)
-            elif mine == line[0]:
-                leaving = not work()
-            else:
-                woken = queue.Queue()
-                if client.exists(f"/line/{line[line.index(mine) - 1]}", watch=woken.put):
-                    woken.get()
-        except (ConnectionLoss, SessionExpiredError, NoNodeError):
-            unsure = True
-            time.sleep(0.1)
+            if mine is None:""",
+    ),
+)

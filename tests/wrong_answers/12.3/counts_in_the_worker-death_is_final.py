@@ -1,40 +1,25 @@
 """Retries only errors that the worker reports, and takes FAILED for the server's last word: a text that kills
 its worker once is given up without its three tries."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import gearman
-
-
-def label_worker(hosts, label):
-    def do(worker, job):
+edited_answer(
+    globals(),
+    "right_answers/12.3/one_by_one.py",
+    (
+        "        label(job.data.decode())",
+        '''\
         try:
             label(job.data.decode())
         except Exception:
-            return b"error"
-        return b"printed"
-
-    worker = gearman.GearmanWorker(hosts)
-    worker.register_task(b"label", do)
-    worker.work()
-
-
-def send_labels(hosts, texts):
-    given_up = []
-    for text in texts:
-        failures = 0
-        while failures < 3:
-            try:
-                request = gearman.GearmanClient(hosts).submit_job("label", text.encode(), poll_timeout=600)
-            except gearman.errors.GearmanError:
-                time.sleep(0.2)
-                continue
-            if request.result == b"printed":
-                break
-            if request.state == "FAILED":
+            return b"error"''',
+    ),
+    ('if request.state == "COMPLETE":', 'if request.result == b"printed":'),
+    (
+        "                failures += 1",
+        """\
                 failures = 3
             elif request.result == b"error":
-                failures += 1
-        else:
-            given_up.append(text)
-    return given_up
+                failures += 1""",
+    ),
+)

@@ -1,35 +1,22 @@
 """Asks a dead server only five times within half a second, then gives the text up without its three tries."""
 
-import time
+from tests.lessons.edited_solution import edited_answer
 
-import gearman
-
-
-def label_worker(hosts, label):
-    def do(worker, job):
-        label(job.data.decode())
-        return b"printed"
-
-    worker = gearman.GearmanWorker(hosts)
-    worker.register_task(b"label", do)
-    worker.work()
-
-
-def send_labels(hosts, texts):
-    given_up = []
-    for text in texts:
+edited_answer(
+    globals(),
+    "right_answers/12.3/one_by_one.py",
+    (
+        """\
+        failures = 0
+        while failures < 3:""",
+        """\
         failures = outages = 0
-        while failures < 3 and outages < 5:
-            try:
-                request = gearman.GearmanClient(hosts).submit_job("label", text.encode(), poll_timeout=600)
-            except gearman.errors.GearmanError:
+        while failures < 3 and outages < 5:""",
+    ),
+    (
+        "                time.sleep(0.2)",
+        """\
                 outages += 1
-                time.sleep(0.1)
-                continue
-            if request.state == "COMPLETE":
-                break
-            if request.state == "FAILED":
-                failures += 1
-        else:
-            given_up.append(text)
-    return given_up
+                time.sleep(0.1)""",
+    ),
+)

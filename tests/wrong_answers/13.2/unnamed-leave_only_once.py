@@ -1,45 +1,21 @@
 """Tells each worker only once to leave: when that message is lost, it asks for ever."""
 
-from labsupport import Node
-from labsupport.lessons.l13_task_frameworks.map_reduce import Counted, Leave, Task
+from tests.lessons.edited_solution import edited_answer
 
-
-class Coordinator(Node):
-    def on_start(self, ctx):
+edited_answer(
+    globals(),
+    "right_answers/13.2/table_of_times.py",
+    (
+        '        self.job, self.step, self.finished = None, "map", False',
+        """\
         self.told = set()
-        self.job, self.step, self.finished = None, "map", False
-        self.open, self.given, self.results = {}, {}, []
-
-    def on_count(self, message, sender, ctx):
-        self.job = message
-        self.open = dict(enumerate(message.texts))
-        self.advance(ctx)
-
-    def on_free(self, message, sender, ctx):
-        if self.finished:
+        self.job, self.step, self.finished = None, "map", False""",
+    ),
+    (
+        "            ctx.send(sender, Leave())",
+        """\
             if sender not in self.told:
                 self.told.add(sender)
-                ctx.send(sender, Leave())
-            return
-        for number, data in self.open.items():
-            if number not in self.given or ctx.now() - self.given[number] > 2:
-                self.given[number] = ctx.now()
-                ctx.send(sender, Task(number, self.step, data))
-                return
-
-    def on_done(self, message, sender, ctx):
-        if message.id in self.open:
-            del self.open[message.id]
-            self.results.append(message.data)
-            self.advance(ctx)
-
-    def advance(self, ctx):
-        if self.open:
-            return
-        if self.step == "map":
-            first = len(self.job.texts)
-            self.open = {first + part: [found[part] for found in self.results] for part in range(3)}
-            self.step, self.given, self.results = "reduce", {}, []
-        else:
-            self.finished = True
-            ctx.reply(self.job, Counted({word: n for part in self.results for word, n in part.items()}))
+                ctx.send(sender, Leave())""",
+    ),
+)
