@@ -1,4 +1,4 @@
-"""Read the field types of Kafka's protocol, and the records in a batch.
+"""Read the fields that depend on the version of a Kafka request, and the records in a batch.
 
 See https://kafka.apache.org/protocol and https://kafka.apache.org/documentation/#recordbatch.
 """
@@ -9,7 +9,8 @@ import zlib
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from labsupport.observe.wiretap.reader import Reader, as_text
+from labsupport.observe.wiretap.reader import as_text
+from labsupport.services.fields import Cursor, KafkaCursor
 
 GZIP = 1
 MAX_INFLATED_BYTES = 1_000_000
@@ -17,37 +18,17 @@ MAX_INFLATED_BYTES = 1_000_000
 Topics = dict[bytes, str]  # This maps topic IDs to names. Newer versions of some requests contain only the ID.
 
 
-class KafkaReader(Reader):
-    """A reader for one request or response.
+class KafkaReader(KafkaCursor):
+    """A cursor in one request or response, whose strings are printable.
 
     Attributes:
         version: The version of the request.
-        is_flexible: Whether this version has variable-length sizes and tagged fields (KIP-482).
     """
 
     version = 0
-    is_flexible = False
-
-    def unsigned(self) -> int:
-        """Read an unsigned variable-length integer."""
-        value = 0
-        for shift in range(0, 70, 7):
-            byte = self.number("B")
-            value |= (byte & 0x7F) << shift
-            if byte < 0x80:
-                break
-        return value
-
-    def signed(self) -> int:
-        """Read a variable-length integer in zigzag encoding."""
-        value = self.unsigned()
-        return (value >> 1) ^ -(value & 1)
-
-    def blob(self, code: str = "i") -> bytes:
-        return self.take(max(self._length(code), 0))
 
     def string(self) -> str:
-        return as_text(self.blob("h"))
+        return as_text(super().string())
 
     def topic(self, names: Topics, id_since: int) -> str:
         """Read a topic's name or, from the version `id_since` on, its ID. An unknown ID gives ""."""
@@ -56,23 +37,6 @@ class KafkaReader(Reader):
     def since(self, version: int, code: str) -> int:
         """Read a number that was added to the message in `version`. Return 0 for an older version."""
         return self.number(code) if self.version >= version else 0
-
-    def structs(self) -> Iterator[None]:
-        """Yield once for each element of an array of structures. The caller reads the element's fields."""
-        for _ in range(self._length("i")):
-            yield
-            self.skip_tags()
-
-    def integers(self) -> list[int]:
-        return [self.number("i") for _ in range(self._length("i"))]
-
-    def skip_tags(self) -> None:
-        for _ in range(self.unsigned() if self.is_flexible else 0):
-            self.unsigned()
-            self.take(self.unsigned())
-
-    def _length(self, code: str) -> int:
-        return self.unsigned() - 1 if self.is_flexible else self.number(code)
 
 
 class Record(NamedTuple):
@@ -102,19 +66,19 @@ class Batch(NamedTuple):
             content = zlib.decompressobj(wbits=31).decompress(content, MAX_INFLATED_BYTES)
         if codec > GZIP or len(content) >= MAX_INFLATED_BYTES:
             return None
-        reader = KafkaReader(content)
+        reader = KafkaCursor(content)
         return [_record(reader, self.base_offset) for _ in range(self.record_count)]
 
 
 def batches(data: bytes) -> Iterator[Batch]:
     """Yield the complete batches in `data`. A broker may cut off the last one."""
-    outer = Reader(data)
+    outer = Cursor(data)
     while outer.remaining > 12:
         base_offset = outer.number("q")
         size = outer.number("i")
         if size > outer.remaining:
             return
-        header = Reader(outer.take(size), 9)
+        header = Cursor(outer.take(size), 9)
         attributes = header.number("h")
         header.take(30)  # Skip the last offset, two timestamps, and the producer's ID and epoch.
         sequence = header.number("i")
@@ -122,8 +86,8 @@ def batches(data: bytes) -> Iterator[Batch]:
         yield Batch(base_offset, attributes, sequence, count, header.take(header.remaining))
 
 
-def _record(batch: KafkaReader, base_offset: int) -> Record:
-    reader = KafkaReader(batch.take(batch.signed()), 1)
+def _record(batch: KafkaCursor, base_offset: int) -> Record:
+    reader = KafkaCursor(batch.take(batch.signed()), 1)
     reader.signed()  # Skip the timestamp.
     offset = base_offset + reader.signed()
     key, value = (None if (size := reader.signed()) < 0 else reader.take(size) for _ in range(2))

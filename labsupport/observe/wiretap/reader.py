@@ -1,42 +1,20 @@
-"""Read the kinds of field that several protocols have, and define the errors of a protocol's reader."""
+"""Read the kinds of field that several protocols have, and define the error for an unsupported feature."""
 
 from __future__ import annotations
 
 import re
-import struct
 
 from labsupport.node.text import cut
 from labsupport.observe.wiretap.events import MAX_TEXT_LENGTH
-
-
-class MalformedMessage(ValueError):
-    """The bytes on a connection are not a valid message of its protocol."""
+from labsupport.services.fields import Cursor, MalformedMessage
 
 
 class UnreadableMessage(Exception):
     """A message is valid, but uses a feature that the wiretap cannot read, such as encryption."""
 
 
-class Reader:
-    """A cursor in a message with big-endian fields. Reading beyond the end raises `MalformedMessage`."""
-
-    def __init__(self, data: bytes, at: int = 0) -> None:
-        self.data = data
-        self.at = at
-
-    @property
-    def remaining(self) -> int:
-        return len(self.data) - self.at
-
-    def take(self, count: int) -> bytes:
-        if not 0 <= count <= self.remaining:
-            raise MalformedMessage("a message that is too short for its fields")
-        self.at += count
-        return self.data[self.at - count : self.at]
-
-    def number(self, code: str) -> int:
-        """Read a number whose type is given as a format character of `struct`, such as "h" or "q"."""
-        return struct.unpack(f">{code}", self.take(struct.calcsize(f">{code}")))[0]
+class Reader(Cursor):
+    """A cursor that also reads the fields that start with their length."""
 
     def sized(self, code: str = "i") -> bytes | None:
         """Read a length of the type `code`, and then that many bytes. Return None if the length is negative."""

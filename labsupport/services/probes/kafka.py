@@ -5,6 +5,7 @@ from __future__ import annotations
 import struct
 from typing import NamedTuple
 
+from labsupport.services.fields import KafkaCursor
 from labsupport.services.probes import NotYet, connect
 
 # These are the API keys that identify each type of request.
@@ -33,17 +34,17 @@ def describe(port: int, topic: str = "", *, timeout_s: float = 0.3) -> tuple[set
     _throttle_time_ms = answer.number("i")
     brokers: set[int] = set()
     partitions: dict[int, PartitionState] = {}
-    for _ in range(answer.number("i")):
+    for _ in answer.structs():
         _number, _host = answer.number("i"), answer.string()
         brokers.add(answer.number("i"))
         _rack = answer.string()
     _cluster, _controller = answer.string(), answer.number("i")
-    for _ in range(answer.number("i")):
+    for _ in answer.structs():
         _error, _topic, _internal = answer.number("h"), answer.string(), answer.number("b")
-        for _ in range(answer.number("i")):
+        for _ in answer.structs():
             _error, partition = answer.number("h"), answer.number("i")
             leader, epoch = answer.number("i"), answer.number("i")
-            _replicas, in_sync, _offline = answer.numbers(), answer.numbers(), answer.numbers()
+            _replicas, in_sync, _offline = answer.integers(), answer.integers(), answer.integers()
             partitions[partition] = PartitionState(epoch, leader, in_sync)
     return brokers, partitions
 
@@ -70,19 +71,19 @@ def quorum(port: int, *, timeout_s: float = 1.0) -> Quorum:
     partition = struct.pack(">i", 0) + NO_TAGS
     topic = topic_name + one_element + partition + NO_TAGS
     answer = _ask(port, DESCRIBE_QUORUM, 0, NO_TAGS + one_element + topic + NO_TAGS, timeout_s)
-    answer.skip(len(NO_TAGS))
+    answer.is_flexible = True
+    answer.skip_tags()
     if error := answer.number("h"):
         raise NotYet(f"DescribeQuorum failed with error code {error}")
-    answer.skip(len(one_element + topic_name + one_element))
+    _topic_count, _topic, _partition_count = answer.unsigned(), answer.string(), answer.unsigned()
     _partition, error = answer.number("i"), answer.number("h")
     if error:
         raise NotYet(f"DescribeQuorum failed with error code {error}")
     leader, epoch, _high_watermark = answer.number("i"), answer.number("i"), answer.number("q")
     log_ends = {}
-    for _ in range(answer.number("b") - 1):
+    for _ in answer.structs():
         voter = answer.number("i")
         log_ends[voter] = answer.number("q")
-        answer.skip(len(NO_TAGS))
     return Quorum(epoch, leader, log_ends)
 
 
@@ -91,34 +92,11 @@ def leave(port: int, group: str, member: str, *, timeout_s: float = 2.0) -> None
     _ask(port, LEAVE_GROUP, 1, _string(group) + _string(member), timeout_s)
 
 
-class _Answer:
-    """A reader that decodes the fields of a Kafka response, one after another."""
-
-    def __init__(self, body: bytes) -> None:
-        self._body, self._at = body, 0
-
-    def number(self, kind: str) -> int:
-        (value,) = struct.unpack_from(f">{kind}", self._body, self._at)
-        self._at += struct.calcsize(kind)
-        return value
-
-    def skip(self, size: int) -> None:
-        self._at += size
-
-    def numbers(self) -> list[int]:
-        return [self.number("i") for _ in range(self.number("i"))]
-
-    def string(self) -> str:
-        size = max(self.number("h"), 0)
-        self._at += size
-        return self._body[self._at - size : self._at].decode()
-
-
 def _string(text: str) -> bytes:
     return struct.pack(">h", len(text.encode())) + text.encode()
 
 
-def _ask(port: int, kind: int, version: int, body: bytes, timeout_s: float) -> _Answer:
+def _ask(port: int, kind: int, version: int, body: bytes, timeout_s: float) -> KafkaCursor:
     request = struct.pack(">hhi", kind, version, 1) + _string("lab") + body
     with connect(port, timeout_s) as connection, connection.makefile("rb") as file:
         connection.sendall(struct.pack(">i", len(request)) + request)
@@ -126,4 +104,4 @@ def _ask(port: int, kind: int, version: int, body: bytes, timeout_s: float) -> _
         answer = file.read(struct.unpack(">i", size)[0]) if len(size) == 4 else b""
     if len(answer) < 8:
         raise EOFError("the connection was closed")
-    return _Answer(answer[4:])  # Skip the correlation ID.
+    return KafkaCursor(answer[4:])  # Skip the correlation ID.

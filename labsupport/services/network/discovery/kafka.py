@@ -9,8 +9,9 @@ from __future__ import annotations
 import struct
 from collections.abc import Callable
 
+from labsupport.services.fields import KafkaCursor
 from labsupport.services.network.discovery import Filter, Reroute
-from labsupport.services.network.discovery.kafka_responses import LAYOUTS, PRODUCE, Layout, Reader, rewrite
+from labsupport.services.network.discovery.kafka_responses import LAYOUTS, PRODUCE, Layout, rewrite
 
 API_VERSIONS = 18
 # A request starts with its size, API key, version, correlation ID and the length of its client ID.
@@ -20,15 +21,15 @@ MAX_MESSAGE_BYTES = 100 * 2**20  # This is the default of the broker's `socket.r
 REMEDY = "Call .pause() or .kill() on the brokers instead."
 
 
-def _check_api_versions(fields: Reader, version: int) -> None:
+def _check_api_versions(fields: KafkaCursor, version: int) -> None:
     """Raise `ValueError` unless the rest of a request fits ApiVersions. Another protocol can have the same header."""
     fields.string()  # ClientId
     if version >= 3:
-        fields.flexible = True
+        fields.is_flexible = True
         fields.skip_tags()
         is_valid = bool(fields.string() and fields.string())  # ClientSoftwareName, ClientSoftwareVersion
     else:
-        is_valid = fields.offset == len(fields.data)
+        is_valid = not fields.remaining
     if not is_valid:
         raise ValueError("the connection uses another protocol")
 
@@ -96,9 +97,9 @@ class KafkaFilter(Filter):
 
     def _note(self, request: bytes) -> None:
         """Record the type and version of a request whose response can contain addresses."""
-        fields = Reader(request, flexible=False)
-        api_key = fields.integer(2)
-        version = fields.integer(2)
+        fields = KafkaCursor(request)
+        api_key = fields.number("h")
+        version = fields.number("h")
         correlation_id = fields.take(4)
         if not self._recognized:
             _check_api_versions(fields, version)
@@ -108,10 +109,10 @@ class KafkaFilter(Filter):
             return
         if api_key == PRODUCE and version <= layout.newest:
             fields.string()  # The client ID has the old encoding in every version.
-            fields.flexible = True
+            fields.is_flexible = True
             fields.skip_tags()
             _transactional_id = fields.string()
-            if fields.integer(2) == 0:  # With acks=0 there is no response, so the entry would never be removed.
+            if fields.number("h") == 0:  # With acks=0 there is no response, so the entry would never be removed.
                 return
         self._pending[correlation_id] = layout, version
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
+from labsupport.services.fields import KafkaCursor
 from labsupport.services.network.discovery import Reroute
 
 PRODUCE = 0
@@ -18,59 +19,12 @@ UUID_BYTES = 16
 NODE_ENDPOINTS_TAG = 0
 
 
-class Reader:
-    """A cursor over the fields of a message. Its methods raise `ValueError` if the message is malformed.
+class _Editor(KafkaCursor):
+    """A cursor that also builds a copy of the message with other addresses."""
 
-    In the "flexible" versions of a message, lengths are varints, and every structure ends with tagged fields.
-    """
-
-    def __init__(self, data: bytes, flexible: bool) -> None:
-        self.data = data
-        self.flexible = flexible
-        self.offset = 0
-
-    def take(self, size: int) -> bytes:
-        if self.offset + size > len(self.data):
-            raise ValueError("the message ends inside a field")
-        self.offset += size
-        return self.data[self.offset - size : self.offset]
-
-    def integer(self, size: int) -> int:
-        return int.from_bytes(self.take(size), "big", signed=True)
-
-    def varint(self) -> int:
-        value = 0
-        for shift in range(0, 35, 7):
-            (byte,) = self.take(1)
-            value |= (byte & 0x7F) << shift
-            if byte < 0x80:
-                return value
-        raise ValueError("a varint is longer than five bytes")
-
-    def length(self, size: int) -> int:
-        """Read a length, which has `size` bytes unless the version is flexible. Return 0 for null."""
-        return max(0, self.varint() - 1 if self.flexible else self.integer(size))
-
-    def string(self) -> bytes:
-        return self.take(self.length(2))
-
-    def skip_tags(self) -> None:
-        for _ in range(self.varint() if self.flexible else 0):
-            self.varint()
-            self.take(self.varint())
-
-    def structures(self) -> Iterator[None]:
-        """Yield at the start of each structure of an array. The caller reads its fields, except the tagged ones."""
-        for _ in range(self.length(4)):
-            yield
-            self.skip_tags()
-
-
-class _Editor(Reader):
-    """A reader that also builds a copy of the message with other addresses."""
-
-    def __init__(self, data: bytes, flexible: bool, reroute: Reroute) -> None:
-        super().__init__(data, flexible)
+    def __init__(self, data: bytes, is_flexible: bool, reroute: Reroute) -> None:
+        super().__init__(data)
+        self.is_flexible = is_flexible
         self._reroute = reroute
         self._parts: list[bytes] = []
         self._copied_to = 0
@@ -78,28 +32,28 @@ class _Editor(Reader):
     def address(self) -> None:
         """Read a node ID, a host and a port, and replace the last two."""
         self.take(4)
-        start = self.offset
-        host = self.string().decode()
-        port = self.integer(4)
+        start = self.at
+        host = self.blob("h").decode()
+        port = self.number("i")
         if not host or not 0 < port < 65536:  # An error response has an empty host and the port -1.
             return
         host, port = self._reroute((host, port))
         name = host.encode()
-        length = _varint(len(name) + 1) if self.flexible else len(name).to_bytes(2, "big")
+        length = _varint(len(name) + 1) if self.is_flexible else len(name).to_bytes(2, "big")
         self._replace(start, length + name + port.to_bytes(4, "big"))
 
     def endpoints(self) -> None:
         """Edit NodeEndpoints, with which a former leader directs a client to the new one."""
-        for _ in self.structures():
+        for _ in self.structs():
             self.address()
             self.string()  # Rack
 
     def tagged_endpoints(self) -> None:
         """Edit the tagged fields that end a response, which may include NodeEndpoints."""
-        for _ in range(self.varint()):
-            tag = self.varint()
-            start = self.offset
-            field = _Editor(self.take(self.varint()), self.flexible, self._reroute)
+        for _ in range(self.unsigned()):
+            tag = self.unsigned()
+            start = self.at
+            field = _Editor(self.take(self.unsigned()), self.is_flexible, self._reroute)
             if tag == NODE_ENDPOINTS_TAG:
                 field.endpoints()
                 edited = field.result()
@@ -110,7 +64,7 @@ class _Editor(Reader):
 
     def _replace(self, start: int, replacement: bytes) -> None:
         self._parts += [self.data[self._copied_to : start], replacement]
-        self._copied_to = self.offset
+        self._copied_to = self.at
 
 
 def _varint(value: int) -> bytes:
@@ -123,7 +77,7 @@ def _varint(value: int) -> bytes:
 def _metadata(body: _Editor, version: int) -> None:
     if version >= 3:
         body.take(4)  # ThrottleTimeMs
-    for _ in body.structures():
+    for _ in body.structs():
         body.address()
         if version >= 1:
             body.string()  # Rack
@@ -139,7 +93,7 @@ def _find_coordinator(body: _Editor, version: int) -> None:
         body.address()
     else:
         body.take(4)  # ThrottleTimeMs
-        for _ in body.structures():
+        for _ in body.structs():
             body.string()  # Key
             body.address()
             _skip_error(body)
@@ -152,7 +106,7 @@ def _describe_cluster(body: _Editor, version: int) -> None:
         body.take(1)  # EndpointType
     body.string()  # ClusterId
     body.take(4)  # ControllerId
-    for _ in body.structures():
+    for _ in body.structs():
         body.address()
         body.string()  # Rack
         if version >= 2:
@@ -160,11 +114,14 @@ def _describe_cluster(body: _Editor, version: int) -> None:
 
 
 def _produce(body: _Editor, version: int) -> None:
-    for _topic in body.structures():
-        body.take(UUID_BYTES if version >= 13 else body.length(2))  # TopicId or Name
-        for _partition in body.structures():
+    for _topic in body.structs():
+        if version >= 13:
+            body.take(UUID_BYTES)  # TopicId
+        else:
+            body.string()  # Name
+        for _partition in body.structs():
             body.take(4 + 2 + 8 + 8 + 8)  # Index, ErrorCode, BaseOffset, LogAppendTimeMs, LogStartOffset
-            for _record_error in body.structures():
+            for _record_error in body.structs():
                 body.take(4)  # BatchIndex
                 body.string()  # BatchIndexErrorMessage
             body.string()  # ErrorMessage
@@ -176,10 +133,10 @@ def _fetch(body: _Editor, version: int) -> None:
     body.take(4 + 2 + 4)  # ThrottleTimeMs, ErrorCode, SessionId
     for _ in _partitions(body):
         body.take(2 + 8 + 8 + 8)  # ErrorCode, HighWatermark, LastStableOffset, LogStartOffset
-        for _aborted_transaction in body.structures():
+        for _aborted_transaction in body.structs():
             body.take(8 + 8)  # ProducerId, FirstOffset
         body.take(4)  # PreferredReadReplica
-        body.take(body.length(4))  # Records
+        body.blob()  # Records
     body.tagged_endpoints()
 
 
@@ -193,8 +150,8 @@ def _share_fetch(body: _Editor, version: int) -> None:
         _skip_error(body)  # AcknowledgeErrorCode, AcknowledgeErrorMessage
         body.take(4 + 4)  # CurrentLeader
         body.skip_tags()
-        body.take(body.length(4))  # Records
-        for _acquired_records in body.structures():
+        body.blob()  # Records
+        for _acquired_records in body.structs():
             body.take(8 + 8 + 2)  # FirstOffset, LastOffset, DeliveryCount
     body.endpoints()
 
@@ -211,15 +168,15 @@ def _share_acknowledge(body: _Editor, version: int) -> None:
     body.endpoints()
 
 
-def _partitions(body: Reader) -> Iterator[None]:
-    for _topic in body.structures():
+def _partitions(body: KafkaCursor) -> Iterator[None]:
+    for _topic in body.structs():
         body.take(UUID_BYTES)  # TopicId
-        for _partition in body.structures():
+        for _partition in body.structs():
             body.take(4)  # PartitionIndex
             yield
 
 
-def _skip_error(body: Reader) -> None:
+def _skip_error(body: KafkaCursor) -> None:
     body.take(2)  # ErrorCode
     body.string()  # ErrorMessage
 
