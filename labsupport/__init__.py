@@ -1,9 +1,27 @@
 """Build distributed systems in Python, on real brokers, stores and processes.
 
-This module exports the public API, which docs/api.md describes. Each name is imported on first use, so ``import
-labsupport`` needs only the standard library. The file must stay valid for unsupported versions of Python, so that
-`labsupport.__main__` can report that the interpreter is too old.
+The package has six groups of modules. A group imports only from the groups below it.
+
+    Tools         What learners and instructors run: commands, notebook calls, the grader and the website
+                  (cli, browser, incidents, notebook_tests, notebook, grading, workspace, publish)
+    Content       The exercises, practice problems and experiments, and the means to write more
+                  (lessons, problems, workbench, authoring, questions)
+    Judging       Runs an answer, records what it does, and shows the verdict
+                  (checks, view, testing, observe)
+    Servers       Starts, crashes and partitions the real systems, such as Redis and Kafka
+                  (services)
+    Simulation    Runs `Node` classes in a simulator or as processes, and checks their histories
+                  (workloads, cluster, sim, checkers, node)
+    Foundations   Installation, processes, the kernel's hooks, files and errors
+                  (environment, build, processes, copying, formats, kernel, locations, slicing,
+                  compat, errors, files, statements)
+
+In a notebook or a program, import what you need from here, as in ``from labsupport import Redis, check``, and read
+about it with ``help("labsupport.check")``. docs/api.md describes this public API, and docs/contributing.md the design.
 """
+
+# Each public name is imported on first use, so `import labsupport` needs only the standard library. This file must stay
+# valid for unsupported versions of Python, so that `labsupport.__main__` can report that the interpreter is too old.
 
 import importlib
 import os

@@ -2,6 +2,7 @@
 
 import argparse
 import datetime
+import itertools
 import re
 import shlex
 from xml.etree import ElementTree
@@ -9,6 +10,7 @@ from xml.etree import ElementTree
 import pytest
 import tomlkit
 
+import labsupport
 from labsupport import cli, formats, locations
 from labsupport.environment import ROOT
 from labsupport.grading.policy.file import PolicyFile
@@ -119,13 +121,41 @@ def test_the_readme_links_to_every_page():
     assert linked == {path.name for path in DOCS.glob("*.md")}
 
 
-def test_the_picture_of_the_architecture_has_the_layers_that_import_linter_enforces():
+def rows_of_packages():
+    """Return the group and the packages of each row of the architecture's table."""
+    table = (DOCS / "contributing.md").read_text("utf-8").split("| Group | Package | Job |")[1].split("\n\n")[0]
+    rows = []
+    for group, names in re.findall(r"^\| (\w*) ?\| (`.+?) \|", table, re.M):
+        rows.append((group or rows[-1][0], set(re.findall(r"`(\w+)", names))))
+    return rows
+
+
+def test_import_linter_forbids_every_import_that_does_not_point_down_the_table_of_packages():
     contracts = tomlkit.parse((ROOT / "pyproject.toml").read_text("utf-8"))["tool"]["importlinter"]["contracts"]
-    layers = [set(layer.split(" | ")) for layer in contracts[0]["layers"] if layer != "__main__"]
-    rows = {}
-    for label in ElementTree.parse(ROOT / "lessons/images/architecture.svg").iterfind("{*}text[@id]"):
-        rows.setdefault(float(label.get("y")), set()).add(label.text)
-    assert [rows[height] for height in sorted(rows)] == layers
+    layers = [layer.split(" | ") for layer in contracts[0]["layers"] if layer != "__main__"]
+    layer_of = {name: number for number, layer in enumerate(layers) for name in layer}
+    row_of = {name: number for number, (_, names) in enumerate(rows_of_packages()) for name in names}
+    assert row_of.keys() == layer_of.keys()
+    allowed = [(upper, lower) for upper in layer_of for lower in layer_of if layer_of[upper] < layer_of[lower]]
+    assert [(upper, lower) for upper, lower in allowed if row_of[upper] >= row_of[lower]] == []
+
+
+def test_the_picture_and_the_docstring_have_the_groups_of_the_table_of_packages():
+    picture = ElementTree.parse(ROOT / "lessons/images/architecture.svg")
+    drawn = []
+    for label in picture.iterfind("{*}text"):
+        if label.get("class") == "bold left":
+            group = label.text
+        elif label.get("id"):
+            drawn.append((float(label.get("y")), group, label.text))
+    rows = itertools.groupby(sorted(drawn), key=lambda label: label[:2])
+    assert [(group, {name for *_, name in labels}) for (_, group), labels in rows] == rows_of_packages()
+
+    groups = {}
+    for group, names in rows_of_packages():
+        groups.setdefault(group, set()).update(names)
+    listed = re.findall(r"^ *([A-Z]\w+)   .+\n +\(([^)]+)\)", labsupport.__doc__, re.M)
+    assert [(group, set(re.findall(r"\w+", names))) for group, names in listed] == list(groups.items())
 
 
 def test_the_example_of_partial_credit_has_the_points_of_its_exercise():
