@@ -73,18 +73,21 @@ def test_the_count_of_lost_orders_never_falls_and_never_exceeds_the_losses(seed,
         assert at_least <= shown <= lost
 
 
+@pytest.mark.parametrize("lag", [0, 1])  # An outage's first reading may lack a payment from just before it.
 @pytest.mark.parametrize(
-    ("outages", "unpacked", "is_met"), [([5], 0, True), ([4], 0, False), ([2, 2], 0, False), ([5], 1, False)]
+    ("outages", "unpacked", "is_met"),
+    [([3], 0, True), ([0], 0, False), ([1], 0, False), ([1, 1, 1], 0, False), ([3], 1, False)],
 )
-def test_the_outboxs_tick_takes_five_payments_and_every_parcel(outages, unpacked, is_met):
+def test_the_outboxs_tick_takes_several_payments_and_every_parcel(outages, unpacked, is_met, lag):
     cells = nbformat.read(catalogue.solved_notebook(catalogue.lesson("14")), 4).cells
     node = MagicMock()
     notebook = {"rabbitmq": MagicMock(nodes=[node]), "has_passed": lambda _: False}
     exec(next(cell.source for cell in cells if cell.id == "live-outbox"), notebook)
-    paid = 0
+    paid = 1
     for payments in outages:
         node.state = "stopped"
-        assert not any(notebook["has_caught_up"]({"paid": paid + more, "packed": paid}) for more in range(payments + 1))
+        counts = range(paid - lag, paid + payments + 1)
+        assert not any(notebook["has_caught_up"]({"paid": count, "packed": paid}) for count in counts)
         node.state = "running"
         paid += payments + 3
         assert notebook["has_caught_up"]({"paid": paid, "packed": paid - unpacked}) == is_met
@@ -125,7 +128,7 @@ def lose_no_order(seed, panel, widgets, paid_counts, **_):
     shop = crash_during_a_payment(panel, widgets)
     panel.order("restart", "api")
     panel.order("kill", "RabbitMQ")
-    until(lambda: len(paid_counts) > 5, "five payments")
+    until(lambda: len(paid_counts) > 3, "several payments")
     assert "✓" not in panel.text()
     meddle(panel, seed, count=6)
     panel.repeat(shop.customers, per_second=0)

@@ -29,7 +29,7 @@ def test_the_outbox_keeps_selling_without_the_broker(play):
     player = play("14", *later, needs=NEEDS)
     player.run(*later)
     player.do("Kill", "RabbitMQ")
-    until(lambda: player.real("len(paid_counts)") > 5, "five payments")
+    until(lambda: player.real("len(paid_counts)") > 3, "several payments")
     player.expect_met(0)
     player.do("Restart", "RabbitMQ")
     player.expect_met(1)
