@@ -18,19 +18,16 @@ import tempfile
 from collections.abc import Iterator
 
 import psutil
+from playwright.sync_api import sync_playwright
 
 from labsupport import environment
 from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
 from labsupport.observe.child.fork_server import ForkServer
-
-environment.add("dev", "playwright")
-from playwright.sync_api import sync_playwright  # noqa: E402
-
-from tests.judging import answer_files, misconception, stored_answer  # noqa: E402
-from tests.lessons.edited_solution import full_source  # noqa: E402
-from tests.publish.site.conftest import CHROMIUM_OPTIONS  # noqa: E402
-from tests.suite import BROWSERS  # noqa: E402
+from tests.judging import answer_files, misconception, stored_answer
+from tests.lessons.edited_solution import full_source
+from tests.publish.site.conftest import CHROMIUM_OPTIONS
+from tests.suite import BROWSERS
 
 MAX_RATIO = 3.0
 REPEATS = 2  # The last repetition counts, because the first one also imports the check.

@@ -13,8 +13,6 @@ from collections.abc import Iterator
 
 import psutil
 
-from labsupport import environment
-
 RATE = 5
 MAX_KILL_S = 0.5
 MAX_CORES = 0.25
@@ -29,7 +27,6 @@ TIME_A_KILL = """button => new Promise(done => {
 
 def rows(quick: bool = False) -> Iterator[dict]:
     """Yield the kernel's load, the growth of its memory and of the notebook, and the delay of a kill."""
-    environment.add("playwright")
     from tests.view.in_jupyterlab.playing import open_shop
 
     period_s = 6 if quick else 30

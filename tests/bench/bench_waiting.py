@@ -41,6 +41,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.environment import ROOT
 from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
+from labsupport.services.commands import prefetch
 from tests.bench.copies import RELEASE, against_release, compile_package, released_copy
 from tests.judging import default_answers
 from tests.lessons.edited_solution import full_source
@@ -126,6 +127,8 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     ]
     if not exercises:
         raise LearnerError(f"No exercise matches {part!r}.", do="name lessons or exercises, as in waiting/05.2,07")
+    for lesson in sorted({exercise.id[:2] for exercise in exercises}):
+        prefetch.bring(lesson)  # A solution imports its client before any server has started and installed it.
     costs: dict[str, list[dict[str, Cost]]] = {}
     compile_package(ROOT)
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:

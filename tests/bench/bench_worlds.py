@@ -20,7 +20,8 @@ from collections.abc import Callable, Iterator
 from heapq import heappop, heappush
 from typing import NamedTuple
 
-from labsupport import environment
+import simpy
+
 from labsupport.errors import LearnerError
 from labsupport.node.contract import Node
 from labsupport.node.faults import Faults
@@ -28,9 +29,6 @@ from labsupport.node.messages import message
 from labsupport.sim import exhaustive, explore, swarm, watchdog
 from labsupport.sim.scenario import Scenario, Tried
 from labsupport.sim.world import World
-
-environment.add("dev")
-import simpy  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RAFTS = ROOT / "tests" / "sim" / "rafts"

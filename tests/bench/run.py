@@ -27,6 +27,7 @@ from types import ModuleType
 
 from labsupport.errors import LabBug, LearnerError
 from labsupport.processes import capacity
+from tests import suite
 
 FOLDER = Path(__file__).resolve().parent
 KEYS = ("bench", "case", "value", "unit", "baseline", "baseline_value", "ratio", "goal", "holds")
@@ -96,7 +97,9 @@ def machine() -> dict:
 
 
 def _load(name: str, folder: Path) -> ModuleType:
+    """Install the libraries that a benchmark imports, and import it."""
     path = folder / f"bench_{name}.py"
+    suite.install_for([path])
     spec = importlib.util.spec_from_file_location(f"labsupport_{path.stem}", path)
     module = importlib.util.module_from_spec(spec)
     sys.modules[spec.name] = module  # Pickle looks up the benchmark's classes and functions here.

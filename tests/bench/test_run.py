@@ -9,8 +9,11 @@ import sys
 
 import pytest
 
+from labsupport import environment
 from labsupport.environment import ROOT
 from labsupport.errors import LabBug, LearnerError
+from labsupport.services.commands import prefetch
+from tests.bench import bench_waiting
 from tests.bench import run as bench
 
 ROWS = """
@@ -80,6 +83,28 @@ def test_a_selected_part_is_measured_reported_as_progress_and_plotted(folder, ca
     assert [row["case"] for row in json.loads(shown.out)["rows"]] == ["b"]
     assert "b: 1 ms" in shown.err
     assert (tmp_path / "picture").read_text() == "b"
+
+
+def test_the_libraries_that_a_benchmark_imports_are_installed(folder, monkeypatch):
+    added = []
+    monkeypatch.setattr(environment, "add", lambda *extras: added.extend(extras))
+    (folder / "bench_good.py").write_text(f"{ROWS % True}\ndef unused():\n    import gearman\n")
+    assert bench.run(["good"], as_json=True, folder=folder) == 0
+    assert added == ["dev", "gearman"]
+
+
+def test_waiting_installs_a_lesson_before_it_measures_its_solutions(monkeypatch):
+    steps = []
+
+    def measure(exercise, *_):
+        steps.append(exercise)
+        return dict.fromkeys(bench_waiting.CALLS, bench_waiting.Cost(1, 1, 0, 0))
+
+    monkeypatch.setattr(prefetch, "bring", steps.append)
+    monkeypatch.setattr(bench_waiting, "measure", measure)
+    monkeypatch.setattr(bench_waiting, "compile_package", lambda root: None)
+    list(bench_waiting.rows(part="12"))
+    assert steps == ["12", "12.1", "12.2", "12.3"]
 
 
 def test_the_error_for_an_unknown_benchmark_lists_the_available_ones(folder):
