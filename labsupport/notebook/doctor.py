@@ -20,6 +20,7 @@ from labsupport.lessons import catalogue
 from labsupport.services import thrift
 from labsupport.services.install.pins import FoundProgram, Pin
 from labsupport.services.lifecycle.base import Service
+from labsupport.services.lifecycle.external import reachable_nodes
 from labsupport.view.cards import Table
 
 HEADINGS = ("System", "State", "Version", "Found", "Ready in", "Lessons", "Notes")
@@ -42,8 +43,8 @@ class SystemReport:
         needs: The lessons that need it.
         ok: Whether it is usable: it was found and, if started, became ready, or it will be downloaded on first use.
         version: The installed version, or "" if it is unknown.
-        source: Where it was found: "PATH", a wheel, "Maven Central", or the environment variable with its address. It
-            is "" if the system is missing or has not been downloaded yet.
+        source: Where it was found: "PATH", a wheel, "Maven Central", or the environment variable of an external server
+            that does not respond. It is "" if the system is missing or has not been downloaded yet.
         ready_ms: The startup time, or None if it was not started or did not become ready.
         error: A description of the problem, or "".
         do: The remedy for the problem, or "".
@@ -107,22 +108,29 @@ def report(start: bool = True) -> Iterator[SystemReport]:
 def _examine(pin: Pin, to_come: str, find: Callable[[], FoundProgram], kind: type[Service] | None) -> SystemReport:
     """Return the report for one system, such as Redis. The function `find` locates the system's program. If the service
     class `kind` is given, also start the system to test it.
+
+    Checks and most notebooks ignore an external server, so one is examined in addition to the program.
     """
     found = SystemReport(pin.title, pin.lessons)
     try:
-        if pin.addresses():
-            found.source = pin.variable
-        elif to_come:
+        if to_come:
             found.version = pin.version
             fetch = shlex.join([sys.executable, "-m", "labsupport", "fetch"])
             found.note = f"the first start downloads {to_come}; to download now, run: {fetch}"
-            return found
         else:
             _, found.version, found.source = find()
-        if kind is not None:
-            with kind() as service:
-                found.ready_ms = service.ready_ms
-                found.note = pin.note if service._program_title != pin.title else ""
+            if kind is not None:
+                with kind().start(external=False) as service:
+                    found.ready_ms = service.ready_ms
+                    found.note = pin.note if service._program_title != pin.title else ""
+        if addresses := pin.addresses():
+            external = f"cells that accept an external server use the one in {pin.variable}"
+            found.note = "; ".join(filter(None, [external, found.note]))
+            if kind is not None:
+                source = found.source
+                found.source = pin.variable  # An error in the next line is not the program's.
+                reachable_nodes(kind(), addresses)
+                found.source = source
     except LabError as error:
         found.ok = False
         found.error = f"{error.what} {error.cause}".strip()

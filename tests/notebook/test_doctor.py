@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 
 import pytest
 
@@ -107,10 +108,25 @@ def test_the_suggested_command_quotes_a_path_with_spaces(monkeypatch):
     assert found.advice.endswith("'/my courses/bin/python' -m labsupport fetch")
 
 
-def test_a_url_in_the_environment_is_reported_as_the_source(monkeypatch):
-    monkeypatch.setenv("LAB_ETCD_URL", "http://127.0.0.1:1")
-    (etcd,) = [each for each in doctor.report(start=False) if each.system == "etcd"]
-    assert etcd.source == "LAB_ETCD_URL"
+@pytest.mark.parametrize("start", [False, True])
+def test_an_external_server_does_not_vouch_for_the_program(without_rabbitmq, monkeypatch, start):
+    monkeypatch.setattr(services, "kinds", lambda: [RabbitMQ])
+    monkeypatch.setattr(RabbitMQ, "to_come", lambda: "")
+    with socket.create_server(("127.0.0.1", 0)) as external:
+        monkeypatch.setenv("LAB_RABBITMQ_URL", f"amqp://lab:lab@127.0.0.1:{external.getsockname()[1]}/%2F")
+        assert next(doctor.report(start)).state == "missing"
+
+
+def test_an_external_server_is_examined_in_addition_to_the_program(monkeypatch):
+    monkeypatch.setattr(services, "kinds", lambda: [Nats])
+    with Nats() as external:
+        monkeypatch.setenv("LAB_NATS_URL", external.url)
+        found = next(doctor.report())
+        assert (found.state, found.source) == ("ready", external.program.source)
+        assert "LAB_NATS_URL" in found.advice
+        external.nodes[0].kill()
+        found = next(doctor.report())
+    assert (found.state, found.source) == ("broken", "LAB_NATS_URL") and "unset LAB_NATS_URL" in found.advice
 
 
 def test_doctor_is_exported_from_the_package():
