@@ -47,10 +47,14 @@ _kernel_entries: collections.defaultdict[pathlib.Path, _KernelEntries] = collect
 def path() -> pathlib.Path:
     """Return the path of the progress file, which is in lessons/ whichever folder of the course the kernel started in.
 
-    LAB_PROGRESS_FILE overrides it. Outside the course, the file is in the current directory.
+    The exception is a kernel in solutions/, which keeps its own file there, because its answers are not the learner's.
+    LAB_PROGRESS_FILE overrides the path. Outside the course, the file is in the current directory.
     """
     if chosen := os.environ.get(ENVIRONMENT):
         return pathlib.Path(chosen)
+    course = locations.enclosing_course()
+    if course and pathlib.Path.cwd().is_relative_to(course / "solutions"):
+        return course / "solutions" / FILE_NAME
     return locations.lessons_folder() / FILE_NAME
 
 

@@ -65,7 +65,7 @@ def take(source: Path, destination: Path) -> Inventory:
 def _files(path: Path, source: Path, destination: Path, found: Inventory) -> list[str]:
     """Return the ordinary files at or below `path`. Add progress files and whatever cannot be copied to `found`."""
     name = path.relative_to(source).as_posix()
-    if path.name == locations.PROGRESS_FILE:
+    if path.name == locations.PROGRESS_FILE and not name.startswith("solutions/"):
         found.progress.append(name)
     if GENERATED.fullmatch(path.name) or path == destination:
         return []

@@ -9,6 +9,7 @@ from labsupport.lessons import catalogue
 from labsupport.notebook import record
 from labsupport.notebook.slips.vocabulary import Vocabulary
 from labsupport.publish import starters
+from labsupport.workspace import inventory
 from tests.kernels import lab_variables, started_kernel
 from tests.workspace.clones import write
 
@@ -23,11 +24,18 @@ def lessons(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("folder", ["lessons/tour", "solutions/tour"])
-def test_a_kernel_uses_the_lessons_files_and_progress(lessons, tmp_path, folder):
+def test_a_kernel_uses_the_lessons_files_and_the_progress_of_its_own_folder(lessons, tmp_path, folder):
     with started_kernel(tmp_path / folder, lab_variables(tmp_path)) as kernel:
         assert not kernel.run("from labsupport import course_file, hint\nhint('T.1')").error
         assert kernel.run("print(course_file('idl/mine.proto').read_text())").stdout == "mine\n"
-    assert list(tmp_path.rglob(record.FILE_NAME)) == [lessons / record.FILE_NAME]
+    assert list(tmp_path.rglob(record.FILE_NAME)) == [(tmp_path / folder).parent / record.FILE_NAME]
+
+
+def test_the_progress_of_the_solutions_does_not_move_to_another_copy(lessons, tmp_path):
+    write(tmp_path, {f"{folder}/{record.FILE_NAME}": b"{}" for folder in ("lessons", "solutions")})
+    (tmp_path / locations.RECORD_FILE).unlink()
+    write(tmp_path, {"labsupport/__main__.py": b""})
+    assert inventory.take(tmp_path, tmp_path / "new").progress == [f"lessons/{record.FILE_NAME}"]
 
 
 def test_the_browser_edition_uses_them_too(lessons, monkeypatch):
