@@ -19,6 +19,7 @@ from pathlib import Path
 
 import pytest
 
+from labsupport import locations
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LabError, LearnerError
 from labsupport.lessons import catalogue
@@ -45,8 +46,10 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         lessons = [lesson for lesson in catalogue.assignable() if lesson in required or _is_released(lesson, folder)]
     except LabError as error:
         raise pytest.Collector.CollectError(str(error)) from None
+    plugins = metafunc.config.pluginmanager
+    if not plugins.has_plugin(name := "nothing started"):
+        plugins.register(_NothingStarted(folder), name)
     if required and os.environ.get(STARTED_VARIABLE, "") in ("", "0"):
-        plugins = metafunc.config.pluginmanager
         if not plugins.has_plugin(name := f"left out of {folder}"):
             plugins.register(_LeftOut(folder, [lesson for lesson in lessons if lesson not in required]), name)
         lessons = list(required)
@@ -73,6 +76,22 @@ class _LeftOut:
                 f"To test it too, set {STARTED_VARIABLE}=1.",
                 yellow=True,
             )
+
+
+@dataclasses.dataclass(eq=False)
+class _NothingStarted:
+    """A plugin that explains a run in which every exercise was skipped."""
+
+    folder: Path
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        outcomes = {"passed", "failed", "error", "skipped"}.intersection(terminalreporter.stats)
+        if outcomes != {"skipped"}:
+            return
+        lines = ["Every test was skipped, because your saved notebooks have no answer to these exercises yet."]
+        if (self.folder.parent / "solutions" / "test_exercises.py").is_file():  # Only a clone has the solutions.
+            lines.append(f"To test the reference solutions instead, run: {locations.PROGRAM} pytest solutions -k tour")
+        terminalreporter.write_line("\n".join(lines), yellow=True)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

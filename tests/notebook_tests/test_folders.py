@@ -48,6 +48,14 @@ def test_a_right_a_wrong_and_no_answer_give_a_pass_a_failure_and_a_skip(kind, re
     assert (done.returncode, outcomes(done.stdout)) == (1, RIGHT_WRONG_AND_NONE), done.stdout + done.stderr
     assert re.search(r"^FAILED .*\[04\.1\] - Failed: FAIL 04\.1", done.stdout, re.M), done.stdout
     assert snapshot(course / "lessons") == before
+    assert "Every test was skipped" not in done.stdout
+
+
+@pytest.mark.parametrize("command", [("-m", "pytest"), PYTEST], ids=" ".join)
+def test_a_run_of_only_skipped_answers_says_why_and_names_the_solutions(clone, command):
+    done = run(clone, *command, "lessons", "-k", "tour")
+    reason, advice, _count = done.stdout.splitlines()[-3:]
+    assert done.returncode == 0 and "no answer" in reason and "pytest solutions" in advice, done.stdout
 
 
 def test_the_command_also_works_in_the_folder_in_which_jupyterlab_opens_its_terminal(clone):
@@ -90,6 +98,7 @@ def test_the_tours_saved_answers_run_in_its_folder_and_a_removed_notebook_is_not
 def test_pytest_without_a_path_finds_only_the_exercises_in_the_edition(learners_edition):
     done = run(learners_edition, "-m", "pytest")
     assert done.returncode == 0 and "= 12 skipped in" in done.stdout, done.stdout + done.stderr
+    assert "no answer" in done.stdout and "pytest solutions" not in done.stdout  # The edition has no solutions.
 
 
 def test_the_editions_workflow_tests_the_released_lessons_and_requires_the_assigned_ones(learners_edition):
