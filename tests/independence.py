@@ -40,7 +40,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"{pyfuncitem.path}::{pyfuncitem.name}"]
     done = subprocess.run(command, env=os.environ | {"LAB_TEST_IS_ALONE": "1"}, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
-    if "1 skipped" in done.stdout.splitlines()[-1]:
+    if "\n1 skipped" in done.stdout:
         pytest.skip("the test skipped itself in its own process")
     return True
 

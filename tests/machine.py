@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import functools
 import shutil
 
 import pytest
 
 from labsupport.environment import programs
 from labsupport.grading.sandbox import confinement
-from labsupport.services.commands import prefetch
 from tests.suite import BROWSERS
-
-_missing_programs = functools.cache(prefetch.bring)
 
 
 def chromium_program() -> str:
@@ -24,12 +20,6 @@ def system_program(package: programs.SystemPackage) -> str:
     """Return the path of a system package's program, after installing it if that is necessary and permitted."""
     programs.install_packages(programs.missing([package]))
     return programs.on_path(package.commands[0]) or pytest.skip(f"{package.title} is not installed")
-
-
-def skip_if_a_program_is_missing(lesson: str) -> None:
-    """Install a lesson's servers. A kernel or a check would report a missing one as an ordinary failure."""
-    if missing := _missing_programs(lesson):
-        pytest.skip(str(missing[0]))
 
 
 def landlock_abi(at_most: int = 99) -> int:

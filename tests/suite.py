@@ -16,8 +16,8 @@ from labsupport.environment import ROOT, programs, sizes
 from labsupport.environment.packages import EXTRA_OF_MODULE, TOOL_EXTRAS
 from labsupport.environment.programs import SystemPackage
 from labsupport.services.commands import missing_parts, prefetch
-from labsupport.services.install.pins import ProgramMissing
-from tests.selection import first_tier
+from labsupport.services.install.pins import Pin, ProgramMissing
+from tests.selection import first_tier, missing_servers
 from tests.selection.changes import changed_files
 from tests.selection.sources import libraries_of
 
@@ -62,7 +62,9 @@ def main(words: Sequence[str]) -> int:
         status = subprocess.call([sys.executable, "-m", "pytest", *OPTIONS, *arguments], cwd=ROOT, env=environ)
     finally:
         signal.signal(signal.SIGINT, handler)
-    if status == 0 and is_whole_tier and not (tier.second or tier.all or tier.part):
+    has_passed_first_tier = status == 0 and is_whole_tier and not (tier.second or tier.all or tier.part)
+    # If a server is missing, pytest has ended with the notebooks that will not work.
+    if has_passed_first_tier and not any(map(missing_servers.is_missing, _first_tiers_pins())):
         print(SUCCESS)
     return status
 
@@ -75,8 +77,11 @@ def _announce(parts: Iterable[str]) -> None:
 def _missing_for_tier(needs_everything: bool) -> set[str]:
     if needs_everything:
         return prefetch.still_missing(*TOOL_EXTRAS, also=SYSTEM_TOOLS)
-    pins = [getattr(services, name).pin for name in first_tier.SERVERS]
-    return {*missing_parts.of_extras(["dev"]), *missing_parts.of_programs(pins, packages=[])}
+    return {*missing_parts.of_extras(["dev"]), *missing_parts.of_programs(_first_tiers_pins(), packages=[])}
+
+
+def _first_tiers_pins() -> list[Pin]:
+    return [getattr(services, name).pin for name in first_tier.SERVERS]
 
 
 def install_everything() -> None:

@@ -16,7 +16,7 @@ from labsupport.lessons import catalogue
 from labsupport.services.commands import missing_parts, prefetch
 from tests import suite
 from tests.judging import default_answers, exercises_of, misconception
-from tests.selection import first_tier, tiers
+from tests.selection import first_tier, missing_servers, tiers
 
 
 @pytest.fixture
@@ -28,6 +28,7 @@ def installed(monkeypatch):
     monkeypatch.setattr(environment, "add", lambda *extras: names.update(extras))
     monkeypatch.setattr(programs, "bring", lambda wanted, insist: names.update(one.title for one in wanted))
     monkeypatch.setattr(missing_parts, "of_extras", list)
+    monkeypatch.setattr(missing_servers, "is_missing", lambda pin: False)
     monkeypatch.setattr(missing_parts, "of_programs", lambda pins, packages: [])
     for kind in services.kinds():
         monkeypatch.setattr(kind, "fetch", lambda name=kind.__name__: names.add(name))
@@ -139,6 +140,12 @@ def test_only_a_whole_first_tier_that_passes_reports_that_the_course_works(runs,
     runs[1].append(status)
     suite.main(words)
     assert capsys.readouterr().out.endswith("python3 -m labsupport test --second\n") is is_reported
+
+
+def test_a_first_tier_without_one_of_its_servers_does_not_report_that_the_course_works(runs, monkeypatch, capsys):
+    monkeypatch.setattr(missing_servers, "is_missing", lambda pin: pin.title == "RabbitMQ")
+    assert suite.main([]) == 0
+    assert capsys.readouterr().out == ""
 
 
 @pytest.mark.parametrize(

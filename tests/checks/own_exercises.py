@@ -8,6 +8,7 @@ from typing import Any
 
 from labsupport.checks.exercise import Exercise
 from labsupport.node.verdict import Outcome, Verdict
+from tests.selection import missing_servers
 from tests.waiting import until
 
 
@@ -26,6 +27,8 @@ def once_known(judge: Callable[[], Verdict]) -> Verdict:
 
     def is_known(verdict: Verdict) -> bool:
         if verdict.outcome is Outcome.UNKNOWN:
+            if missing_servers.reported_in(verdict.summary):  # Waiting would not help.
+                raise AssertionError(verdict.summary)
             warnings.warn(f"judged again after an unknown verdict: {verdict.summary}", stacklevel=1)
         return verdict.outcome is not Outcome.UNKNOWN
 

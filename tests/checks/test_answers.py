@@ -42,7 +42,6 @@ from tests.judging import (
 )
 from tests.lessons.costly_sittings import exercises_of_costly_sittings
 from tests.lessons.edited_solution import full_source
-from tests.machine import skip_if_a_program_is_missing
 from tests.observe import forwarding
 from tests.releases.answers import distinct_answers
 from tests.releases.stored import files_of
@@ -83,15 +82,7 @@ def pytest_generate_tests(metafunc):
 
 def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: Exercise | None = None) -> Verdict:
     exercise = exercise or catalogue.find(path.parent.name)
-
-    def judged():
-        verdict = judge.verdict(exercise, stored_answer(exercise, path), seed=2, full=full)
-        # On a machine that is only busy, the first tier must not install the lesson's other servers.
-        if verdict.outcome is Outcome.UNKNOWN and "is not installed" in verdict.summary:
-            skip_if_a_program_is_missing(exercise.id[:2])
-        return verdict
-
-    return once_known(judged)
+    return once_known(lambda: judge.verdict(exercise, stored_answer(exercise, path), seed=2, full=full))
 
 
 def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge, observed):

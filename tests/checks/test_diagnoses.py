@@ -12,7 +12,6 @@ from tests.checks.look_alikes import LOOK_ALIKES
 from tests.checks.own_exercises import once_known
 from tests.lessons.edited_solution import full_source
 from tests.lessons.tour_answers import source_of
-from tests.machine import skip_if_a_program_is_missing
 from tests.releases.stored import notebook_of
 
 RELEASE = "e0ac5953"
@@ -46,14 +45,7 @@ def test_an_answer_is_not_advised_to_do_what_it_already_does(row, design, judge,
     exercise = catalogue.find(row.exercise)
     path = tmp_path / "answer.py"
     path.write_text(faulty_source(row, design), "utf-8")
-
-    def judged():
-        verdict = judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1)
-        if "is not installed" in verdict.summary:
-            skip_if_a_program_is_missing(exercise.id[:2])
-        return verdict
-
-    verdict = once_known(judged)
+    verdict = once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1))
     assert verdict.misconception == "", VerdictCard(verdict).text()
     assert judging.is_right(verdict, "") and row.symptom in verdict.summary, VerdictCard(verdict).text()
 

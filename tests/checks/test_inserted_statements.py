@@ -24,7 +24,6 @@ from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.judging import answer_in
 from tests.lessons.copied import cell_id_of
-from tests.machine import skip_if_a_program_is_missing
 
 judge = judging.judge
 
@@ -124,10 +123,7 @@ def run(judge, journal, monkeypatch):
         def judged():
             journal.write_text("")
             answers.append(answer_in(json.dumps(notebook).encode(), exercise))
-            verdict = judge.verdict(exercise, answers[-1], seed=2, only=only, once=True)
-            if verdict.outcome is Outcome.UNKNOWN:
-                skip_if_a_program_is_missing(exercise.id[:2])
-            return verdict
+            return judge.verdict(exercise, answers[-1], seed=2, only=only, once=True)
 
         verdict = once_known(judged)
         names = {child.pid: child.name for child in answers[-1].children}

@@ -15,7 +15,6 @@ from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
-from tests.machine import skip_if_a_program_is_missing
 
 judge = judging.judge
 
@@ -32,14 +31,9 @@ def stored_failures():
 @pytest.mark.parametrize(("exercise_id", "patterns", "source"), list(stored_failures()))
 def test_the_result_shows_what_explains_the_failure_and_no_librarys_traceback(judge, exercise_id, patterns, source):
     exercise = catalogue.find(exercise_id)
-
-    def judged():
-        verdict = judge.verdict(exercise, Answer(exercise.takes, "source", source.encode(), "mine.py"), seed=1)
-        if verdict.outcome is Outcome.UNKNOWN:
-            skip_if_a_program_is_missing(exercise_id[:2])
-        return verdict
-
-    verdict = once_known(judged)
+    verdict = once_known(
+        lambda: judge.verdict(exercise, Answer(exercise.takes, "source", source.encode(), "mine.py"), seed=1)
+    )
     text = VerdictCard(verdict).text()
     assert verdict.outcome is Outcome.FAIL and [one for one in patterns if not re.search(one, text)] == [], text
     assert "Traceback" not in text and "org.apache.spark.scheduler" not in text, text

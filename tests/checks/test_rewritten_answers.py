@@ -8,12 +8,10 @@ import pytest
 
 from labsupport.checks.answer import Answer
 from labsupport.lessons import catalogue
-from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.lessons.edited_solution import full_source
-from tests.machine import skip_if_a_program_is_missing
 
 judge = judging.judge
 
@@ -106,12 +104,5 @@ def test_a_rewritten_answer_keeps_its_verdict(path, judge):
     original = full_source(path)
     source = Rewriter(f"{SEED}/{path.name}").rewrite(original)
     assert not source.endswith(ast.unparse(ast.parse(original)))
-
-    def judged():
-        verdict = judge.verdict(exercise, Answer(exercise.takes, "source", source.encode()), seed=2)
-        if verdict.outcome is Outcome.UNKNOWN:
-            skip_if_a_program_is_missing(exercise.id[:2])
-        return verdict
-
-    verdict = once_known(judged)
+    verdict = once_known(lambda: judge.verdict(exercise, Answer(exercise.takes, "source", source.encode()), seed=2))
     assert judging.is_right(verdict, judging.misconception(path)), f"{path}\n{source}\n{VerdictCard(verdict).text()}"

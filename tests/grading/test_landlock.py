@@ -24,7 +24,7 @@ from tests.grading.classes import RIGHT, graded, outcomes, sandboxed
 from tests.grading.conftest import UNTOLD, graded_corpus, listener_on_a_low_port
 from tests.grading.test_grade import hand_in
 from tests.grading.test_sandbox import DAEMON, LATE, PAGE_TABLES, UID, ran, started
-from tests.machine import landlock_abi, skip_if_a_program_is_missing
+from tests.machine import landlock_abi
 from tests.waiting import until
 
 pytestmark = pytest.mark.xdist_group("landlock")
@@ -244,7 +244,6 @@ def test_the_hostile_notebooks_get_the_same_marks_as_with_namespaces(abi, tmp_pa
 @pytest.mark.parametrize("lesson", catalogue.lessons(), ids=lambda lesson: lesson.number)
 def test_the_references_get_full_marks(lesson, tmp_path, monkeypatch):
     without_namespaces(monkeypatch, 4)
-    skip_if_a_program_is_missing(lesson.number)
     solved = release.SOLUTIONS / f"{lesson.notebook}.ipynb"
     found = grade.grade([str(solved)], tmp_path, grade.Options(seed=7, submitter="ann"), max)
-    assert found.learners[0].points == lesson.points, [mark.verdict.summary for mark in found.marks]
+    assert found.learners[0].points == lesson.points, "\n".join(mark.verdict.summary for mark in found.marks)

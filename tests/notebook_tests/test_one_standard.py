@@ -13,11 +13,11 @@ from labsupport.checks.run import DEFAULT_SEED
 from labsupport.grading import grade
 from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers, exercises
+from labsupport.services.commands import prefetch
 from tests import given
 from tests.judging import TESTS, answer_files, default_answers, misconception
 from tests.lessons import raft_reference
 from tests.lessons.edited_solution import full_source
-from tests.machine import skip_if_a_program_is_missing
 from tests.notebook_tests import learner
 from tests.workspace.editions import edit, sources
 
@@ -53,8 +53,10 @@ def outcome_of_check(folder: Path, lesson: Lesson, exercise: Exercise) -> str:
         f"import sys; sys.path += {list(lesson.modules())!r}",
         *(f"exec({part.source!r})" for part in candidate.cells),
         "from labsupport import check",
-        f"outcome = {exercise.call}.verdict.outcome.value",
-        f"print({exercise.call}.verdict.outcome.value if outcome == 'unknown' else outcome)",
+        f"verdict = {exercise.call}.verdict",
+        f"verdict = {exercise.call}.verdict if verdict.outcome.value == 'unknown' else verdict",
+        "assert verdict.outcome.value != 'unknown', verdict.summary",
+        "print(verdict.outcome.value)",
     ]
     progress = str(folder.parents[1] / "progress.jsonl")
     done = learner.run(given.ROOT, "-c", "\n".join(lines), LAB_PROGRESS_FILE=progress)
@@ -70,7 +72,7 @@ def outcome_of_check(folder: Path, lesson: Lesson, exercise: Exercise) -> str:
     ],
 )
 def test_check_testbook_and_grade_agree(lesson: Lesson, tmp_path: Path) -> None:
-    skip_if_a_program_is_missing(lesson.number)
+    prefetch.bring(lesson.number)  # The answer imports its client before any server has started and installed it.
     exercise, wrong = wrong_answer(lesson)
     notebook = f"{lesson.notebook}.ipynb"
     cell_id = f"x-{lesson.number}" if lesson.project_file else f"x-{exercise.id.replace('.', '-')}"

@@ -1,15 +1,22 @@
-"""Skip the tests that this machine cannot run, and end with what was not tested. `--no-skips` fails them instead."""
+"""Skip the tests that this machine cannot run, and end with what was not tested. `--no-skips` fails them instead.
+
+No test needs a guard for its servers. It is skipped if its failure quotes the course's error that a server could not
+be installed, and that server is indeed missing.
+"""
 
 from __future__ import annotations
 
 import collections
 import os
+import textwrap
+import traceback
 from collections.abc import Generator
 from typing import TypeVar
 
 import pytest
 
 from labsupport.services.install.pins import ProgramMissing
+from tests.selection import missing_servers
 
 Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
 
@@ -24,9 +31,9 @@ def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    if call.excinfo and isinstance(call.excinfo.value, ProgramMissing):
+    if report.failed and call.excinfo and (reason := _not_installed(call.excinfo.value)):
         report.outcome = "skipped"
-        report.longrepr = (str(item.path), 0, str(call.excinfo.value))
+        report.longrepr = (str(item.path), 0, reason)
     # No single run can be both root's and an ordinary user's.
     return report if _is_for_another_user(item) else _with_skip_refused(report, item.config)
 
@@ -47,7 +54,25 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         terminalreporter.section("not tested on this machine")
     for reason, files in files_by_reason.items():
         terminalreporter.line(", ".join(f"{count} in {file}" for file, count in sorted(files.items())))
-        terminalreporter.line(f"    {reason}")
+        terminalreporter.line(textwrap.indent(reason, "    "))
+
+
+def pytest_unconfigure(config: pytest.Config) -> None:
+    """Name the notebooks that will not work, below pytest's own last line."""
+    reporter = config.pluginmanager.get_plugin("terminalreporter")
+    if reporter is None or hasattr(config, "workerinput"):
+        return
+    reasons = "\n".join(map(_reason, reporter.stats.get("skipped", [])))
+    if reasons and (missing := missing_servers.reported_in(reasons)):
+        reporter.line(missing_servers.consequence(missing), yellow=True)
+
+
+def _not_installed(error: BaseException) -> str:
+    """Return the course's explanation if a test has failed because a program could not be installed, or else ""."""
+    if isinstance(error, ProgramMissing):  # This also covers a server's command-line tool.
+        return str(error)
+    # The traceback is left out, because it quotes the test's source.
+    return "\n".join(missing_servers.reported_in("".join(traceback.format_exception_only(error))).values())
 
 
 def _is_for_another_user(item: pytest.Item) -> bool:

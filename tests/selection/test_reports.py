@@ -1,5 +1,6 @@
 """Skips, samples, resumed runs and processor times are reported truthfully, in real runs of pytest on a small suite."""
 
+import http.server
 import os
 import re
 import subprocess
@@ -9,6 +10,7 @@ import pytest
 
 from tests.selection import sample
 from tests.selection.sources import ROOT, reads_manual
+from tests.servers import serving
 
 CONFTEST = """
 from labsupport.cli import testing
@@ -17,6 +19,38 @@ def pytest_addoption(parser):
     testing.add_options(parser.addoption, parser.addoption)
 """
 FIFTY_LONG_TESTS = "@pytest.mark.long\n@pytest.mark.parametrize('n', range(50))\ndef test_a(n): pass"
+# This leaves RabbitMQ without any source, in the process that runs it.
+WITHOUT_RABBITMQ = """
+import dataclasses
+from labsupport import RabbitMQ
+RabbitMQ.pin = dataclasses.replace(RabbitMQ.pin, commands=("no-such-program",), cached_from=(), apt="", brew="")
+"""
+CRASHING_NATS = """
+from labsupport import Nats
+from labsupport.services.install.pins import FoundProgram
+Nats.find_program = lambda self: FoundProgram(__import__("shutil").which("false"), Nats.pin.version, "PATH")
+"""
+STARTS = """
+import nbformat, testbook
+from labsupport.checks.answer import Answer
+from labsupport.checks.run import run_check
+from labsupport.lessons import catalogue
+from tests.checks.own_exercises import once_known
+{setup}
+def test_here():
+    {kind}().start()
+
+def test_in_a_kernel():
+    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell({setup!r} + "{kind}().start()")])
+    with testbook.testbook(notebook, timeout=600, startup_timeout=600) as book:
+        book.execute_cell(0)
+"""
+JUDGES = """
+def test_in_a_verdict():
+    exercise = catalogue.find("06.1")
+    answer = Answer(exercise.takes, "source", catalogue.solution_of(exercise).encode())
+    assert once_known(lambda: run_check(exercise, answer, seed=1))
+"""
 
 
 @pytest.fixture
@@ -40,6 +74,36 @@ def test_a_skip_is_explained_in_the_last_lines_or_refused(run):
     assert done.returncode == 0
     assert list(filter(None, done.stdout.splitlines()))[-3:-1] == ["1 in tests/test_small.py", "    no namespaces"]
     assert run(code, "--no-skips").returncode == 1
+
+
+def test_a_server_that_cannot_be_installed_skips_its_tests_and_the_last_line_names_its_notebooks(run):
+    code = STARTS.format(setup=WITHOUT_RABBITMQ, kind="RabbitMQ") + JUDGES
+    done = run(code)
+    *_, count, last = done.stdout.splitlines()
+    assert done.returncode == 0 and "= 3 skipped" in count, done.stdout
+    assert "3 in tests/test_small.py" in done.stdout and "no no-such-program on PATH" in done.stdout
+    assert last.startswith("RabbitMQ could not") and "not work: tour 6, tour 7, lesson 06, lesson 12," in last
+    assert "= 3 failed" in run(code, "--no-skips").stdout
+
+
+def test_a_server_that_is_installed_fails_its_tests_if_it_crashes_or_is_said_to_be_missing(run):
+    claim = "def test_claim(): raise AssertionError('NATS is not installed on this machine.')"
+    done = run(STARTS.format(setup=CRASHING_NATS, kind="Nats") + claim)
+    assert "= 3 failed" in done.stdout.splitlines()[-1] and "ServiceError" in done.stdout, done.stdout
+
+
+def test_a_missing_server_does_not_excuse_another_failure(run):
+    code = "def test_a():\n    print('RabbitMQ is not installed on this machine.')\n    assert 1 == 2"
+    assert "= 1 failed" in run(WITHOUT_RABBITMQ + code).stdout.splitlines()[-1]
+
+
+def test_jar_files_that_cannot_be_downloaded_skip_their_test(run, tmp_path, monkeypatch):
+    monkeypatch.setenv("LAB_CACHE_DIR", str(tmp_path / "cache"))
+    code = "from labsupport import ZooKeeper\nfrom labsupport.services.install import jars\n"
+    with serving(http.server.BaseHTTPRequestHandler) as port:  # This handler refuses every request.
+        monkeypatch.setenv("LAB_MAVEN_URL", f"http://127.0.0.1:{port}")
+        done = run(f"{code}def test_a(): jars.class_path(ZooKeeper.pin)")
+    assert done.returncode == 0 and done.stdout.endswith("will not work: lesson 09, lesson 11.\n"), done.stdout
 
 
 @pytest.mark.long

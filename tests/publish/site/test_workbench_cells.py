@@ -13,7 +13,6 @@ from labsupport.publish.site import redaction
 from labsupport.publish.site.book import lesson_page
 from labsupport.publish.site.book.scripts import SharedScripts
 from labsupport.view.run.recording import unpack
-from tests.machine import skip_if_a_program_is_missing
 from tests.publish.site.test_recordings import EXERCISE, Course
 
 IMPORTS = "from labsupport import Redis, crash_at_every_message, spawn, watch_messages"
@@ -62,7 +61,6 @@ def test_the_browser_edition_has_nothing_to_clean_up_and_shows_the_progress():
 
 
 def test_the_book_shows_late_output_diagrams_and_tables_without_private_details(tmp_path):
-    skip_if_a_program_is_missing("01")
     course = Course(tmp_path / "solved.ipynb", tmp_path / "cache")
     course.write(CELLS)
     recording = new_notebook(cells=list(course.record().values()))

@@ -5,6 +5,7 @@ Both stop after this package's last test, because `asyncio.run` fails while Play
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import os
 import pathlib
@@ -13,8 +14,10 @@ import re
 import nbformat
 import pytest
 from nbformat.v4 import new_code_cell, new_notebook
+from playwright.sync_api import Error as PageError
 from playwright.sync_api import expect, sync_playwright
 
+from labsupport.view.cards import VERDICT_MIME
 from tests.browsing import PAUSE_ENDLESS_ANIMATIONS
 from tests.machine import chromium_program
 from tests.view.in_jupyterlab.computer import Computer
@@ -147,10 +150,28 @@ def write_notebook(file: pathlib.Path, cells) -> None:
 
 
 names = (f"a_notebook_{number}" for number in itertools.count())
+OPENED = pytest.StashKey[list[NotebookPage]]()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item):
+    """Add the errors and verdicts on the page to a failure, because a timeout does not say what appeared instead."""
+    try:
+        return (yield)
+    except Exception as failure:
+        shown = []
+        for notebook in item.stash.get(OPENED, []):
+            with contextlib.suppress(PageError):
+                for output in (output for cell in notebook.outputs() for output in cell["outputs"]):
+                    data = output.get("data", {})
+                    shown.append("".join(data["text/plain"]) if VERDICT_MIME in data else output.get("evalue", ""))
+        if any(shown):
+            raise AssertionError("\n".join([str(failure), "The notebook shows:", *filter(None, shown)])) from failure
+        raise
 
 
 @pytest.fixture
-def open_notebook(lab, new_context):
+def open_notebook(lab, new_context, request):
     """Return a function that opens an existing notebook by name, or a new one with the given cells, in a new page.
 
     At teardown, the kernels are shut down and the browser console must contain no errors.
@@ -158,6 +179,7 @@ def open_notebook(lab, new_context):
     context = new_context(viewport={"width": 1280, "height": 1000})
     context.add_init_script(PATIENT)
     opened, errors = [], []
+    request.node.stash[OPENED] = opened
 
     def heard(line) -> None:
         # These errors come from JupyterLab. It sometimes requests files that do not exist, whereas our views load

@@ -8,7 +8,6 @@ from playwright.sync_api import expect
 
 from labsupport.lessons import catalogue
 from tests import climbing
-from tests.machine import skip_if_a_program_is_missing
 from tests.view.in_jupyterlab.conftest import PATIENT
 from tests.view.walk import Learner
 
@@ -17,7 +16,6 @@ EXERCISE = catalogue.find("12.1")
 
 @pytest.mark.long
 def test_each_card_shows_the_finished_stages_and_the_next_failure(new_context, newcomer):
-    skip_if_a_program_is_missing("12")
     sources = [*climbing.steps(EXERCISE)[:-1], catalogue.solution_of(EXERCISE)]
     titles = list(EXERCISE.stages)
     with (

@@ -7,7 +7,6 @@ import pytest
 from playwright.sync_api import expect
 
 from tests import given
-from tests.machine import skip_if_a_program_is_missing
 from tests.view.walk import PANEL, Learner
 
 LAPTOP = {"width": 1366, "height": 768}
@@ -26,7 +25,6 @@ def lab(newcomer):
 
 
 def test_a_learner_solves_an_incident_with_the_terminal_and_the_editor(newcomer, open_notebook, screenshot):
-    skip_if_a_program_is_missing("12")
     lesson = nbformat.read(given.path("lessons/12_work_queues.ipynb"), 4)
     lesson.cells = [cell for cell in lesson.cells if cell.id.startswith(("a-12-incident", "summary"))]
     newcomer.save("on_call", lesson)

@@ -6,14 +6,12 @@ from playwright.sync_api import expect
 
 from tests.judging import TESTS
 from tests.lessons.edited_solution import full_source
-from tests.machine import skip_if_a_program_is_missing
 from tests.view.walk import WINDOW, Learner
 
 EARLY_ACK = TESTS / "wrong_answers" / "12.1" / "ack_before_work.py"
 
 
 def test_the_early_acknowledgement_leads_to_its_line_and_back(lab, open_notebook, screenshot):
-    skip_if_a_program_is_missing("12")
     source = full_source(EARLY_ACK)
     [number] = [number for number, line in enumerate(source.splitlines(), 1) if "basic_ack(" in line]
     notebook = open_notebook(source, 'from labsupport import check\ncheck("12.1", worker)', "")

@@ -2,7 +2,6 @@
 
 from playwright.sync_api import expect
 
-from tests.machine import skip_if_a_program_is_missing
 from tests.view.walk import Learner
 
 LAPTOP = {"width": 1366, "height": 768}
@@ -34,7 +33,6 @@ crashes = crash_at_every_message(worker, server.url, setup=enqueue, result=total
 
 
 def test_a_learner_runs_watches_and_crashes_a_worker(open_notebook):
-    skip_if_a_program_is_missing("01")
     page = open_notebook(SETUP, RUN, WATCH, CRASH, "").page
     page.set_viewport_size(LAPTOP)
     learner = Learner(page, "workbench")
