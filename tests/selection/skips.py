@@ -31,7 +31,7 @@ def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    if report.failed and call.excinfo and (reason := _not_installed(call.excinfo.value)):
+    if report.failed and call.excinfo and (reason := _not_installed(item, call.excinfo.value)):
         report.outcome = "skipped"
         report.longrepr = (str(item.path), 0, reason)
     # No single run can be both root's and an ordinary user's.
@@ -67,12 +67,17 @@ def pytest_unconfigure(config: pytest.Config) -> None:
         reporter.line(missing_servers.consequence(missing), yellow=True)
 
 
-def _not_installed(error: BaseException) -> str:
+def _not_installed(item: pytest.Item, error: BaseException) -> str:
     """Return the course's explanation if a test has failed because a program could not be installed, or else ""."""
     if isinstance(error, ProgramMissing):  # This also covers a server's command-line tool.
         return str(error)
     # The traceback is left out, because it quotes the test's source.
-    return "\n".join(missing_servers.reported_in("".join(traceback.format_exception_only(error))).values())
+    text = "".join(traceback.format_exception_only(error))
+    if not missing_servers.reported_in(text):
+        return ""
+    if monkeypatch := getattr(item, "funcargs", {}).get("monkeypatch"):
+        monkeypatch.undo()  # A test of the error itself only pretends that the server is missing.
+    return "\n".join(missing_servers.reported_in(text).values())
 
 
 def _is_for_another_user(item: pytest.Item) -> bool:

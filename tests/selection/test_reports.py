@@ -97,6 +97,20 @@ def test_a_missing_server_does_not_excuse_another_failure(run):
     assert "= 1 failed" in run(WITHOUT_RABBITMQ + code).stdout.splitlines()[-1]
 
 
+def test_a_server_that_a_test_only_pretends_to_lack_does_not_excuse_its_failure(run):
+    code = """
+import dataclasses
+from labsupport import Nats
+def test_a(monkeypatch):
+    monkeypatch.setattr(Nats, "pin", dataclasses.replace(Nats.pin, commands=("none",), wheel="", cached_from=()))
+    with pytest.raises(Exception) as caught:
+        Nats.pin.find()
+    assert caught.value.what == "another sentence", caught.value.what
+"""
+    done = run(code)
+    assert "= 1 failed" in done.stdout.splitlines()[-1] and "NATS is not installed" in done.stdout, done.stdout
+
+
 def test_jar_files_that_cannot_be_downloaded_skip_their_test(run, tmp_path, monkeypatch):
     monkeypatch.setenv("LAB_CACHE_DIR", str(tmp_path / "cache"))
     code = "from labsupport import ZooKeeper\nfrom labsupport.services.install import jars\n"
