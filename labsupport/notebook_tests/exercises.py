@@ -32,6 +32,7 @@ from labsupport.questions.question import checked
 
 REQUIRED_VARIABLE = "LAB_REQUIRED"
 STARTED_VARIABLE = "LAB_TEST_STARTED"
+SKIP_REASON = "not started"
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -84,9 +85,9 @@ class _NothingStarted:
 
     folder: Path
 
-    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        outcomes = {"passed", "failed", "error", "skipped"}.intersection(terminalreporter.stats)
-        if outcomes != {"skipped"}:
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:
+        reasons = {report.longrepr[-1] for report in terminalreporter.stats.get("skipped", [])}
+        if exitstatus or "passed" in terminalreporter.stats or reasons != {f"Skipped: {SKIP_REASON}"}:
             return
         lines = ["Every test was skipped, because your saved notebooks have no answer to these exercises yet."]
         if (self.folder.parent / "solutions" / "test_exercises.py").is_file():  # Only a clone has the solutions.
@@ -119,7 +120,7 @@ def result(request: pytest.FixtureRequest, lesson: Lesson, exercise: Exercise) -
 
 def test_exercise(lesson: Lesson, result: Result) -> None:
     if result.outcome is Outcome.NOT_STARTED and lesson not in _required():
-        pytest.skip("not started")
+        pytest.skip(SKIP_REASON)
     if result.outcome is not Outcome.PASS:
         pytest.fail(result.text, pytrace=False)
 

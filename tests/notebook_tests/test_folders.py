@@ -58,6 +58,13 @@ def test_a_run_of_only_skipped_answers_says_why_and_names_the_solutions(clone, c
     assert done.returncode == 0 and "no answer" in reason and "pytest solutions" in advice, done.stdout
 
 
+@pytest.mark.parametrize("ending", ["pytest.skip('later')", "raise KeyboardInterrupt"])
+def test_missing_answers_are_not_blamed_for_another_skip_or_an_interrupted_run(clone, ending):
+    (clone / "lessons" / "test_mine.py").write_text(f"import pytest\ndef test_mine():\n    {ending}\n")
+    done = run(clone, "-m", "pytest", "lessons", "-k", "T.1 or mine")
+    assert " skipped" in done.stdout.splitlines()[-1] and "no answer" not in done.stdout, done.stdout
+
+
 def test_the_command_also_works_in_the_folder_in_which_jupyterlab_opens_its_terminal(clone):
     done = run(clone / "lessons", *README_COMMAND[1:], PYTHONPATH=str(clone))
     assert (done.returncode, [*outcomes(done.stdout)]) == (0, ["04.1", "04.2", "04.3"]), done.stdout + done.stderr
