@@ -19,6 +19,7 @@ from pathlib import Path
 
 import pytest
 
+from labsupport import locations
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LabError, LearnerError
 from labsupport.lessons import catalogue
@@ -31,6 +32,7 @@ from labsupport.questions.question import checked
 
 REQUIRED_VARIABLE = "LAB_REQUIRED"
 STARTED_VARIABLE = "LAB_TEST_STARTED"
+SKIP_REASON = "not started"
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -45,8 +47,10 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         lessons = [lesson for lesson in catalogue.assignable() if lesson in required or _is_released(lesson, folder)]
     except LabError as error:
         raise pytest.Collector.CollectError(str(error)) from None
+    plugins = metafunc.config.pluginmanager
+    if not plugins.has_plugin(name := "nothing started"):
+        plugins.register(_NothingStarted(folder), name)
     if required and os.environ.get(STARTED_VARIABLE, "") in ("", "0"):
-        plugins = metafunc.config.pluginmanager
         if not plugins.has_plugin(name := f"left out of {folder}"):
             plugins.register(_LeftOut(folder, [lesson for lesson in lessons if lesson not in required]), name)
         lessons = list(required)
@@ -75,6 +79,22 @@ class _LeftOut:
             )
 
 
+@dataclasses.dataclass(eq=False)
+class _NothingStarted:
+    """A plugin that explains a run in which every exercise was skipped."""
+
+    folder: Path
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:
+        reasons = {report.longrepr[-1] for report in terminalreporter.stats.get("skipped", [])}
+        if exitstatus or "passed" in terminalreporter.stats or reasons != {f"Skipped: {SKIP_REASON}"}:
+            return
+        lines = ["Every test was skipped, because your saved notebooks have no answer to these exercises yet."]
+        if (self.folder.parent / "solutions" / "test_exercises.py").is_file():  # Only a clone has the solutions.
+            lines.append(f"To test the reference solutions instead, run: {locations.PROGRAM} pytest solutions -k tour")
+        terminalreporter.write_line("\n".join(lines), yellow=True)
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Test each exercise once, although a working folder has two test files for the same notebooks."""
     first: dict[object, pytest.Item] = {}
@@ -100,7 +120,7 @@ def result(request: pytest.FixtureRequest, lesson: Lesson, exercise: Exercise) -
 
 def test_exercise(lesson: Lesson, result: Result) -> None:
     if result.outcome is Outcome.NOT_STARTED and lesson not in _required():
-        pytest.skip("not started")
+        pytest.skip(SKIP_REASON)
     if result.outcome is not Outcome.PASS:
         pytest.fail(result.text, pytrace=False)
 
