@@ -17,6 +17,7 @@ from labsupport.kernel import hooks
 from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
 
 WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
+EXPORTED_CLASS = "lab-exported"  # In an HTML export, view/exported.js draws the widgets that have this CSS class.
 MAX_KEPT = 3
 
 # These functions are called after each callback, while its output is still being captured.
@@ -65,7 +66,7 @@ class _Capture:
             from IPython.display import display
             from ipywidgets import Output
 
-            output = Output()
+            output = Output().add_class(EXPORTED_CLASS)
             self._outputs.update(dict.fromkeys(new, output))
             handle = display(HIDDEN, raw=True, display_id=True)
 

@@ -22,6 +22,7 @@ from labsupport.view.markup import folded, listing
 from labsupport.view.markup import prose as prose
 from labsupport.view.player import sources
 from labsupport.view.spacetime.picture import SpaceTime
+from labsupport.view.widget_scripts import exportable
 
 VERDICT_MIME = "application/vnd.labsupport.verdict+json"
 
@@ -102,7 +103,8 @@ class Card:
         """The view as a widget, which can sit in a layout of ipywidgets such as `VBox`."""
         from ipywidgets import Output
 
-        return Output(outputs=[{"output_type": "display_data", "data": self._repr_mimebundle_(), "metadata": {}}])
+        output = {"output_type": "display_data", "data": self._repr_mimebundle_(), "metadata": {}}
+        return exportable(Output(outputs=[output]))
 
     def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
         return {"text/html": self.page(), "text/plain": self.text()}

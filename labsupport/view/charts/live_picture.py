@@ -14,6 +14,7 @@ from typing import Any
 from labsupport.errors import LabError
 from labsupport.view.cards import Card, Table
 from labsupport.view.looks import svg, text
+from labsupport.view.widget_scripts import exportable
 
 LOOK_S = 0.1
 MOST_CHANGES = 600  # A chart keeps at most this many samples, and discards the oldest ones.
@@ -167,7 +168,7 @@ class LivePicture(Card):
 
         if self._widget is None:
             self._widget = HTML(self.still())
-        return self._widget
+        return exportable(self._widget)
 
     def _ipython_display_(self) -> None:
         from IPython.display import display

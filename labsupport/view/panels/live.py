@@ -1,7 +1,8 @@
 """Provide `Live`, the base class for interactive views, and its subclass `Choices`, a multiple-choice question.
 
 The kernel renders a view as HTML, and the browser reports clicks back to it, so one widget class serves all views. The
-last rendering stays readable in a saved notebook after the kernel has stopped.
+last rendering stays readable in a saved notebook after the kernel has stopped, and `view/exported.js` shows it in an export
+of that notebook. A client that takes no input, such as ``nbconvert --execute``, gets a still instead of the widget.
 """
 
 from __future__ import annotations
@@ -13,8 +14,10 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.errors import LabError
+from labsupport.processes.notebook_kernel import is_batch_run
 from labsupport.view.cards import Card
 from labsupport.view.player import sources
+from labsupport.view.widget_scripts import exportable
 
 # live.js names the cell in the span, if the front end lets it read the notebook.
 ENDED = (
@@ -65,11 +68,12 @@ class Live(Card):
             self._widget = _kind()()
             self._widget.on_msg(lambda _, told, __: self._clicked(told["do"], told.get("value")))
         self.show()
-        return self._widget
+        return exportable(self._widget)
 
     def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
         """Return the widget, with static HTML and text for front ends that do not support widgets."""
-        return self.widget._repr_mimebundle_()[0] | super()._repr_mimebundle_()
+        widget = {} if is_batch_run() else self.widget._repr_mimebundle_()[0]
+        return widget | super()._repr_mimebundle_()
 
 
 class Choices(Live):

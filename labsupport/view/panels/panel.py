@@ -345,7 +345,8 @@ class Panel(Live):
     def html(self) -> str:
         if self._last_views:
             return self._last_views[0]
-        return self._snapshot() if self._system or self._has_readings else self.table().page()
+        is_experiment = self._system or self._has_readings or self._experiment.challenges
+        return self._snapshot() if is_experiment else self.table().page()
 
     def text(self) -> str:
         return self._last_views[1] if self._last_views else "\n".join([super().text(), *self._experiment.lines()])

@@ -6,6 +6,8 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
+import sys
 
 import nbformat
 import pytest
@@ -14,12 +16,52 @@ from nbclient import NotebookClient
 from nbconvert import HTMLExporter
 from playwright.sync_api import expect
 
-pytestmark = pytest.mark.long  # These tests run a whole lesson again.
+from tests.view.in_jupyterlab.conftest import write_notebook
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 LESSON = "00_start_here"
 THEMES = ("light", "dark")
 CELL_S = 180  # The timeout for one cell allows for a busy machine.
+SETUP = """
+import ipywidgets as widgets
+from labsupport import ByHand, Node, Panel, Sliders, World, message, predict
+from labsupport.view.cards import Table
+
+@message
+class Ping:
+    number: int
+
+class Pinger(Node):
+    def on_start(self, ctx):
+        ctx.send("n2", Ping(1))
+
+    def on_ping(self, message, sender, ctx):
+        pass
+
+def simulate(luck):
+    world = World(Pinger, nodes=2, seed=luck)
+    world.run(until_s=1.0)
+    return world
+
+def panel_with(goal):
+    panel = Panel(simulate(1))
+    panel.challenge(goal, lambda seen: False)
+    return panel
+
+greet = widgets.Button(description="Greet")
+greet.on_click(lambda button: print("Hello <reader>"))
+"""
+# Each cell displays one kind of live view, which must show the text beside it.
+VIEWS = {
+    'predict("99-export", "Will it be exported?", ["yes", "no"])': "Will it be exported?",
+    "Sliders(simulate, luck=(1, 5))": "luck",
+    "ByHand(Pinger, nodes=2)": "ping(number=1)",
+    'panel_with("A bare panel")': "A bare panel",
+    'widgets.VBox([widgets.IntSlider(), panel_with("In a layout").widget])': "In a layout",
+    'widgets.VBox([Table("A card", ("name",), [("row",)]).widget])': "A card",
+    'panel_with("Ended by the next cell").play(widgets.IntSlider())': "Ended by the next cell",
+    'panel_with("Still running").play(greet, keep_running=True)': "Still running",
+}
 
 
 @pytest.fixture(scope="module")
@@ -31,7 +73,6 @@ def exported(tmp_path_factory):
         notebook,
         timeout=CELL_S,
         kernel_name="python3",
-        store_widget_state=False,
         shutdown_kernel="immediate",
         resources={"metadata": {"path": str(folder)}},
     )
@@ -60,6 +101,7 @@ def page(new_context, exported, theme):
     assert errors == []
 
 
+@pytest.mark.long  # It runs a whole lesson again.
 @pytest.mark.parametrize("theme", THEMES)
 def test_diagrams_panel_tables_and_verdicts_render_without_a_kernel(page, theme, screenshot):
     diagrams = page.locator("figure.lab-st")
@@ -81,6 +123,7 @@ def test_diagrams_panel_tables_and_verdicts_render_without_a_kernel(page, theme,
     screenshot(page, f"exported_by_hand_{theme}")
 
 
+@pytest.mark.long  # It runs a whole lesson again.
 @pytest.mark.parametrize("theme", THEMES)
 def test_axe_finds_no_serious_accessibility_violation_in_cell_outputs(page):
     found = Axe().run(page, context={"include": [[".jp-OutputArea-output"]]}).response
@@ -92,3 +135,54 @@ def test_axe_finds_no_serious_accessibility_violation_in_cell_outputs(page):
         for node in each["nodes"]
     ]
     assert serious == [], "\n".join(serious)
+
+
+def export(file, *options):
+    """Export a notebook as a user does, and return the page's file."""
+    command = [sys.executable, "-m", "nbconvert", *options, "--to", "html", file.name]
+    subprocess.run(command, cwd=file.parent, env={**os.environ, "PYTHONPATH": str(ROOT)}, check=True)
+    return file.with_suffix(".html")
+
+
+def open_offline(context, file):
+    """Open an exported page without a network, and assert that each cell shows its view once."""
+    context.route(re.compile("^https?:"), lambda route: route.abort())
+    page = context.new_page()
+    page.goto(file.as_uri())
+    outputs = page.locator(".jp-Cell ~ .jp-Cell .jp-OutputArea")  # This leaves out the setup.
+    expect(outputs).to_have_count(len(VIEWS))
+    for output, text in zip(outputs.all(), VIEWS.values(), strict=True):
+        assert text in output.inner_text() and "no longer live" not in output.inner_text()
+        expect(output.locator(".jp-OutputArea-child:visible")).to_have_count(1)
+    return page
+
+
+def test_nbconvert_with_its_defaults_runs_a_notebook_and_shows_every_live_view_offline(new_context, tmp_path):
+    write_notebook(tmp_path / "views.ipynb", [SETUP, *VIEWS])
+    file = export(tmp_path / "views.ipynb", "--execute")
+    assert (
+        file.read_text().count('<script type="application/vnd.jupyter.widget-view+json">') == 2
+    )  # These are the layouts.
+    with new_context() as context:
+        open_offline(context, file)
+
+
+def test_a_notebook_that_jupyterlab_saved_is_exported_with_the_last_state_of_its_views(
+    open_notebook, lab, new_context, screenshot
+):
+    notebook = open_notebook(SETUP, *VIEWS)
+    assert notebook.run_all()
+    expect(notebook.page.locator(".lab-live")).to_have_count(len(VIEWS) - 2)  # One is a card, and one has ended.
+    notebook.page.get_by_label("no", exact=True).check()
+    notebook.page.get_by_role("button", name="Next", exact=True).click()
+    expect(notebook.page.get_by_text("Step 1 of 1")).to_be_visible()
+    notebook.page.get_by_role("button", name="Greet").click()
+    expect(notebook.page.locator(".jp-OutputArea").get_by_text("Hello <reader>")).to_be_visible()
+    notebook.saved()
+    with new_context() as context:
+        page = open_offline(context, export(lab["course"] / "lessons" / f"{notebook.name}.ipynb"))
+        expect(page.get_by_label("no", exact=True)).to_be_checked()
+        expect(page.get_by_text("Step 1 of 1")).to_be_visible()
+        expect(page.locator(".jp-OutputArea").get_by_text("Hello <reader>")).to_be_visible()
+        expect(page.locator(".lab-live button:visible")).to_have_count(0)
+        screenshot(page, "exported_saved_notebook", full_page=True)
