@@ -1,4 +1,4 @@
-# The whole course in one image, for `docker compose up lab` and for the dev container. See docs/install.md.
+# The course's servers and Python environment, for `docker compose up lab` and for the dev container. See docs/install.md.
 FROM debian:13-slim
 
 # Cassandra needs Java 17, which Debian 13 no longer packages.
@@ -12,23 +12,21 @@ RUN apt-get update \
         etcd-server gearman-job-server nats-server thrift-compiler ${rabbitmq:-} ${postgresql:-} ${valkey:-} \
     && rm -rf /var/lib/apt/lists/*
 
-# On Linux, this must be the ID of the user who owns the mounted lessons. The image may already have it, as it has 0.
+# On Linux, this must be the ID of the user who owns the mounted folder. The image may already have it, as it has 0.
 ARG LAB_UID=1000
 RUN useradd --create-home --shell /bin/bash --non-unique --uid "$LAB_UID" learner \
-    && install --directory --owner learner /home/learner/course /home/learner/course/lessons
+    && install --directory --owner learner /home/learner/host /home/learner/host/lessons
 USER learner
-ENV HOME=/home/learner
-WORKDIR /home/learner/course
+# The environment lies outside the mounted folder, whose own .venv belongs to the host.
+ENV HOME=/home/learner LAB_IMAGE_VENV=/home/learner/course/.venv
+WORKDIR /home/learner/host
 
-# The notebooks are mounted and not copied, so editing them never invalidates the downloads.
+# Only `fetch` needs these files. docker-compose.yml mounts the whole course over them.
 COPY --chown=learner pyproject.toml pytest_labsupport.py requirements.txt ./
 COPY --chown=learner labsupport labsupport
 COPY --chown=learner lessons/idl lessons/idl
-RUN python3 -m labsupport fetch && .venv/bin/uv cache clean
+RUN python3 -m labsupport fetch && "$LAB_IMAGE_VENV/bin/uv" cache clean
 
-# docker-compose.yml mounts the host's folder there. A mount of solutions/ would create it in a learners' edition.
-RUN ln -s ../host/solutions solutions
-
-ENV PATH=/home/learner/course/.venv/bin:$PATH LANG=C.UTF-8
+ENV PATH=$LAB_IMAGE_VENV/bin:$PATH LANG=C.UTF-8
 EXPOSE 8888
 CMD ["python3", "-m", "labsupport", "lab", "--no-browser", "--ip", "0.0.0.0", "--port", "8888"]

@@ -17,11 +17,10 @@ services:
       args: {LAB_UID: "${LAB_UID:-1000}"}
     init: true  # The lessons kill many processes, and an init process must reap their children.
     ports: ["127.0.0.1:8888:8888"]
-    volumes: ["./lessons:/home/learner/course/lessons", ".:/home/learner/host"]
-    working_dir: /home/learner/course/lessons  # Files that a command creates, such as raft.py, must outlive the container.
+    volumes: [".:/home/learner/host"]
+    working_dir: /home/learner/host
     environment:
-      PYTHONPATH: /home/learner/course
-      LAB_HOST_FOLDER: /home/learner/host  # `update` works on this folder, and the image links to its solutions/.
+      LAB_IMAGE_VENV: /home/learner/course/.venv  # An image of 1.6.0 or earlier does not set this itself.
       # Git must accept a clone that has another owner, and files with Windows line endings.
       GIT_CONFIG_COUNT: "2"
       GIT_CONFIG_KEY_0: safe.directory

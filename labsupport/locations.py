@@ -21,8 +21,15 @@ DEFAULT_FOLDER = "distributed-systems"
 RECORD_FILE = ".lab-course.json"  # Marks a working folder, and lists the versions of the files that it was given.
 TOUR_FOLDER = "tour"  # The tour's notebooks are in this subfolder of lessons/ and of solutions/.
 PROGRESS_FILE = ".lab-progress.jsonl"
-# In the course's container, this variable names the place where docker-compose.yml mounts the host's folder.
-HOST_FOLDER_VARIABLE = "LAB_HOST_FOLDER"
+COMPOSE_MOUNT = Path("/home/learner/host")  # docker-compose.yml mounts the course there.
+IN_COMPOSE = COURSE == COMPOSE_MOUNT
+# The Dockerfile names its environment in this variable, because a .venv in the mounted folder belongs to the host.
+IMAGE_VENV_VARIABLE = "LAB_IMAGE_VENV"
+
+
+def venv_of(checkout: Path) -> Path:
+    """Return the folder of a checkout's Python environment."""
+    return Path(os.environ.get(IMAGE_VENV_VARIABLE) or checkout / ".venv")
 
 
 def is_checkout(folder: Path) -> bool:

@@ -14,7 +14,6 @@ from jupyter_server.auth.decorator import authorized
 from jupyter_server.base.handlers import APIHandler
 from tornado import web
 
-from labsupport import locations
 from labsupport.files import SAVED_TEXT_FOLDER
 from labsupport.publish import backups
 from labsupport.workspace.saved_text import SavedText, removed_lines
@@ -25,19 +24,17 @@ class Keeper:
 
     def __init__(self, root: Path, course: Path, log: Any) -> None:
         self._root = root
-        self._course = course
+        self.course = course
         self._log = log
         self._has_warned = False
-        # A container loses its own files, so there the versions go to the host's folder, as the backups of `update` do.
-        self.home = Path(os.environ.get(locations.HOST_FOLDER_VARIABLE) or course)
 
     def saved_text(self, path: str) -> SavedText | None:
         """Return the versions of the file at an API path, or None unless it is a notebook in the course's folder."""
         file = self._file(path)
-        for place, course in ((file, self._course), (file.resolve(), self._course.resolve())):
+        for place, course in ((file, self.course), (file.resolve(), self.course.resolve())):
             if place.suffix == ".ipynb" and place.is_relative_to(course):
                 name = place.relative_to(course)
-                return None if name.parts[0] == backups.FOLDER else SavedText(self.home, name)
+                return None if name.parts[0] == backups.FOLDER else SavedText(self.course, name)
         return None
 
     def before_save(self, model: dict[str, Any], path: str, **_: Any) -> None:
@@ -61,7 +58,7 @@ class Keeper:
     def describe(self, version: Path) -> dict[str, str]:
         """Return a version's path relative to backups/, and the time at which it was saved."""
         modified = datetime.datetime.fromtimestamp(version.stat().st_mtime, datetime.timezone.utc)
-        path = version.relative_to(self.home / backups.FOLDER)
+        path = version.relative_to(self.course / backups.FOLDER)
         return {"path": path.as_posix(), "last_modified": modified.isoformat()}
 
     def _file(self, path: str) -> Path:
@@ -112,7 +109,7 @@ class DriveHandler(_Handler):
         if path.endswith("/checkpoints"):
             self.finish("[]")
             return
-        folder = self.keeper.home / backups.FOLDER / SAVED_TEXT_FOLDER
+        folder = self.keeper.course / backups.FOLDER / SAVED_TEXT_FOLDER
         version = Path(os.path.normpath(folder / path))
         if not version.is_relative_to(folder) or version.suffix != ".ipynb" or not version.is_file():
             raise web.HTTPError(404, "This version is no longer kept.")

@@ -181,7 +181,7 @@ def low_limits() -> list[Problem]:
 def _running_kernel(has_package_problems: bool) -> list[Problem]:
     """Report a kernel that belongs to another copy of the course, or an unsuitable one that should be .venv's."""
     checkout = next(filter(locations.is_checkout, (Path.cwd(), *Path.cwd().parents)), None)
-    if checkout is None or not (python := checkout / ".venv" / "bin" / "python").exists():
+    if checkout is None or not (python := locations.venv_of(checkout) / "bin" / "python").exists():
         return []
     do = f"select {python} as the notebook's kernel"
     if checkout != locations.COURSE:

@@ -135,7 +135,7 @@ def _problems(lessons: Path) -> list[str]:
     if unwritable := [path for path in paths if not os.access(path, os.W_OK)]:
         cause = "it is read-only, or belongs to another user"
         remedy = "make it writable, or work in your own copy of the course"
-        if locations.HOST_FOLDER_VARIABLE in os.environ:
+        if locations.IN_COMPOSE:
             cause = f"the container's user has the ID {os.getuid()}, and your files have another owner"
             remedy = "stop the container, and run `LAB_UID=$(id -u) docker compose up --build lab`"
         problems.append(str(SetupError(f"Your work cannot be saved in {unwritable[0]}.", cause=cause, do=remedy)))

@@ -50,7 +50,7 @@ from labsupport.processes import cancellation, orphans, proxies, user_packages
 from labsupport.processes.owned import OwnedProcess
 
 ROOT = locations.COURSE
-VENV = ROOT / ".venv"
+VENV = locations.venv_of(ROOT)
 INSTALLED_LOCK = "labsupport-requirements.txt"
 RELOCATABLE = "relocatable = true\n"  # With this in pyvenv.cfg, uv writes scripts that survive moving the course.
 PACKAGES = Path(sysconfig.get_path("purelib"))  # The site-packages of the running Python.

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import argparse
-import os
 import shlex
 import sys
 from pathlib import Path
 
 from labsupport import formats, locations
 from labsupport.errors import LabError, LearnerError
-from labsupport.locations import HOST_FOLDER_VARIABLE
 from labsupport.publish import conversion, edition
 from labsupport.workspace import carry_over, clone, contents, download, in_place
 from labsupport.workspace.folder import Folder, Record, opened, version_numbers
@@ -58,17 +56,11 @@ def init(arguments: argparse.Namespace) -> int:
 
 def update(arguments: argparse.Namespace) -> int:
     """Run ``update``. Return 1 if a file could not be updated."""
-    host_folder = os.environ.get(HOST_FOLDER_VARIABLE)
-    path = Path(host_folder) if host_folder else locations.working_folder()
-    if host_folder and not locations.is_checkout(path):
-        raise LearnerError(
-            f"{HOST_FOLDER_VARIABLE} is {path}, which is not a copy of the course.",
-            do="run `docker compose` in the course's folder, or unset this variable outside Docker",
-        )
+    path = locations.working_folder()
     source = carry_over.find_course(arguments.source, path) if arguments.source else None
     new = None
     if arguments.edition:
-        new = download.read(path / arguments.edition if host_folder else arguments.edition)
+        new = download.read(arguments.edition)
         in_place.require_applicable(new, path)
     if locations.is_checkout(path):
         _finish_earlier_update(path)
@@ -86,9 +78,9 @@ def update(arguments: argparse.Namespace) -> int:
             native = f"download the new zip file, and run `{locations.PROGRAM} update PATH/TO/course.zip`"
             raise LearnerError(
                 "Your course came as a zip file, so it cannot fetch a new version itself.",
-                do=docker if host_folder else native,
+                do=docker if locations.IN_COMPOSE else native,
             )
-        elif host_folder:
+        elif locations.IN_COMPOSE:
             raise LearnerError(
                 "Your course folder is not a Git clone, so it cannot fetch a new version of the course.",
                 do=f"unpack the new version into another folder, and run `{DOCKER_UPDATE_FROM}` there",
@@ -101,8 +93,6 @@ def update(arguments: argparse.Namespace) -> int:
             )
         if source is not None:
             carry_over.carry_over(source, folder)
-        elif host_folder and folder.notes:
-            folder.notes.append("To get the new checks too, restart with `docker compose up --build lab`.")
     if not (folder.changed or folder.notes or folder.problems):
         print("The lessons are up to date.")
     return _report(folder)

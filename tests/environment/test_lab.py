@@ -192,10 +192,10 @@ def test_allow_root_is_set_only_for_the_root_user(user, allowed, monkeypatch):
 @pytest.mark.parametrize("name", ["", lab.FIRST_LESSON], ids=["folder", "notebook"])
 def test_unwritable_lessons_get_a_warning_that_names_lab_uid_only_in_the_container(name, tmp_path, monkeypatch):
     (tmp_path / lab.FIRST_LESSON).touch()
-    monkeypatch.delenv("LAB_HOST_FOLDER", raising=False)
+    monkeypatch.setattr(lab.locations, "IN_COMPOSE", False)
     assert "cannot be saved" not in str(lab._problems(tmp_path))
     monkeypatch.setattr(os, "access", lambda path, mode: path != tmp_path / name)  # Root can write to any file.
     warning = lab._problems(tmp_path)[-1]
     assert f"cannot be saved in {tmp_path / name}." in warning and "LAB_UID" not in warning
-    monkeypatch.setenv("LAB_HOST_FOLDER", str(tmp_path))
+    monkeypatch.setattr(lab.locations, "IN_COMPOSE", True)
     assert "LAB_UID" in lab._problems(tmp_path)[-1]

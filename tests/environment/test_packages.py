@@ -103,6 +103,22 @@ def test_changed_requirements_are_installed_into_the_existing_environment(begun)
     assert (begun.venv / "kept").exists()
 
 
+def test_a_container_builds_and_updates_its_own_environment_and_leaves_the_hosts_alone(begun, tmp_path):
+    def hosts_files():
+        return {path: path.lstat().st_mtime_ns for path in begun.venv.rglob("*")}
+
+    (begun.venv / "bin" / "python").unlink()
+    (begun.venv / "bin" / "python").symlink_to("/the/hosts/python")
+    before = hosts_files()
+    image = tmp_path / "image" / ".venv"
+    assert answer(begun.run("progress", LAB_IMAGE_VENV=str(image))) == [str(image), 1]
+    begun.require("tiny==2", f"uv=={metadata.version('uv')}")
+    assert answer(begun.run("progress", python=image / "bin" / "python", LAB_IMAGE_VENV=str(image))) == [str(image), 2]
+    assert hosts_files() == before
+    command = [image / "bin" / "python", "-c", "import labsupport; print(labsupport.__file__)"]
+    assert subprocess.check_output(command, text=True, cwd="/") == f"{begun.root}/labsupport/__init__.py\n"
+
+
 def test_packages_can_be_installed_from_a_folder_without_an_index(begun, wheels):
     begun.require("tiny==2", f"uv=={metadata.version('uv')}")
     result = begun.run("progress", PIP_NO_INDEX="1", PIP_FIND_LINKS=str(wheels))

@@ -4,35 +4,35 @@ from __future__ import annotations
 
 import fnmatch
 import json
-import os
 import re
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import yaml
 
-from labsupport import cli
+from labsupport import cli, locations
 from labsupport.environment import ROOT, lab
 from labsupport.publish import edition, release
 from labsupport.services import Cassandra, Etcd, Gearman, RabbitMQ, Spark, thrift
 from labsupport.services.install import java
-from tests import given
 
 DOCKERFILE = (ROOT / "Dockerfile").read_text()
+SERVICE = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]["lab"]
+VENV = SERVICE["environment"]["LAB_IMAGE_VENV"]
 
 
 def arguments_of(instruction):
     return re.findall(rf"^{instruction} (.*)$", DOCKERFILE, re.MULTILINE)
 
 
-def test_the_image_serves_the_mounted_lessons_on_the_port_that_is_published_to_this_machine_only():
-    service = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]["lab"]
+def test_the_image_serves_the_mounted_course_on_the_port_that_is_published_to_this_machine_only():
     arguments = cli._parser().parse_args(json.loads(arguments_of("CMD")[0])[3:])
     assert "--ServerApp.ip=0.0.0.0" in lab._settings(ROOT, arguments.port, browser=False, ip=arguments.ip)
-    assert service["ports"] == [f"127.0.0.1:{arguments.port}:{arguments.port}"]
-    assert service["working_dir"] == f"{arguments_of('WORKDIR')[0]}/lessons"
-    assert f"./lessons:{service['working_dir']}" in service["volumes"]
+    assert SERVICE["ports"] == [f"127.0.0.1:{arguments.port}:{arguments.port}"]
+    assert [SERVICE["working_dir"]] == arguments_of("WORKDIR") == [str(locations.COMPOSE_MOUNT)]
+    assert SERVICE["volumes"] == [f".:{SERVICE['working_dir']}"]
 
 
 def test_the_image_can_be_built_from_the_learners_edition():
@@ -60,29 +60,23 @@ def test_the_dev_container_uses_the_images_user_and_python():
     assert (ROOT / ".devcontainer" / settings["build"]["dockerfile"]).samefile(ROOT / "Dockerfile")
     assert [settings["remoteUser"]] == arguments_of("USER")
     python = settings["customizations"]["vscode"]["settings"]["python.defaultInterpreterPath"]
-    assert python == f"{arguments_of('WORKDIR')[0]}/.venv/bin/python"
+    assert python == f"{VENV}/bin/python"
 
 
-def test_hint_grade_and_pytest_in_the_images_layout_find_the_solutions_of_the_hosts_clone(tmp_path):
-    service = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]["lab"]
-    image = tmp_path / arguments_of("WORKDIR")[0].lstrip("/")
-    host = tmp_path / service["environment"]["LAB_HOST_FOLDER"].lstrip("/")
-    shutil.copytree(ROOT / "labsupport", image / "labsupport")
-    shutil.copytree(given.lessons(), image / "lessons")
-    shutil.copy(ROOT / "pyproject.toml", image)
-    [link] = [line for line in arguments_of("RUN") if line.startswith("ln ")]
-    subprocess.run(link.split(), cwd=image, check=True)
+def test_the_images_environment_is_outside_the_mounted_folder():
+    assert f"LAB_IMAGE_VENV={VENV}" in DOCKERFILE and locations.IMAGE_VENV_VARIABLE == "LAB_IMAGE_VENV"
+    assert not Path(VENV).is_relative_to(SERVICE["working_dir"])
 
-    def python(*arguments):
-        variables = os.environ | {"PYTHONPATH": str(image), "LAB_HOST_FOLDER": str(host), "LAB_REQUIRED": "00"}
-        return subprocess.check_output([sys.executable, *arguments], cwd=image / "lessons", env=variables, text=True)
 
-    hint = "import labsupport; print(labsupport.hint('00.1', solution=True))"
-    assert "no solution to this exercise" in python("-c", hint)
-    shutil.copytree(ROOT / "solutions", host / "solutions")
-    assert "def " in python("-c", hint)
-    assert "--out" in python("-m", "labsupport", "grade", "--help")
-    assert "1 passed" in python("-m", "labsupport", "pytest", "solutions", "-k", "00.1")
+def test_the_files_that_the_image_copies_are_enough_to_start_fetch(tmp_path):
+    for line in arguments_of("COPY"):
+        if not line.startswith("--from"):
+            *sources, target = line.split()[1:]
+            for source in sources:
+                copy = shutil.copytree if (ROOT / source).is_dir() else shutil.copy
+                copy(ROOT / source, tmp_path / target)
+    command = [sys.executable, "-m", "labsupport", "fetch", "--help"]
+    assert "fetch" in subprocess.check_output(command, cwd=tmp_path, text=True)
 
 
 def test_every_workflow_names_the_version_of_its_runner():

@@ -11,7 +11,6 @@ import pytest
 from jupyter_server.services.contents.filemanager import AsyncFileContentsManager
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 
-from labsupport import locations
 from labsupport.cli.saved_text_routes import Keeper
 from labsupport.grading.intake import submissions
 from labsupport.workspace import saved_text
@@ -51,7 +50,6 @@ class Server:
 
 @pytest.fixture
 def server(tmp_path, monkeypatch):
-    monkeypatch.delenv(locations.HOST_FOLDER_VARIABLE, raising=False)
     monkeypatch.setattr("os.fsync", lambda descriptor: None)  # These tests save a thousand times.
     return Server(tmp_path)
 
@@ -178,12 +176,6 @@ def test_only_the_courses_notebooks_get_versions_and_the_backups_of_an_update_st
     for number in range(2 * saved_text.MAX_VERSIONS):
         server.save(notebook_with(f"answer = {number}"))
     assert "elsewhere" in update.read_text()
-
-
-def test_a_container_keeps_the_versions_in_the_hosts_folder(tmp_path, monkeypatch):
-    monkeypatch.setenv(locations.HOST_FOLDER_VARIABLE, str(tmp_path / "host"))
-    Server(tmp_path).save(notebook_with("answer"))
-    assert list(tmp_path.glob("host/backups/**/*.ipynb"))
 
 
 def test_git_ignores_the_versions_in_any_repository(server):

@@ -233,11 +233,10 @@ def test_generated_terms_keep_every_answer_and_deliver_every_correction(seed, ho
         assert {name: (home / name).read_bytes() for name in OWN} == OWN
 
 
-def test_the_container_finds_the_zip_file_in_the_hosts_folder(home, release, monkeypatch, capsys):
-    monkeypatch.setenv(locations.HOST_FOLDER_VARIABLE, str(home))
+def test_the_container_finds_the_zip_file_in_the_hosts_folder(home, release, monkeypatch):
+    monkeypatch.chdir(home)
     shutil.copy(release(NEW), home)
     assert update(commands.DOCKER_UPDATE_ZIP.split()[-1]) == 0
-    assert "--build" in capsys.readouterr().out
     (home / "course.zip").unlink()
     assert_updated(home)
 
