@@ -1,8 +1,8 @@
 """Provide `Live`, the base class for interactive views, and its subclass `Choices`, a multiple-choice question.
 
 The kernel renders a view as HTML, and the browser reports clicks back to it, so one widget class serves all views. The
-last rendering stays readable in a saved notebook after the kernel has stopped, and `view/exported.js` shows it in an export
-of that notebook. A client that takes no input, such as ``nbconvert --execute``, gets a still instead of the widget.
+last rendering stays readable in a saved notebook after the kernel has stopped, and `view/exported.js` shows it in an
+export of that notebook. A batch client, such as ``nbconvert --execute``, gets a still instead of the widget.
 """
 
 from __future__ import annotations
