@@ -18,8 +18,9 @@ services:
     init: true  # The lessons kill many processes, and an init process must reap their children.
     ports: ["127.0.0.1:8888:8888"]
     volumes: [".:/home/learner/host"]
-    working_dir: /home/learner/host
+    working_dir: /home/learner/host/lessons  # Files that a command creates, such as raft.py, belong there.
     environment:
+      PYTHONPATH: /home/learner/host
       LAB_IMAGE_VENV: /home/learner/course/.venv  # An image of 1.6.0 or earlier does not set this itself.
       # Git must accept a clone that has another owner, and files with Windows line endings.
       GIT_CONFIG_COUNT: "2"

@@ -60,7 +60,7 @@ def update(arguments: argparse.Namespace) -> int:
     source = carry_over.find_course(arguments.source, path) if arguments.source else None
     new = None
     if arguments.edition:
-        new = download.read(arguments.edition)
+        new = download.read(path / arguments.edition if locations.IN_COMPOSE else arguments.edition)
         in_place.require_applicable(new, path)
     if locations.is_checkout(path):
         _finish_earlier_update(path)

@@ -31,8 +31,9 @@ def test_the_image_serves_the_mounted_course_on_the_port_that_is_published_to_th
     arguments = cli._parser().parse_args(json.loads(arguments_of("CMD")[0])[3:])
     assert "--ServerApp.ip=0.0.0.0" in lab._settings(ROOT, arguments.port, browser=False, ip=arguments.ip)
     assert SERVICE["ports"] == [f"127.0.0.1:{arguments.port}:{arguments.port}"]
-    assert [SERVICE["working_dir"]] == arguments_of("WORKDIR") == [str(locations.COMPOSE_MOUNT)]
-    assert SERVICE["volumes"] == [f".:{SERVICE['working_dir']}"]
+    assert [SERVICE["environment"]["PYTHONPATH"]] == arguments_of("WORKDIR") == [str(locations.COMPOSE_MOUNT)]
+    assert SERVICE["volumes"] == [f".:{locations.COMPOSE_MOUNT}"]
+    assert SERVICE["working_dir"] == f"{locations.COMPOSE_MOUNT}/lessons"  # Users' scripts have relative paths.
 
 
 def test_the_image_can_be_built_from_the_learners_edition():
@@ -65,7 +66,7 @@ def test_the_dev_container_uses_the_images_user_and_python():
 
 def test_the_images_environment_is_outside_the_mounted_folder():
     assert f"LAB_IMAGE_VENV={VENV}" in DOCKERFILE and locations.IMAGE_VENV_VARIABLE == "LAB_IMAGE_VENV"
-    assert not Path(VENV).is_relative_to(SERVICE["working_dir"])
+    assert not Path(VENV).is_relative_to(locations.COMPOSE_MOUNT)
 
 
 def test_the_files_that_the_image_copies_are_enough_to_start_fetch(tmp_path):

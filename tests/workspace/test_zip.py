@@ -234,7 +234,8 @@ def test_generated_terms_keep_every_answer_and_deliver_every_correction(seed, ho
 
 
 def test_the_container_finds_the_zip_file_in_the_hosts_folder(home, release, monkeypatch):
-    monkeypatch.chdir(home)
+    monkeypatch.setattr(locations, "IN_COMPOSE", True)
+    monkeypatch.chdir(home / "lessons")
     shutil.copy(release(NEW), home)
     assert update(commands.DOCKER_UPDATE_ZIP.split()[-1]) == 0
     (home / "course.zip").unlink()
