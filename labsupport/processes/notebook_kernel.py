@@ -29,14 +29,6 @@ def running_cell_id() -> str:
         return ""
 
 
-def is_batch_run() -> bool:
-    """Return whether the cell's client sends no cell ID and declares that it takes no input, as nbclient does."""
-    try:
-        return not running_cell_id() and ipython_shell().kernel.get_parent()["content"]["allow_stdin"] is False
-    except (AttributeError, KeyError, TypeError):
-        return False
-
-
 def this_run() -> tuple[str, int]:
     """Return the ID of the running notebook cell and its execution count, or ("", 0) if they are unknown."""
     cell = running_cell_id()

@@ -2,7 +2,7 @@
 
 The kernel renders a view as HTML, and the browser reports clicks back to it, so one widget class serves all views. The
 last rendering stays readable in a saved notebook after the kernel has stopped, and `view/exported.js` shows it in an
-export of that notebook. A batch client, such as ``nbconvert --execute``, gets a still instead of the widget.
+export of that notebook.
 """
 
 from __future__ import annotations
@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.errors import LabError
-from labsupport.processes.notebook_kernel import is_batch_run
 from labsupport.view.cards import Card
 from labsupport.view.player import sources
 from labsupport.view.widget_scripts import exportable
@@ -72,8 +71,7 @@ class Live(Card):
 
     def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
         """Return the widget, with static HTML and text for front ends that do not support widgets."""
-        widget = {} if is_batch_run() else self.widget._repr_mimebundle_()[0]
-        return widget | super()._repr_mimebundle_()
+        return self.widget._repr_mimebundle_()[0] | super()._repr_mimebundle_()
 
 
 class Choices(Live):

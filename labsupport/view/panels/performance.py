@@ -18,7 +18,7 @@ from typing import Any
 from labsupport import statements
 from labsupport.errors import LearnerError
 from labsupport.kernel import hooks
-from labsupport.processes.notebook_kernel import ipython_shell, is_batch_run, running_cell_id
+from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.charts.readings import is_number
 from labsupport.view.panels.experiment import Experiment
@@ -48,14 +48,11 @@ class Performance:
             if not isinstance(knob, ipywidgets.Widget):
                 raise LearnerError(f"{knob!r} is not a widget.", do="pass each knob, as in panel.play(slider, button)")
             self._follow(knob, experiment)
-        self._widgets: dict[str, Any] = {}
-        if not is_batch_run():
-            row = ipywidgets.HBox(knobs, layout={"flex_flow": "row wrap", "grid_gap": "0 12px"})
-            view = panel.widget
-            column = ipywidgets.VBox([row, view]).add_class("lab-experiment")
-            self._widgets[WIDGET_MIME] = column.get_view_spec()
-            for widget in (row, row.layout, column, column.layout, view):
-                self._undo.callback(widget.close)
+        row = ipywidgets.HBox(knobs, layout={"flex_flow": "row wrap", "grid_gap": "0 12px"})
+        column = ipywidgets.VBox([row, panel.widget]).add_class("lab-experiment")
+        self._view = column.get_view_spec()
+        for widget in (row, row.layout, column, column.layout, panel.widget):
+            self._undo.callback(widget.close)
         self._handle: Any = None
         # With the cell's context, the last update belongs to this cell. nbclient fails on it otherwise.
         self._context = contextvars.copy_context()
@@ -109,7 +106,7 @@ class Performance:
         return {"text/html": self.panel.page(), "text/plain": self.panel.text()}
 
     def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
-        return self._widgets | self._still()
+        return {WIDGET_MIME: self._view, **self._still()}
 
     def end(self) -> None:
         """Replace the widgets with the panel's last picture, which needs no kernel."""

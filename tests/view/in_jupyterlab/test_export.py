@@ -16,6 +16,7 @@ from nbclient import NotebookClient
 from nbconvert import HTMLExporter
 from playwright.sync_api import expect
 
+from labsupport.processes.widget_callbacks import WIDGET_MIME
 from tests.view.in_jupyterlab.conftest import write_notebook
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -160,9 +161,8 @@ def open_offline(context, file):
 def test_nbconvert_with_its_defaults_runs_a_notebook_and_shows_every_live_view_offline(new_context, tmp_path):
     write_notebook(tmp_path / "views.ipynb", [SETUP, *VIEWS])
     file = export(tmp_path / "views.ipynb", "--execute")
-    assert (
-        file.read_text().count('<script type="application/vnd.jupyter.widget-view+json">') == 2
-    )  # These are the layouts.
+    # Voila and testbook use the same client as nbconvert, and need the widgets.
+    assert file.read_text().count(f'<script type="{WIDGET_MIME}">') == len(VIEWS)
     with new_context() as context:
         open_offline(context, file)
 
