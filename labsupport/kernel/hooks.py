@@ -54,6 +54,7 @@ class AfterCell(Slot):
     SIMULATIONS = "redraw the live simulation"  # view.panels.performance
     UNSHOWN_RESULTS = "show the result of a check or a hint"  # notebook.shown_once
     FAILING_RUN = "open the failing run"  # notebook.debugger, whose viewer belongs below the verdict
+    EXPORT_SCRIPT = "prepare the cell's widgets for an export"  # view.widget_scripts
 
 
 EVENT_OF: dict[type[Slot], str] = {

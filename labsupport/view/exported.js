@@ -4,6 +4,7 @@
 document.addEventListener("DOMContentLoaded", () => {
   const scriptsOf = kind => [...document.querySelectorAll(`script[type="application/vnd.jupyter.widget-${kind}+json"]`)];
   const models = scriptsOf("state").map(script => JSON.parse(script.textContent).state)[0] ?? {};
+  const isOurs = state => state._dom_classes?.includes("lab-exported");
 
   // Return the state of a widget and of all widgets in its layout.
   function statesOf(id) {
@@ -12,7 +13,7 @@ document.addEventListener("DOMContentLoaded", () => {
   }
 
   function htmlOf(state) {
-    if (state.page) return `<style>${state._css}</style><div class="lab-live lab-silent">${state.page}</div>`;
+    if (state.page && isOurs(state)) return `<style>${state._css}</style><div class="lab-live lab-silent">${state.page}</div>`;
     if (state._model_name === "HTMLModel") return state.value ?? "";
     return (state.outputs ?? []).map(htmlOfOutput).join("");
   }
@@ -27,7 +28,7 @@ document.addEventListener("DOMContentLoaded", () => {
 
   for (const script of scriptsOf("view")) {
     const states = statesOf(JSON.parse(script.textContent).model_id);
-    if (!states.some(state => state._dom_classes?.includes("lab-exported"))) continue;
+    if (!states.some(isOurs)) continue;
     const output = script.parentElement;
     output.innerHTML = states.map(htmlOf).join("");
     for (const notice of output.querySelectorAll(".lab-ended")) notice.remove();

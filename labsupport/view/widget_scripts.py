@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from labsupport.kernel import hooks
 from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell
 from labsupport.processes.widget_callbacks import EXPORTED_CLASS
 from labsupport.view.player import sources
@@ -20,5 +21,11 @@ def display_script(path: str) -> None:
 
 def exportable(widget: Any) -> Any:
     """Return `widget`, and arrange for an HTML export of the notebook to show its last state without a network."""
-    display_script("exported.js")
+    if hasattr(shell := ipython_shell(), "kernel"):
+        hooks.add(shell, hooks.AfterCell.EXPORT_SCRIPT, _display_export_script)
     return widget.add_class(EXPORTED_CLASS)
+
+
+def _display_export_script(cell_result: object) -> None:
+    hooks.remove(ipython_shell(), hooks.AfterCell.EXPORT_SCRIPT, _display_export_script)
+    display_script("exported.js")

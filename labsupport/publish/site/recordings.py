@@ -31,6 +31,7 @@ from labsupport.errors import LabError, SetupError, disk_errors_explained
 from labsupport.files import INCIDENT_FOLDER, locked, write_atomically
 from labsupport.lessons import catalogue
 from labsupport.processes import orphans
+from labsupport.processes.notebook_kernel import HIDDEN
 from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.publish import release
 from labsupport.publish.site import redaction
@@ -202,14 +203,18 @@ def _failure(lesson: Lesson, cell: nbformat.NotebookNode, error: Exception) -> L
 
 
 def _tidy(outputs: list[nbformat.NotebookNode], folder: Path) -> list[nbformat.NotebookNode]:
-    """Return a cell's outputs without widgets, erased status lines and the names of this machine."""
+    """Return a cell's outputs without widgets, hidden outputs and the names of this machine."""
     for output in outputs:
         data = output.get("data", {})
         data.pop(WIDGET_MIME, None)
         if "text/html" in data:
             data["text/html"] = INCIDENT_LINK.sub(r"\1", data["text/html"])
-    kept = _with_joined_streams([output for output in outputs if output.get("data") != {}])
+    kept = _with_joined_streams([output for output in outputs if not _is_blank(output)])
     return [redaction.without_machine_names(output, folder) for output in kept]
+
+
+def _is_blank(output: nbformat.NotebookNode) -> bool:
+    return "data" in output and (not output.data or output.data.get("text/html", "").startswith(HIDDEN["text/html"]))
 
 
 def _with_joined_streams(outputs: list[nbformat.NotebookNode]) -> list[nbformat.NotebookNode]:

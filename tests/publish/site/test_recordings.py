@@ -109,7 +109,7 @@ def test_paths_of_the_machine_are_replaced(cells):
 
 
 def test_widgets_are_replaced_by_static_twins(cells):
-    assert "jupyter.widget" not in json.dumps(cells)
+    assert "jupyter.widget" not in json.dumps(cells) and "lab-gone" not in json.dumps(cells)
     assert "Is 1 &lt; 2?" in html_of(cells["predict"])
     assert html_of(cells["predict"]).count('type="radio"') == 2
     assert "<svg" in html_of(cells["panel"])

@@ -163,6 +163,7 @@ def test_nbconvert_with_its_defaults_runs_a_notebook_and_shows_every_live_view_o
     file = export(tmp_path / "views.ipynb", "--execute")
     # Voila and testbook use the same client as nbconvert, and need the widgets.
     assert file.read_text().count(f'<script type="{WIDGET_MIME}">') == len(VIEWS)
+    assert file.read_text().count("function htmlOfOutput") == len(VIEWS)  # Each cell gets the script once.
     with new_context() as context:
         open_offline(context, file)
 
