@@ -120,7 +120,7 @@ def test_the_container_updates_a_clone_that_git_for_windows_made_on_the_host(tmp
     service = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]["lab"]
     monkeypatch.setattr(locations, "working_folder", lambda: host)
     monkeypatch.setattr(locations, "IN_COMPOSE", True)
-    mount = locations.COMPOSE_MOUNT
+    mount = str(locations.COMPOSE_MOUNT)
     assert f".:{mount}" in service["volumes"]
     for name in [name for name in os.environ if name.startswith(("GIT_AUTHOR", "GIT_COMMITTER"))]:
         monkeypatch.delenv(name)
