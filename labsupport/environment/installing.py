@@ -20,6 +20,7 @@ from typing import Any
 
 from labsupport.errors import SetupError
 from labsupport.processes import cancellation, orphans
+from labsupport.processes.notebook_kernel import HIDDEN
 from labsupport.processes.owned import OwnedProcess
 
 # A shell reports the death of its command as 128 plus the signal's number.
@@ -133,13 +134,13 @@ class StatusLine:
         request = self._stream.parent_header  # what the kernel was asked last: to run a cell, or something of its own
         if request.get("msg_type") == "execute_request" and request["msg_id"] != self._cell:
             self._erase()
-            self._cell, self._output = request["msg_id"], display({}, raw=True, display_id=True)
+            self._cell, self._output = request["msg_id"], display(HIDDEN, raw=True, display_id=True)
         if self._output:
             self._output.update({"text/plain": text}, raw=True)
 
     def _erase(self) -> None:
         if self._output:
-            self._output.update({}, raw=True)
+            self._output.update(HIDDEN, raw=True)
         elif self._live and not self._in_notebook:
             self._stream.write("\r\x1b[K")
             self._stream.flush()

@@ -49,7 +49,7 @@ from labsupport.notebook.slips.code import Code
 from labsupport.notebook.tour_route import running_notebook
 from labsupport.observe.child.fork_server import WarmForkServer
 from labsupport.processes import capacity
-from labsupport.processes.notebook_kernel import ipython_shell
+from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell
 from labsupport.processes.pyodide import IN_BROWSER
 from labsupport.publish import starters
 from labsupport.questions.question import Question
@@ -678,7 +678,7 @@ class NowPlaying:
     def close(self) -> None:
         """Remove the status line."""
         if self._words:
-            self._show({})
+            self._show(HIDDEN)
 
     def _show(self, bundle: dict[str, str]) -> None:
         if not self._in_kernel:
@@ -687,5 +687,5 @@ class NowPlaying:
             return
         from IPython.display import display
 
-        self._line = self._line or display({}, raw=True, display_id=True)
+        self._line = self._line or display(HIDDEN, raw=True, display_id=True)
         self._line.update(bundle, raw=True)

@@ -8,7 +8,7 @@ from typing import Any
 from labsupport.observe.crash_points import RECOVERY_S, Crashes, Sweep
 from labsupport.observe.sweep.reader import is_same
 from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
-from labsupport.processes.notebook_kernel import ipython_shell
+from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell
 from labsupport.view.workbench import CrashRow, CrashTable
 from labsupport.workbench.call import Call, lacks
 from labsupport.workbench.launching import AlternatingForkServers
@@ -94,7 +94,7 @@ def crash_at_every_message(
     finally:
         call.answer.close()
         if output:
-            output.update(_table(sweep.crashes) if sweep.crashes else {}, raw=not sweep.crashes)
+            output.update(_table(sweep.crashes) if sweep.crashes else HIDDEN, raw=not sweep.crashes)
     if not output:
         return crashes
     shown = _ShownCrashes(**vars(crashes))

@@ -9,6 +9,7 @@ import nbformat
 import pytest
 from nbclient import NotebookClient
 
+from labsupport.processes.notebook_kernel import HIDDEN
 from labsupport.view.cards import VERDICT_MIME
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -51,5 +52,5 @@ def outputs(monkeypatch, tmp_path):
 def test_the_verdict_replaces_the_progress_line(outputs):
     checked, told = outputs('print("mine")\ncells.check("99.1", print)', "print(shown)")
     assert [output.output_type for output in checked] == ["stream", "display_data", "execute_result"]
-    assert checked[1].data == {} and checked[2].data[VERDICT_MIME]["outcome"] == "pass"
+    assert checked[1].data == HIDDEN and checked[2].data[VERDICT_MIME]["outcome"] == "pass"
     assert "1 of 2: the first …" in told[0].text and "2 of 2: the second …" in told[0].text
