@@ -18,11 +18,11 @@ from typing import Any
 from labsupport import statements
 from labsupport.errors import LearnerError
 from labsupport.kernel import hooks
-from labsupport.processes.notebook_kernel import HIDDEN, ipython_shell, running_cell_id
+from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.charts.readings import is_number
 from labsupport.view.panels.experiment import Experiment
-from labsupport.view.player import sources
+from labsupport.view.widget_scripts import display_script
 
 HEAD_START_S = 0.7  # After Run All, the first picture is also the last, so it should have messages and readings.
 GENERATED_CELL_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f-]{27})?")  # JupyterLab makes a UUID, and nbformat its first part.
@@ -118,10 +118,7 @@ class Performance:
 def keep_knobs_in_view() -> None:
     """Make the notebook scroll to the widget that the running cell is about to display."""
     if running_cell_id():
-        from IPython.display import display
-
-        script = f"<script data-for-widget>{sources('keep_in_view.js')}</script>"
-        display(HIDDEN | {"text/html": HIDDEN["text/html"] + script}, raw=True)
+        display_script("keep_in_view.js")
 
 
 def _before_cell(cell: Any) -> None:
