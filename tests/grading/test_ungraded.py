@@ -3,10 +3,11 @@
 import json
 import zipfile
 
+import nbformat
 import pytest
 
 from labsupport import cli, locations
-from labsupport.grading.intake import submissions
+from labsupport.grading.intake import advice, submissions
 from labsupport.lessons import catalogue
 from tests import given
 from tests.grading.test_layouts import in_folder, in_zip, notebook, on_canvas, parsed, write
@@ -42,6 +43,16 @@ def test_the_tour_is_ignored_beside_a_lesson_and_reported_once_in_place_of_one(l
     notebooks, [refusal] = parsed(layout(tour(change)), NUMBERS)
     assert (notebooks, refusal.lesson, refusal.hand_in.owner.name) == ([], "", "ada")
     assert "part of the tour" in refusal.why
+
+
+@pytest.mark.parametrize("check", ["%%check 61.1\nassert worker()", 'check("61.1", worker)'])
+@pytest.mark.parametrize(("cell_id", "name"), [("setup", "retry"), ("x", "worker")])
+def test_an_instructors_lesson_that_the_grader_lacks_is_not_taken_for_another(cell_id, name, check):
+    cells = [nbformat.v4.new_code_cell(f"def {name}(): pass", id=cell_id), nbformat.v4.new_code_cell(check)]
+    files = {"61_own.ipynb": nbformat.writes(nbformat.v4.new_notebook(cells=cells))}
+    notebooks, [refusal] = parsed(in_folder(files), NUMBERS)
+    assert notebooks == [] and "belongs to lesson 61" in refusal.why
+    assert "--extra" in advice.for_refusal(refusal.name, refusal.defect)
 
 
 def test_the_tour_does_not_hide_a_damaged_lesson():

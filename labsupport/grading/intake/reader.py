@@ -44,6 +44,7 @@ from labsupport.grading.intake import archives, ungraded
 from labsupport.grading.intake.archives import SKIPPED, Archive
 from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook, Refusal
 from labsupport.lessons import catalogue, omissions
+from labsupport.questions.question import MAGIC
 
 MAX_ARCHIVE_DEPTH = 3  # Archives may be nested this deeply.
 MAX_NOTEBOOKS = 75  # At most this many notebooks are read from one submission.
@@ -368,12 +369,16 @@ def _lesson_of(name: str, cells: Sequence[Cell], lessons: Sequence[Pristine]) ->
     best = max(recognized, key=lambda one: one[0].likeness(one[1], name), default=None)
     if best and best[0].likeness(best[1]) >= EXERCISE_CELL_SCORE:
         return best
-    # The primer or the tour may define a name such as `worker`, which alone does not make it an answer.
-    if refusal := ungraded.refusal({cell.name for cell in cells}, {cell.source.strip() for cell in cells}):
-        found = [statement for cell in cells for statement in statements.statements(cell.source)]
-        checked = {call.exercise for statement in found for call in statement.course_calls}
-        if not any(one.id in checked for pristine in lessons for one in pristine.lesson.exercises):
+    found = [statement for cell in cells for statement in statements.statements(cell.source)]
+    checked = {call.exercise for statement in found for call in statement.course_calls}
+    checked |= {match[1] for cell in cells if (match := MAGIC.match(cell.source))}
+    if not any(one.id in checked for pristine in lessons for one in pristine.lesson.exercises):
+        # The primer, the tour or an instructor's lesson may define a name such as `worker`, which is then no answer.
+        if refusal := ungraded.refusal({cell.name for cell in cells}, {cell.source.strip() for cell in cells}):
             raise refusal
+        own = {exercise.partition(".")[0] for exercise in checked} & catalogue.INSTRUCTORS_NUMBERS
+        if own := own - {pristine.lesson.number for pristine in lessons}:
+            raise Unreadable(f"the notebook belongs to lesson {min(own)}, which this course lacks", Defect.OTHER_COURSE)
     scores = [(pristine.answered(cells), pristine.likeness(named, name)) for pristine, named in recognized]
     fitting = [one for one, score in zip(recognized, scores, strict=True) if score == max(scores)]
     if not any(map(any, scores)):
