@@ -79,11 +79,14 @@ def test_a_stray_notebook_erases_no_mark_of_an_earlier_lesson(others_attach, tmp
     assert done.status == 0 and "Lesson 00 does not seem to be assigned" in done.printed
 
 
-def test_the_combined_table_has_no_empty_mark(tmp_path):
-    files = {f"{name}/{FIRST}": RIGHT for name in "abc"} | {f"{name}/{SECOND}": RIGHT_SECOND for name in "ab"}
-    done = run(tmp_path, files | {f"c/{SECOND}": b""})
+@pytest.mark.parametrize("is_from_canvas", [False, True])
+def test_the_combined_table_has_no_empty_mark_and_says_so_to_a_class_on_canvas(is_from_canvas, tmp_path):
+    prefix = {name: f"{name}_410{n}_9000{n}_" if is_from_canvas else f"{name}/" for n, name in enumerate("abc")}
+    files = {prefix[name] + FIRST: RIGHT for name in "abc"} | {prefix[name] + SECOND: RIGHT_SECOND for name in "ab"}
+    done = run(tmp_path, files | {prefix["c"] + SECOND: b""})
     assert [[row[0], *row[5:]] for row in done.rows("canvas.csv")[2:]] == [[name, "5.00", "10.00"] for name in "ab"]
-    assert "canvas.csv leaves out" in done.printed and done.canvas()["c"] == "5.00"
+    assert ("canvas.csv leaves out" in done.printed) == is_from_canvas
+    assert done.canvas()["4102" if is_from_canvas else "c"] == "5.00"
 
 
 def test_submitting_only_another_lesson_needs_a_review(tmp_path):

@@ -1,5 +1,6 @@
 """Questions go from an instructor's notebook through a learner's edition to marks, by the ordinary commands."""
 
+import re
 import shutil
 
 import nbformat
@@ -170,6 +171,8 @@ def test_nbgraders_notebooks_need_only_new_names(tmp_path):
         page = request(f"{url}exercise?assignment=61&exercise=61.1")[1]
         assert "No idea." in page and request(f"{url}exercise", fields(page) | {"mark": "0"})[0] == 200
     assert points(grade(tmp_path, course)) == {"ada": [1, 0.5, 0.25, 1.5, 2], "ben": [0, 0.5, 0, 0, 0]}
+    summary = " ".join(re.sub("<[^>]+>", " ", (tmp_path / "out" / "index.html").read_text("utf-8")).split())
+    assert "61.1 Written answer 1 2 1 1 0 0" in summary  # One answer has passed, one has failed, and none is unknown.
 
 
 def test_the_files_beside_a_notebook_reach_the_tests_and_only_named_inputs_reach_learners(tmp_path):

@@ -226,7 +226,7 @@ def upload(results: Results, roster: Roster, delivered: Deliveries) -> Upload:
             else:
                 plan.listed[-1] = Export(file_name(lesson), f"Import into the Canvas gradebook. {note}")
     if not names or not all(lms and lms.system is System.CANVAS and lms.is_anonymous for lms in names):
-        _combine(results, columns, marks, changed, plan)
+        _combine(results, columns, marks, changed, plan, is_used=bool(is_used))
     totals = {
         student: one.percent
         for one in results.learners
@@ -249,6 +249,7 @@ def _combine(
     marks: Mapping[str, Mapping[Student, float]],
     changed: Collection[Student],
     plan: Upload,
+    is_used: bool,
 ) -> None:
     """Add a combined table of the assigned lessons to `plan`. It lists the `changed` learners who have all marks."""
     marks = {number: {one: own[one] for one in own if one in changed} for number, own in marks.items()}
@@ -258,7 +259,7 @@ def _combine(
     plan.tables[COMBINED] = table
     everybody = {student for number in numbers for student in marks[number]}
     incomplete = sorted(student.name for student in everybody if any(student not in marks[each] for each in numbers))
-    if incomplete:
+    if incomplete and is_used:
         note = (
             f"{COMBINED} leaves out the learners who lack a mark in some lesson, because an empty cell would erase a "
             f"mark in Canvas: {some(incomplete)}. Import the canvas_NN.csv files instead."

@@ -112,7 +112,10 @@ def exercises(results: Results) -> list[ExerciseSummary]:
     points = collections.defaultdict(list)
     for paper in (paper for learner in results.learners for paper in learner.papers if paper.files):
         for mark in (mark for mark in paper.marks if not mark.is_excused):
-            outcomes[mark.exercise.id, mark.verdict.outcome] += 1
+            outcome = mark.verdict.outcome
+            if mark.is_by_hand and not mark.is_unmarked:  # Like any answer, it passes with all of its points.
+                outcome = Outcome.PASS if mark.points >= mark.exercise.points else Outcome.FAIL
+            outcomes[mark.exercise.id, outcome] += 1
             if not paper.is_undecided(mark) and not paper.excused:
                 points[mark.exercise.id].append(mark.points)
     return [
