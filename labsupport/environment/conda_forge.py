@@ -51,7 +51,8 @@ def source(program: str) -> Source | None:
     if not packages:
         return None
     digest = hashlib.sha256("".join(package.sha256 for package in packages).encode()).hexdigest()
-    return Source("conda-forge", f"{program}-conda-{digest[:8]}", functools.partial(_build, packages), _is_intact)
+    build = functools.partial(_build, packages)
+    return Source("conda-forge", f"{program}-conda-{digest[:8]}", build, _is_intact, mirror_variable=MIRROR_VARIABLE)
 
 
 def relocate(prefix: Path, target: Path, programs: Sequence[str]) -> None:

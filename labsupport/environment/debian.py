@@ -8,13 +8,17 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import hashlib
+import json
+import math
 import os
 import platform
 import shlex
 import shutil
+from collections.abc import Sequence
 from pathlib import Path
 
-from labsupport.environment import installing
+from labsupport.environment import downloads, installing
 from labsupport.environment.installing import StatusLine
 from labsupport.environment.program_cache import InstallError, Source
 
@@ -26,6 +30,10 @@ SETTINGS = """
 Acquire::Languages "none";
 Debug::NoLocking "true";
 """
+RABBITMQ = "rabbitmq-server"
+# Erlang loads its libraries from one directory, so the parts that the machine already has must be unpacked too.
+INSTALLED_ERLANG = "?and(?installed,?name(^erlang-))"
+CHECKSUMS = "checksums.json"
 
 
 def source(package: str, command: str, version_argument: str = "--version") -> Source | None:
@@ -37,9 +45,12 @@ def source(package: str, command: str, version_argument: str = "--version") -> S
         release = platform.freedesktop_os_release()
     # Machines with different systems may share a home directory.
     name = "-".join([package, release.get("ID", "linux"), release.get("VERSION_ID", "rolling"), platform.machine()])
+    title = f"the package {package}"
+    if package == RABBITMQ:
+        return Source(title, name, _build_rabbitmq, _has_its_checksums, is_locked=False)
     build = functools.partial(_build, package, command)
     is_intact = functools.partial(_runs, command, version_argument)
-    return Source(f"the package {package}", name, build, is_intact, is_locked=False)
+    return Source(title, name, build, is_intact, is_locked=False)
 
 
 def _runs(command: str, version_argument: str, prefix: Path) -> bool:
@@ -51,10 +62,7 @@ def _runs(command: str, version_argument: str, prefix: Path) -> bool:
 
 
 def _build(package: str, command: str, prefix: Path, scratch: Path, line: StatusLine) -> None:
-    root = prefix / "root"
-    root.mkdir(parents=True)
-    for archive in _download(package, scratch, line):
-        _run("dpkg-deb", "--extract", str(archive), str(root))
+    root = _unpack([package], prefix, scratch, line)
     program = shutil.which(command, path=os.pathsep.join(str(root / folder) for folder in ("usr/bin", "usr/sbin")))
     if program is None:
         raise InstallError(f"it contains no program named {command}")
@@ -66,14 +74,52 @@ def _build(package: str, command: str, prefix: Path, scratch: Path, line: Status
     launcher.chmod(0o755)
 
 
-def _download(package: str, scratch: Path, line: StatusLine) -> list[Path]:
-    """Download a package and its missing dependencies, and return the files."""
+def _build_rabbitmq(prefix: Path, scratch: Path, line: StatusLine) -> None:
+    """Unpack RabbitMQ and Erlang, and link their scripts into `bin`, as conda-forge does.
+
+    The scripts work only if root installs them. The course merely follows the links to find the real programs.
+    """
+    root = _unpack([RABBITMQ, INSTALLED_ERLANG], prefix, scratch, line)
+    server = root / "usr/lib/rabbitmq/bin" / RABBITMQ
+    if not server.exists():
+        raise InstallError(f"it contains no program named {RABBITMQ}")
+    (prefix / "bin").mkdir()
+    for script in (server, root / "usr/lib/erlang/bin/erl"):
+        (prefix / "bin" / script.name).symlink_to(".." / script.relative_to(prefix))
+    files = [file for file in root.rglob("*") if file.is_file() and not file.is_symlink()]
+    checksums = {str(file.relative_to(prefix)): hashlib.sha256(file.read_bytes()).hexdigest() for file in files}
+    (prefix / CHECKSUMS).write_text(json.dumps(checksums), "utf-8")
+
+
+def _has_its_checksums(prefix: Path) -> bool:
+    try:
+        checksums = json.loads((prefix / CHECKSUMS).read_bytes())
+    except (OSError, ValueError):
+        return False
+    return not downloads.missing([downloads.LockedFile(*entry) for entry in checksums.items()], prefix)
+
+
+def _unpack(packages: Sequence[str], prefix: Path, scratch: Path, line: StatusLine) -> Path:
+    """Unpack packages and their missing dependencies, and return the directory that stands for "/"."""
+    root = prefix / "root"
+    root.mkdir(parents=True)
+    archives = _download(packages, scratch, line)
+    line.phase("unpacking")
+    for archive in archives:
+        _run("dpkg-deb", "--extract", str(archive), str(root))
+    return root
+
+
+def _download(packages: Sequence[str], scratch: Path, line: StatusLine) -> list[Path]:
+    """Download packages and their missing dependencies, and return the files."""
     for folder in ("lists/partial", "archives/partial"):
         (scratch / folder).mkdir(parents=True)
     (scratch / "apt.conf").write_text(SETTINGS, "utf-8")
     apt_get = ["apt-get", "-q", "-c", str(scratch / "apt.conf"), "-o", f"Dir::Cache={scratch}"]
     apt_get += ["-o", f"Dir::Cache::Archives={scratch}/archives", "-o", f"Dir::Log={scratch}"]
-    download = ["install", "--download-only", "--reinstall", "--yes", "--no-install-recommends", package]
+    if silence_s := downloads.max_silence_s():
+        apt_get += ["-o", "Acquire::Retries=0", "-o", f"Acquire::http::Timeout={math.ceil(silence_s)}"]
+    download = ["install", "--download-only", "--reinstall", "--yes", "--no-install-recommends", *packages]
     line.phase("downloading")
     try:
         _run(*apt_get, *download)

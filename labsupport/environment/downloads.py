@@ -10,9 +10,11 @@ from __future__ import annotations
 import base64
 import collections
 import contextlib
+import email.utils
 import hashlib
 import http.client
 import itertools
+import math
 import os
 import queue
 import random
@@ -27,9 +29,9 @@ import urllib.request
 from collections.abc import Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from labsupport.environment import pip_settings, socks
+from labsupport.environment import pip_settings, socks, uv_settings
 from labsupport.environment.installing import StatusLine
 from labsupport.files import write_atomically
 from labsupport.processes import cancellation
@@ -48,6 +50,10 @@ class DownloadError(OSError):
     """A file could not be downloaded. The message names the file and the last attempt's error."""
 
 
+class RateLimited(DownloadError):
+    """The server has asked for a longer pause than a retry would wait. The message says how long."""
+
+
 class LockedFile(NamedTuple):
     """One file of a repository. `path` is relative to the repository's address, and to the local folder."""
 
@@ -63,6 +69,11 @@ def without_retries(max_silence_s: float) -> Iterator[None]:
         yield
     finally:
         _max_silence_s.reset(token)
+
+
+def max_silence_s() -> float | None:
+    """Return the limit that `without_retries` has set, so that a package manager can be given the same."""
+    return _max_silence_s.get()
 
 
 def read_lock(lock: Path, program: str) -> list[LockedFile]:
@@ -92,7 +103,7 @@ def save(repository: str, files: Sequence[LockedFile], folder: Path, line: Statu
     wanted = missing(files, folder)
     if not wanted:
         return
-    downloader = Downloader()
+    downloader = Downloader(uv_settings.proxies(repository))
     waiting = collections.deque(wanted)
     finished: queue.SimpleQueue[tuple[LockedFile, bytes | Exception]] = queue.SimpleQueue()
 
@@ -161,7 +172,9 @@ class Downloader:
         configured = {**(default_proxies or {}), **proxies()}
         by_socks = {scheme: proxy for scheme, proxy in configured.items() if socks.is_socks(proxy)}
         by_http = {scheme: proxy for scheme, proxy in configured.items() if scheme not in by_socks}
-        self._opener = urllib.request.build_opener(socks.Handler(by_socks, tls), urllib.request.ProxyHandler(by_http))
+        self._opener = urllib.request.build_opener(
+            socks.Handler(by_socks, tls), urllib.request.ProxyHandler(by_http), _RedirectHandler()
+        )
         self._received_at = time.monotonic()
 
     def check_silence(self) -> None:
@@ -187,10 +200,15 @@ class Downloader:
             except (OSError, ValueError, http.client.HTTPException) as error:
                 if isinstance(error, urllib.error.HTTPError):
                     error.close()
+                name = re.split("[/@]", url.partition("?")[0].rstrip("/"))[-1]
+                problem = f"{name} could not be downloaded ({error})"
+                requested_s = _retry_after_s(error)
+                if requested_s > MAX_BACKOFF_S:  # Earlier retries would fail, and may prolong a block.
+                    minutes = math.ceil(requested_s / 60)
+                    raise RateLimited(f"{problem}, and the server asks for a pause of {minutes} min") from error
                 if attempt == self._attempts or self.is_canceled or not _is_temporary(error):
-                    name = re.split("[/@]", url.partition("?")[0].rstrip("/"))[-1]
-                    raise DownloadError(f"{name} could not be downloaded ({error})") from error
-                time.sleep(_backoff_s(attempt, error))
+                    raise DownloadError(problem) from error
+                time.sleep(max(requested_s, _backoff_s(attempt)))
         return content
 
     def _read_once(self, url: str) -> bytes:
@@ -213,9 +231,19 @@ class Downloader:
             return b"".join(chunks)
 
 
+class _RedirectHandler(urllib.request.HTTPRedirectHandler):
+    """Follows status 308 too, which urllib does only since Python 3.11."""
+
+    def http_error_308(self, req: urllib.request.Request, fp: Any, code: int, msg: str, headers: Any) -> Any:
+        return self.http_error_307(req, fp, 307, msg, headers)
+
+
 def _tls_context(settings: Mapping[str, str]) -> ssl.SSLContext:
     """Trust the system's certificate authorities, and those of the bundle that pip would use."""
     context = ssl.create_default_context()
+    # Since Python 3.13, the default also refuses certificates for flaws of form that pip accepts, and that many company
+    # proxies have. The chain and the host name are still verified.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     bundle = settings.get("cert") or os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
     if not bundle:
         with contextlib.suppress(ImportError):
@@ -240,8 +268,17 @@ def _is_temporary(error: Exception) -> bool:
     return not isinstance(reason, (ssl.SSLCertVerificationError, ValueError, FileNotFoundError))
 
 
-def _backoff_s(attempt: int, error: Exception) -> float:
-    """Return an exponential backoff with jitter, or the server's Retry-After if that is longer."""
-    requested = error.headers.get("Retry-After", "") if isinstance(error, urllib.error.HTTPError) else ""
-    backoff_s = FIRST_BACKOFF_S * 2 ** (attempt - 1) * random.SystemRandom().uniform(1, 1.5)
-    return min(MAX_BACKOFF_S, max(backoff_s, float(requested) if requested.isdecimal() else 0))
+def _retry_after_s(error: Exception) -> float:
+    """Return the pause that the server has requested, as a number of seconds or as a date, or else 0."""
+    requested = error.headers.get("Retry-After", "").strip() if isinstance(error, urllib.error.HTTPError) else ""
+    if re.fullmatch("[0-9]{1,10}", requested):
+        return int(requested)
+    with contextlib.suppress(ValueError, OverflowError):
+        if date := email.utils.parsedate_tz(requested):
+            return email.utils.mktime_tz(date) - time.time()
+    return 0
+
+
+def _backoff_s(attempt: int) -> float:
+    """Return an exponential backoff with jitter."""
+    return min(MAX_BACKOFF_S, FIRST_BACKOFF_S * 2 ** (attempt - 1) * random.SystemRandom().uniform(1, 1.5))

@@ -57,7 +57,10 @@ _REASONS = (
     (
         r"connection broken by|Max retries|error sending request|Failed to fetch|[Tt]imed? ?out|[Cc]onnection reset",
         "the package index cannot be reached from this machine{settings}",
-        "check the network connection, then run the command again (behind a proxy, set HTTPS_PROXY)",
+        (
+            "check the network connection, then run the command again (behind a proxy, set HTTPS_PROXY; for a mirror, "
+            "set PIP_INDEX_URL)"
+        ),
     ),
     (
         r"No matching distribution found|no wheels with a matching|not found in the package registry",
@@ -169,8 +172,12 @@ def without_links(root: Path) -> SetupError | None:
 
 def download_failure(error: OSError, cache: Path, what: str, mirror_variable: str) -> SetupError:
     """Return the error that explains why files could not be downloaded into `cache`."""
+    from labsupport.environment.downloads import RateLimited  # Its imports are slow, and most starts download nothing.
+
     said = str(error)
-    if error.errno and re.search(_NOT_WRITABLE, said):
+    if isinstance(error, RateLimited):
+        do = f"try again after that pause or from another network, or set {mirror_variable} to a mirror"
+    elif error.errno and re.search(_NOT_WRITABLE, said):
         do = f"have the owner of {cache} run `{locations.PROGRAM} fetch`, or set LAB_CACHE_DIR to a folder of your own"
     elif error.errno or private_network.is_active() or re.search("CERTIFICATE_VERIFY|Tunnel connection|SOCKS", said):
         return failure(said, cache, what)

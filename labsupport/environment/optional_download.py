@@ -1,4 +1,4 @@
-"""Install a program for which a third party's wheel can stand in, so that a bad network costs the user little time.
+"""Install a program for which another source or a fallback can stand in, so that a bad network costs little time.
 
 The download gives up early, and its failure is remembered for a week. `fetch` tries again at once.
 """
@@ -9,7 +9,7 @@ import contextlib
 import math
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from labsupport.environment import program_cache
@@ -61,3 +61,37 @@ def install(
         except Exception as error:  # A project's tests may forbid connections with an exception of their own.
             source.record_failure(repr(error))
     return bool(source.installed_version())
+
+
+def install_first(
+    sources: Sequence[Source],
+    title: str,
+    verify: Callable[[Path], str],
+    *,
+    has_fallback: bool = False,
+    is_patient: bool = False,
+) -> list[str]:
+    """Install a program from the first source that works, and return the reason for each source that failed.
+
+    A source is given up early while there is an alternative. If that fails too, the source gets all its retries.
+
+    Args:
+        has_fallback: Whether the caller has an alternative even to the last source.
+        is_patient: Whether to give no source up early.
+    """
+    hurried = [] if is_patient else sources if has_fallback else sources[:-1]
+    failures: dict[str, str] = {}
+    for source in hurried:
+        if install(source, title, verify):
+            return list(failures.values())
+        reason = source.recent_failure(RETRY_AFTER_S) or "this process has no network or cannot write to the cache"
+        failures[source.name] = f"{source.title}: {reason}"
+    for source in [*sources[len(hurried) :], *([] if has_fallback else hurried)]:
+        try:
+            program_cache.install(source, title, verify)
+        except InstallError as error:
+            failures[source.name] = f"{source.title}: {error}"
+        else:
+            failures.pop(source.name, None)
+            break
+    return list(failures.values())

@@ -13,7 +13,7 @@ import shutil
 import stat
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
@@ -40,6 +40,7 @@ class Source(NamedTuple):
             same file system, and the progress line.
         is_intact: A function that takes an installation's path, and returns whether it is undamaged. It can be slow.
         is_locked: Whether the course has chosen the version. Otherwise, it depends on the machine.
+        mirror_variable: The environment variable that can name a mirror of the source, if there is one.
     """
 
     title: str
@@ -47,6 +48,7 @@ class Source(NamedTuple):
     build: Callable[[Path, Path, StatusLine], None]
     is_intact: Callable[[Path], bool] = Path.is_dir
     is_locked: bool = True
+    mirror_variable: str = ""
 
     @property
     def prefix(self) -> Path:
@@ -81,6 +83,12 @@ class Source(NamedTuple):
         """Let the next use try this source again."""
         with contextlib.suppress(OSError):
             self._failure_record.unlink()
+
+
+def or_mirror(sources: Iterable[Source]) -> str:
+    """Return the end of a sentence that offers mirrors of the sources, or "" if no variable can name one."""
+    variables = " or ".join(source.mirror_variable for source in sources if source.mirror_variable)
+    return variables and f", if necessary with {variables} set to a working mirror"
 
 
 def user_cache() -> Path:

@@ -69,14 +69,15 @@ def find(oldest: int, newest: int, what: str, module: str = "", limit_s: float =
             return java
         seen.append(f"{java.version} at {java.path}")
     causes = [f"the installed versions are {', '.join(dict.fromkeys(seen))}"] if seen else []
-    source = conda_forge.source("java")
-    if source and (failure := source.recent_failure()):
-        causes.append(f"{source.title}: {failure}")
     do = install_advice([dataclasses.replace(SUGGESTED, title="Java 17")])
     if "apt-get" in do and newest < VERSION_ON_DEBIAN_13:
         do += "  # Debian 13 lacks it: unpack any Java 17 and set LAB_JAVA_HOME, or use `docker compose up lab`"
     elif "apt-get" in do and module:
         do += f"  # on Debian 13: {ON_DEBIAN_13}"
+    source = conda_forge.source("java")
+    if source and (failure := source.recent_failure()):
+        causes.append(f"{source.title}: {failure}")
+        do = f"check the network connection, and try again{program_cache.or_mirror([source])}; or {do}"
     raise SetupError(
         (
             f"{what} needs {'a full installation of Java' if module else 'Java'} {oldest} to {newest}, but none "

@@ -29,7 +29,7 @@ from typing import NamedTuple
 
 from labsupport import environment, locations
 from labsupport.environment import frozen, installing, optional_download, packages, program_cache, programs
-from labsupport.environment.program_cache import InstallError, Source
+from labsupport.environment.program_cache import InstallError, Source, or_mirror
 from labsupport.errors import SetupError
 from labsupport.processes import private_network
 
@@ -206,7 +206,7 @@ class Pin(programs.SystemPackage):
                 sources = list(filter(optional_download.is_worth_trying, sources))
             return any(not self._unsuitable(source) for source in sources)
         if _fallback(self):
-            return any(not source.recent_failure() for source in self.sources())
+            return any(map(optional_download.is_worth_trying, self._promising_sources()))
         return self.installs_without_root() or self._suits_system_installer()
 
     def _suits_system_installer(self) -> bool:
@@ -222,33 +222,47 @@ class Pin(programs.SystemPackage):
         If only a fallback, such as an outdated version, is available afterward, print a notice.
 
         Args:
-            retry: Whether to try a source again that has failed recently, even though there is a fallback.
+            retry: Whether to try the better sources again, with all their retries, even though there is a fallback.
 
         Raises:
             ProgramMissing: Every source has failed, and there is no fallback.
         """
-        if _preferred(self):
+        found = _preferred(self)
+        if found and not (retry and self._is_outdated(found)):
             return
         if self.comes_with_course and _from_wheel(self):
             self._replace_wheel(retry=retry)
             return
-        failures = []
-        for source in self.sources():
-            reason = source.recent_failure() if _fallback(self) and not retry else ""
-            try:
-                if not reason:
-                    program_cache.install(source, self.title, self._verify)
-                    return
-            except InstallError as error:
-                reason = str(error)
-            failures.append(f"{source.title}: {reason}")
-        self._install_fallback(failures)
-        if _preferred(self):  # The package from apt-get or brew turned out to be recent enough.
-            return
-        if found := _fallback(self):
+        sources = self._promising_sources()
+        if not _fallback(self):
+            for source in sources:
+                source.forget_failure()  # The user may have repaired the network since.
+        has_fallback = bool(_fallback(self) or self.fallback_extra)
+        failures = optional_download.install_first(
+            sources, self.title, self._verify, has_fallback=has_fallback, is_patient=retry
+        )
+        if not _preferred(self):
+            self._install_fallback(failures)
+        if found := _preferred(self):
+            if failures and self._is_outdated(found):
+                _announce_fallback(self, found, "; ".join(failures))
+        elif found := _fallback(self):
             _announce_fallback(self, found, "; ".join(failures))
         elif failures:
             raise _not_installed(self, failures)
+
+    def _is_outdated(self, found: FoundProgram) -> bool:
+        return numbers(found.version) < numbers(self.recommended)
+
+    def _promising_sources(self) -> list[Source]:
+        """Return the sources, without the distribution's package if that is known to be too old to help."""
+        sources = self.sources()
+        offered = "" if all(source.is_locked for source in sources) else _candidate_of(self.apt)
+        if any(not self.objection(found.version) for found in _on_path(self)):
+            helps = numbers(offered) >= numbers(self.recommended)
+        else:
+            helps = not (offered and self.objection(offered))
+        return [source for source in sources if source.is_locked or helps]
 
     def install_ahead(self, silence_s: float) -> None:
         """Try the sources that are better than the course's wheel, before that wheel itself has been installed."""
@@ -270,7 +284,8 @@ class Pin(programs.SystemPackage):
                     return
                 except InstallError as error:
                     notice = (
-                        f"{self.title} will run from the wheel {self.wheel}, because {source.title} failed: {error}"
+                        f"{self.title} will run from the wheel {self.wheel}, because {source.title} failed: {error}. "
+                        f"To try again, run `{FETCH}`{or_mirror([source])}."
                     )
                     installing.StatusLine(self.title).say(notice)
             elif optional_download.install(source, self.title, self._verify, limit_s=MAX_WAIT_WITH_WHEEL_S):
@@ -374,7 +389,8 @@ def _not_installed(pin: Pin, failures: list[str] | None = None) -> SetupError:
         do = f"this kernel cannot download anything from its private network, so run `{FETCH}` in a terminal"
     elif failures:
         killed = installing.advice_if_killed(" ".join(failures))
-        do = f"{killed or 'check the network connection and the free disk space, and try again'}; or {do}"
+        again = f"check the network connection and the free disk space, and try again{or_mirror(pin.sources())}"
+        do = f"{killed or again}; or {do}"
     cause = "; ".join([*causes, *(failures or ())])
     return ProgramMissing(f"{pin.title} is not installed on this machine.", cause=cause, do=do)
 
@@ -408,7 +424,7 @@ def _announce_fallback(pin: Pin, found: FoundProgram, failures: str) -> None:
     reason = failures or "the course has none for this platform"
     installing.StatusLine(pin.title).say(
         f"Using {pin.title} {found.version} ({found.source}), because no better version could be installed "
-        f"({reason}). {drawback} To try again, run `{FETCH}`."
+        f"({reason}). {drawback} To try again, run `{FETCH}`{or_mirror(pin.sources())}."
     )
 
 

@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from labsupport.environment import program_cache, programs
+from labsupport.environment import optional_download, program_cache, programs
 from labsupport.environment.program_cache import InstallError, Source
 from labsupport.services.install.pins import FETCH, VERSION_TIMEOUT_S, Pin, ProgramMissing
 
@@ -45,14 +45,10 @@ def find(tool: Tool, server: Pin | None = None) -> str:
     """
     if found := installed(tool, server):
         return found
-    failures = []
-    for source in tool.sources():
-        try:
-            program_cache.forget_if_damaged(source)
-            program_cache.install(source, tool.title, functools.partial(_verify, tool))
-            break
-        except InstallError as error:
-            failures.append(f"{source.title}: {error}")
+    sources = tool.sources()
+    for source in sources:
+        program_cache.forget_if_damaged(source)
+    failures = optional_download.install_first(sources, tool.title, functools.partial(_verify, tool))
     if sys.platform == "darwin":
         failures += programs.install_packages([tool])
     if found := installed(tool, server):
@@ -61,7 +57,7 @@ def find(tool: Tool, server: Pin | None = None) -> str:
     if sys.platform == "darwin" and tool.brew:
         do = programs.install_advice([tool])
     if failures:
-        do = f"run `{FETCH}` in a terminal with a network connection, or {do}"
+        do = f"run `{FETCH}` in a terminal with a network connection{program_cache.or_mirror(sources)}; or {do}"
     raise ProgramMissing(f"{tool.title} is not installed on this machine.", cause="; ".join(failures), do=do)
 
 
