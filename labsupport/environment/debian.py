@@ -13,6 +13,7 @@ import json
 import math
 import os
 import platform
+import re
 import shlex
 import shutil
 from collections.abc import Sequence
@@ -30,6 +31,7 @@ SETTINGS = """
 Acquire::Languages "none";
 Debug::NoLocking "true";
 """
+UNREACHABLE = "Connection failed|timed out|Could not connect|Unable to connect"
 RABBITMQ = "rabbitmq-server"
 # Erlang loads its libraries from one directory, so the parts that the machine already has must be unpacked too.
 INSTALLED_ERLANG = "?and(?installed,?name(^erlang-))"
@@ -123,7 +125,10 @@ def _download(packages: Sequence[str], scratch: Path, line: StatusLine) -> list[
     line.phase("downloading")
     try:
         _run(*apt_get, *download)
-    except InstallError:  # The machine's package lists are missing or outdated, and only root can update them.
+    except InstallError as error:
+        if re.search(UNREACHABLE, str(error)):
+            raise
+        # The machine's package lists are missing or outdated, and only root can update them.
         apt_get += ["-o", f"Dir::State::Lists={scratch}/lists"]
         line.phase("downloading the package lists")
         with contextlib.suppress(InstallError):  # An unrelated repository may be unreachable.

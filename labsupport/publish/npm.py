@@ -7,7 +7,7 @@ import os
 import tarfile
 from pathlib import Path
 
-from labsupport.environment import downloads
+from labsupport.environment import downloads, uv_settings
 from labsupport.files import write_atomically
 
 DEFAULT_REGISTRY = "https://registry.npmjs.org"
@@ -30,7 +30,8 @@ class Package:
         file = downloads.LockedFile(f"{self.name}-{self.version}.tgz", self.sha256)
         if downloads.missing([file], cache):
             registry = os.environ.get("npm_config_registry") or DEFAULT_REGISTRY  # noqa: SIM112 (npm's spelling)
-            data = downloads.Downloader().read(f"{registry.rstrip('/')}/{self.name}/-/{file.path}", self.sha256)
+            downloader = downloads.Downloader(uv_settings.proxies(registry))
+            data = downloader.read(f"{registry.rstrip('/')}/{self.name}/-/{file.path}", self.sha256)
             cache.mkdir(parents=True, exist_ok=True)
             write_atomically(cache / file.path, data)
         return tarfile.open(cache / file.path)

@@ -8,13 +8,13 @@ import os
 import re
 import signal
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from labsupport.errors import LearnerError, ServiceError
+from labsupport.errors import LearnerError, ServiceError, SetupError
 from labsupport.processes import platforms, reaper, user_packages
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services import fault_log
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 # A spawned pool process first imports the application. Celery's default of 4 s is too short for that on a busy machine.
 POOL_START_TIMEOUT_S = 60
+BROKER_VARIABLES = ("CELERY_BROKER_URL", "CELERY_BROKER_READ_URL", "CELERY_BROKER_WRITE_URL")
 
 _task_finalizers: dict[Path, set[Any]] = {}  # The callbacks with which Celery registers each deployed file's tasks.
 
@@ -136,6 +137,8 @@ class CeleryWorkers(Service):
     def connect(self, app: celery.Celery) -> celery.Celery:
         """Configure the Celery application `app` to send its tasks to these workers, and return `app`."""
         self._must_run()
+        _refuse_overrides(BROKER_VARIABLES, self._broker_url)
+        _refuse_overrides(["CELERY_RESULT_BACKEND"], self._backend_url)
         app.conf.update(broker_url=self._broker_url, result_backend=self._backend_url)
         return app
 
@@ -185,6 +188,7 @@ class CeleryWorkers(Service):
         start_all(*self._own)
         self._broker_url = broker if isinstance(broker, str) else broker.url
         self._backend_url = backend if isinstance(backend, str) else backend.url
+        _refuse_overrides(BROKER_VARIABLES, self._broker_url)  # The pings would go to the other broker.
         super()._start_ours()
 
     def _locate_app(self) -> tuple[str, str]:
@@ -257,6 +261,17 @@ class CeleryWorkers(Service):
             ping = thread.submit(Control(self._app).ping, [self._name_of(node.name)], timeout=max(timeout_s, 0.2))
         if not ping.result():
             raise NotYet(f"{node.name} has not responded to a ping")
+
+
+def _refuse_overrides(variables: Sequence[str], url: str) -> None:
+    """Raise `SetupError` if one of Celery's environment variables names another server than `url`."""
+    for name in variables:
+        if os.environ.get(name) not in (None, "", url):
+            raise SetupError(
+                f"{name} names another server than the one that these workers use.",
+                cause="Celery prefers that environment variable to an application's own settings",
+                do=f'unset it, in Python with: del os.environ["{name}"]',
+            )
 
 
 def _import_afresh(path: Path) -> ModuleType:

@@ -1,14 +1,21 @@
 """The course reads uv's settings on every Python, keeps those about the network, and downloads through SOCKS."""
 
+import email.utils
+import hashlib
 import http.server
 import os
 import random
+import ssl
+import subprocess
+import time
 import types
+import urllib.request
 
 import pytest
 import tomlkit
 
-from labsupport.environment import ROOT, downloads, toml_reader, uv_settings
+from labsupport.environment import ROOT, downloads, failures, toml_reader, uv_settings
+from labsupport.environment.installing import StatusLine
 from tests.environment.socks_proxy import socks_proxy
 from tests.servers import serving, untrusted_certificate
 
@@ -125,3 +132,88 @@ def test_the_silence_of_a_download_counts_from_its_latest_data(monkeypatch, tmp_
     now_s = 10
     with pytest.raises(downloads.DownloadError, match="no data arrived for 5 s"):
         downloader.check_silence()
+
+
+def responding(requests, status=200, **headers):
+    """Return a handler that gives this response to the first request, and a file to the others."""
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            requests.append(self.path)
+            self.send_response(status if len(requests) == 1 else 200)
+            for name, value in headers.items():
+                self.send_header(name.replace("_", "-"), value)
+            self.end_headers()
+            self.wfile.write(b"content")
+
+    return Handler
+
+
+def test_a_proxys_authority_that_python_3_13_would_refuse_is_accepted_and_still_verified(tmp_path, monkeypatch):
+    create = ssl.create_default_context
+
+    def as_in_python_3_13():
+        context = create()
+        context.verify_flags |= ssl.VERIFY_X509_STRICT
+        return context
+
+    def issue(name, *options):
+        command = ["openssl", "req", "-x509", "-config", os.devnull, "-newkey", "rsa:2048", "-nodes", "-days", "2"]
+        subprocess.run([*command, "-keyout", name, "-out", name, *options], check=True, capture_output=True)
+
+    issue("ca.pem", "-subj", "/CN=A proxy", "-addext", "basicConstraints=CA:TRUE")  # It should be marked as critical.
+    issue("host.pem", "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost", "-CA", "ca.pem")
+    monkeypatch.setattr(ssl, "create_default_context", as_in_python_3_13)
+    monkeypatch.setattr(downloads, "ATTEMPTS", 1)
+    with serving(responding([]), tmp_path / "host.pem") as port:
+        url = f"https://localhost:{port}/file"
+        strict = as_in_python_3_13()
+        strict.load_verify_locations("ca.pem")
+        with pytest.raises(OSError, match="CERTIFICATE_VERIFY_FAILED"):
+            urllib.request.urlopen(url, context=strict)
+        with pytest.raises(downloads.DownloadError, match="CERTIFICATE_VERIFY_FAILED"):
+            downloads.Downloader().read(url)
+        monkeypatch.setenv("PIP_CERT", "ca.pem")
+        assert downloads.Downloader().read(url) == b"content"
+        with pytest.raises(downloads.DownloadError, match="mismatch"):
+            downloads.Downloader().read(url.replace("localhost", "127.0.0.1"))
+        with pytest.raises(downloads.DownloadError, match="checksum"):
+            downloads.Downloader().read(url, sha256="0" * 64)
+
+
+@pytest.mark.parametrize("form", ["seconds", "date"])
+def test_a_long_retry_after_is_reported_at_once_with_the_mirrors_variable(form, tmp_path):
+    requests = []
+    pause = "7200" if form == "seconds" else email.utils.formatdate(time.time() + 7200, usegmt=True)
+    with serving(responding(requests, 429, Retry_After=pause)) as port, pytest.raises(OSError) as caught:
+        downloads.Downloader().read(f"http://127.0.0.1:{port}/a.jar")
+    error = failures.download_failure(caught.value, tmp_path, "The files", "LAB_MAVEN_URL")
+    assert len(requests) == 1 and "429" in error.cause and "a pause of 1" in error.cause
+    assert "LAB_MAVEN_URL" in error.do and "check the network" not in error.do
+
+
+@pytest.mark.parametrize(("pause", "waited_s"), [("20", 20), ("soon", 0), ("-5", 0), ("\xb2", 0)])
+def test_a_short_retry_after_is_obeyed_and_an_invalid_one_is_ignored(pause, waited_s, monkeypatch):
+    waits = []
+    monkeypatch.setattr(downloads, "FIRST_BACKOFF_S", 0)
+    monkeypatch.setattr(downloads, "time", types.SimpleNamespace(monotonic=time.monotonic, sleep=waits.append))
+    with serving(responding([], 503, Retry_After=pause)) as port:
+        assert downloads.Downloader().read(f"http://127.0.0.1:{port}/file") == b"content"
+    assert waits == [waited_s]
+
+
+def test_a_permanent_redirect_is_followed_although_python_3_10_does_not_know_it(monkeypatch):
+    requests = []
+    monkeypatch.delattr(urllib.request.HTTPRedirectHandler, "http_error_308", raising=False)
+    with serving(responding(requests, 308, Location="/new")) as port:
+        assert downloads.Downloader().read(f"http://127.0.0.1:{port}/old") == b"content"
+    assert requests == ["/old", "/new"]
+
+
+def test_files_are_saved_through_a_proxy_that_only_uv_knows(tmp_path):
+    direct, proxied = [], []
+    file = downloads.LockedFile("file", hashlib.sha256(b"content").hexdigest())
+    with serving(responding(direct)) as port, serving(responding(proxied)) as proxy, StatusLine("Files") as line:
+        (tmp_path / "uv.toml").write_text(f'http-proxy = "http://127.0.0.1:{proxy}"')
+        downloads.save(f"http://127.0.0.1:{port}", [file], tmp_path, line)
+    assert (direct, proxied) == ([], [f"http://127.0.0.1:{port}/file"])

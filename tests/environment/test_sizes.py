@@ -32,7 +32,7 @@ def test_every_part_has_a_recorded_size(bare_machine):
 @pytest.mark.skipif((sys.platform, platform.machine()) != ("linux", "x86_64"), reason="needs the lock of conda-forge")
 def test_an_installed_part_no_longer_counts(bare_machine, monkeypatch):
     before = prefetch.still_missing()
-    [rabbitmq] = services.RabbitMQ.pin.sources()
+    rabbitmq = services.RabbitMQ.pin.sources()[0]
     rabbitmq.prefix.mkdir()
     (rabbitmq.prefix / program_cache.COMPLETE).write_text("4.0")
     jars.place_of(services.Kafka.pin).mkdir(parents=True)

@@ -14,16 +14,21 @@ import subprocess
 import sys
 import tarfile
 import threading
+import types
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from labsupport.environment import ROOT, conda_forge, downloads, program_cache, programs
+from labsupport.environment import ROOT, conda_forge, debian, downloads, optional_download, program_cache, programs
 from labsupport.environment.installing import StatusLine
+from labsupport.services import RabbitMQ, erlang, rabbitmq_management
 from labsupport.services.commands import prefetch
-from labsupport.services.install import pins
+from labsupport.services.install import pins, tools
 from labsupport.services.install.pins import Defect, Origin, Pin, ProgramMissing
+from labsupport.services.lifecycle import records
 from tests.servers import serving
+from tests.waiting import until
 
 DEMO = Pin(
     title="Demo",
@@ -34,8 +39,10 @@ DEMO = Pin(
     apt="demo-server",
     cached_from=(Origin.CONDA_FORGE,),
 )
+TWO_SOURCES = dataclasses.replace(DEMO, cached_from=(Origin.CONDA_FORGE, Origin.DISTRIBUTION))
 PACKAGE = f"{conda_forge.subdirectory()}/demo-2.0.0-0.tar.bz2"
 
+needs_apt = pytest.mark.skipif(not shutil.which("apt-get"), reason="this machine does not use apt-get")
 needs_conda_forge = pytest.mark.skipif(
     not conda_forge.source("micromamba"), reason="nothing is locked for this platform"
 )
@@ -176,7 +183,7 @@ def test_an_outdated_program_is_used_with_one_notice_until_a_download_succeeds(m
     DEMO.install_program()
     printed = capsys.readouterr().err
     assert printed.count("Using Demo 1.5.0 (PATH)") == 1 and "503" in printed and "labsupport fetch" in printed
-    assert (DEMO.find().version, mirror.requests) == ("1.5.0", ["demo"] * downloads.ATTEMPTS)
+    assert (DEMO.find().version, mirror.requests) == ("1.5.0", ["demo"])
     mirror.is_broken = False
     DEMO.install_program(retry=True)
     assert DEMO.find().version == "2.0.0"
@@ -224,32 +231,188 @@ def test_a_cache_that_cannot_be_created_is_reported(tmp_path, monkeypatch):
         DEMO.install_program()
 
 
-@pytest.mark.skipif(not shutil.which("apt-get"), reason="this machine does not use apt-get")
+def publish_for_apt(folder, monkeypatch, dependencies, installed=()):
+    """Pack each package's directory in `folder`, and make them the only packages that apt-get knows."""
+    index, status = [], []
+    for name, depends in dependencies.items():
+        control = f"Package: {name}\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n"
+        control += depends and f"Depends: {depends}\n"
+        write_program(folder / name / "DEBIAN/control", control)
+        (folder / name / "DEBIAN").chmod(0o755)
+        subprocess.run(["dpkg-deb", "--build", name], cwd=folder, check=True, capture_output=True)
+        content = (folder / f"{name}.deb").read_bytes()
+        digest = hashlib.sha256(content).hexdigest()
+        index.append(f"{control}Filename: ./{name}.deb\nSize: {len(content)}\nSHA256: {digest}\n")
+        if name in installed:
+            status.append(f"{control}Status: install ok installed\n")
+    (folder / "Packages").write_text("\n".join(index))
+    for directory in ("etc/apt.conf.d", "state/lists/partial"):
+        (folder / directory).mkdir(parents=True)
+    (folder / "state/status").write_text("\n".join(status))
+    (folder / "etc/sources.list").write_text(f"deb [trusted=yes] copy:{folder} ./\n")
+    settings = {"Dir::Etc": "etc", "Dir::State": "state", "Dir::State::status": "state/status", "Dir::Cache": "cache"}
+    (folder / "apt.conf").write_text("".join(f'{key} "{folder / path}";\n' for key, path in settings.items()))
+    monkeypatch.setenv("APT_CONFIG", str(folder / "apt.conf"))
+
+
+@needs_apt
 def test_a_debian_package_is_unpacked_with_its_missing_dependency_although_the_lists_are_empty(tmp_path, monkeypatch):
     write_program(tmp_path / "demo-server/usr/sbin/demo-server", '#!/bin/sh\ncat "${LD_LIBRARY_PATH%%:*}/libdemo"\n')
     write_program(tmp_path / "libdemo/usr/lib/any-linux-gnu/libdemo", "2.1.0")
-    index = []
-    for name, depends in (("demo-server", "Depends: libdemo\n"), ("libdemo", "")):
-        control = f"Package: {name}\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n{depends}"
-        write_program(tmp_path / name / "DEBIAN/control", control)
-        (tmp_path / name / "DEBIAN").chmod(0o755)
-        subprocess.run(["dpkg-deb", "--build", name], cwd=tmp_path, check=True, capture_output=True)
-        content = (tmp_path / f"{name}.deb").read_bytes()
-        digest = hashlib.sha256(content).hexdigest()
-        index.append(f"{control}Filename: ./{name}.deb\nSize: {len(content)}\nSHA256: {digest}\n")
-    (tmp_path / "Packages").write_text("\n".join(index))
-    for folder in ("etc/apt.conf.d", "state/lists/partial"):
-        (tmp_path / folder).mkdir(parents=True)
-    (tmp_path / "state/status").touch()
-    (tmp_path / "etc/sources.list").write_text(f"deb [trusted=yes] copy:{tmp_path} ./\n")
-    settings = {"Dir::Etc": "etc", "Dir::State": "state", "Dir::State::status": "state/status"}
-    (tmp_path / "apt.conf").write_text("".join(f'{key} "{tmp_path / path}";\n' for key, path in settings.items()))
-    monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
-
+    publish_for_apt(tmp_path, monkeypatch, {"demo-server": "libdemo", "libdemo": ""})
     pin = dataclasses.replace(DEMO, cached_from=(Origin.DISTRIBUTION,))
     pin.install_program()
     assert pin.find()[1:] == ("2.1.0", "the package demo-server")
     assert os.listdir(tmp_path / "state/lists") == ["partial"]
+
+
+@needs_apt
+def test_rabbitmq_is_unpacked_with_a_whole_erlang_although_the_machine_has_a_part(tmp_path, monkeypatch):
+    for file in (
+        "rabbitmq-server/usr/lib/rabbitmq/bin/rabbitmq-server",
+        "rabbitmq-server/usr/lib/rabbitmq/plugins/rabbit-3.10.8/ebin/rabbit.app",
+        "erlang-base/usr/lib/erlang/bin/erl",
+        "erlang-base/usr/lib/erlang/erts-13/bin/erlexec",
+        "erlang-mnesia/usr/lib/erlang/lib/mnesia/ebin/mnesia.app",
+    ):
+        write_program(tmp_path / file, "some content")
+    packages = {"rabbitmq-server": "erlang-base, erlang-mnesia", "erlang-base": "", "erlang-mnesia": "erlang-base"}
+    publish_for_apt(tmp_path, monkeypatch, packages, installed=["erlang-base"])
+    monkeypatch.setattr(programs, "all_on_path", lambda names: [])
+    pin = dataclasses.replace(RabbitMQ.pin, cached_from=(Origin.DISTRIBUTION,))
+    pin.install_program()
+    [source] = pin.sources()
+    unpacked = source.prefix / "root/usr/lib/erlang"
+    assert erlang.find("", pin.find().path) == str(unpacked / "erts-13/bin")
+    assert source.is_intact(source.prefix)
+    os.truncate(unpacked / "lib/mnesia/ebin/mnesia.app", 3)
+    assert not source.is_intact(source.prefix)
+
+
+@needs_apt
+def test_without_conda_forge_a_cluster_runs_from_debians_rabbitmq_with_its_tools_and_plugins(monkeypatch, capsys):
+    monkeypatch.setattr(conda_forge, "source", lambda program: None)
+    monkeypatch.setattr(programs, "all_on_path", lambda names: [])
+    with RabbitMQ(nodes=3).start(external=False) as cluster:
+        assert cluster.program.source == "the package rabbitmq-server"
+        cluster.cli("rabbitmqctl cluster_status")
+        assert "Node: rabbit-2@localhost" in capsys.readouterr().out
+        [record] = [each for each in records.read("rabbitmq") if each.details["erlang"] == cluster._erlang]
+        _, port = rabbitmq_management.page_of(record)
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/") as page:
+            assert b"RabbitMQ Management" in page.read()
+
+
+@pytest.fixture
+def distribution(mirror, monkeypatch):
+    """Stand in for the distribution's package, and return a record of its builds. An empty version makes them fail."""
+    state = types.SimpleNamespace(version="1.5.0", builds=0)
+
+    def build(prefix, scratch, line):
+        state.builds += 1
+        if not state.version:
+            raise program_cache.InstallError("apt-get failed")
+        write_program(prefix / "bin/demo-server", script(state.version))
+
+    source = program_cache.Source("the package", "demo-debian", build, is_locked=False)
+    monkeypatch.setattr(debian, "source", lambda *_: source)
+    monkeypatch.setattr(pins, "_candidate_of", lambda package: state.version)
+    return state
+
+
+@needs_conda_forge
+@pytest.mark.parametrize("fault", ["error", "silence"])
+def test_the_second_source_is_used_at_once_and_only_fetch_tries_the_first_again(
+    fault, mirror, distribution, monkeypatch, capsys
+):
+    may_respond = threading.Event()
+    mirror.is_broken = True
+    if fault == "silence":
+        mirror.on_request = may_respond.wait
+    with monkeypatch.context() as patches:
+        patches.setattr(optional_download, "MAX_SILENCE_S", 0.3)
+        patches.setattr(downloads, "FIRST_BACKOFF_S", 3600)
+        try:
+            TWO_SOURCES.install_program()
+        finally:
+            may_respond.set()
+    until(lambda: mirror.requests, "the first request")
+    assert "LAB_CONDA_FORGE_URL" in capsys.readouterr().err
+    mirror.is_broken = False
+    TWO_SOURCES.install_program()
+    assert (TWO_SOURCES.find().version, mirror.requests, TWO_SOURCES.needs_download()) == ("1.5.0", ["demo"], False)
+    assert capsys.readouterr().err == ""
+    TWO_SOURCES.sources()[0].forget_failure()  # This is what a workshop's `fetch` relies on.
+    assert TWO_SOURCES.needs_download()
+    TWO_SOURCES.install_program(retry=True)
+    assert (TWO_SOURCES.find().version, distribution.builds) == ("2.0.0", 1)
+
+
+@needs_conda_forge
+def test_the_first_source_gets_its_retries_if_the_second_fails_too(mirror, distribution):
+    distribution.version = ""
+    mirror.is_broken = True
+    with pytest.raises(ProgramMissing, match=r"503.*apt-get failed") as caught:
+        TWO_SOURCES.install_program()
+    assert len(mirror.requests) == 1 + downloads.ATTEMPTS and "LAB_CONDA_FORGE_URL" in caught.value.do
+    distribution.version = "1.5.0"
+    mirror.is_broken = False
+    TWO_SOURCES.install_program()
+    assert TWO_SOURCES.find().source == "conda-forge", "a start without a network must not demote the better source"
+
+
+@needs_conda_forge
+def test_a_package_that_cannot_help_is_not_downloaded(mirror, distribution, tmp_path):
+    mirror.is_broken = True
+    distribution.version = "0.9"
+    with pytest.raises(ProgramMissing):
+        TWO_SOURCES.install_program()
+    distribution.version = "1.5.0"
+    write_program(tmp_path / "bin/demo-server", script("1.5.0"))
+    TWO_SOURCES.install_program()
+    assert (TWO_SOURCES.find().source, distribution.builds) == ("PATH", 0)
+
+
+@needs_conda_forge
+def test_a_tool_follows_the_same_rule_and_its_error_names_the_mirror(mirror, distribution):
+    tool = tools.Tool("Demo", commands=("demo-server",), apt="demo-server", conda="demo")
+    mirror.is_broken = True
+    distribution.version = ""
+    with pytest.raises(ProgramMissing, match="LAB_CONDA_FORGE_URL"):
+        tools.find(tool)
+    mirror.requests.clear()
+    distribution.version = "1.5.0"
+    assert "demo-debian" in tools.find(tool) and len(mirror.requests) <= 1
+
+
+@needs_apt
+@needs_conda_forge
+def test_a_silent_mirror_of_debian_is_given_up_without_updating_its_lists(mirror, tmp_path, monkeypatch):
+    requests = []
+    is_silent, has_ended = threading.Event(), threading.Event()
+
+    class Handler(http.server.SimpleHTTPRequestHandler):
+        def do_GET(self):
+            if is_silent.is_set():
+                requests.append(self.path.rpartition("/")[2])
+                has_ended.wait()
+            else:
+                super().do_GET()
+
+    monkeypatch.setenv("PATH", f"{os.environ['PATH']}:/usr/bin:/bin")
+    monkeypatch.setattr(optional_download, "MAX_SILENCE_S", 1)
+    publish_for_apt(tmp_path, monkeypatch, {"demo-server": ""})
+    pin = dataclasses.replace(DEMO, minimum="1", cached_from=(Origin.DISTRIBUTION, Origin.CONDA_FORGE))
+    with serving(functools.partial(Handler, directory=tmp_path)) as port:
+        (tmp_path / "etc/sources.list").write_text(f"deb [trusted=yes] http://127.0.0.1:{port} ./\n")
+        subprocess.run(["apt-get", "update"], check=True, capture_output=True)
+        is_silent.set()
+        try:
+            pin.install_program()
+        finally:
+            has_ended.set()
+    assert pin.find().source == "conda-forge"
+    assert set(requests) == {"demo-server.deb"} and len(requests) <= 2  # apt-get reconnects once.
 
 
 @pytest.mark.parametrize("deaths", [1, 2])

@@ -10,7 +10,7 @@ import celery.app.control
 import pytest
 
 from labsupport import environment
-from labsupport.errors import LearnerError, ServiceError
+from labsupport.errors import LearnerError, ServiceError, SetupError
 from labsupport.notebook import outages
 from labsupport.processes import platforms
 from labsupport.services import CeleryWorkers, RabbitMQ, Redis, running_services, start_all
@@ -90,6 +90,17 @@ def runners(folder):
 
 def worker_of(workers, pid):
     return next(node for node in workers.nodes if pid in node.pool)
+
+
+def test_a_variable_that_would_override_the_workers_servers_is_refused(workers, servers, monkeypatch):
+    for name, server in {"CELERY_RESULT_BACKEND": "backend", "CELERY_BROKER_URL": "broker"}.items():
+        monkeypatch.setenv(name, servers[server].url)
+        workers.connect(celery.Celery(set_as_current=False))
+        monkeypatch.setenv(name, "memory://")
+        with pytest.raises(SetupError, match=name):
+            workers.connect(celery.Celery(set_as_current=False))
+    with pytest.raises(SetupError, match="CELERY_BROKER_URL"):
+        CeleryWorkers(**servers).start()
 
 
 def test_a_task_runs_and_returns_its_result(tasks):
