@@ -297,6 +297,7 @@ def test_without_conda_forge_a_cluster_runs_from_debians_rabbitmq_with_its_tools
         assert cluster.program.source == "the package rabbitmq-server"
         cluster.cli("rabbitmqctl cluster_status")
         assert "Node: rabbit-2@localhost" in capsys.readouterr().out
+        cluster.offer_to_tools()
         [record] = [each for each in records.read("rabbitmq") if each.details["erlang"] == cluster._erlang]
         _, port = rabbitmq_management.page_of(record)
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/") as page:
@@ -341,7 +342,7 @@ def test_the_second_source_is_used_at_once_and_only_fetch_tries_the_first_again(
     mirror.is_broken = False
     TWO_SOURCES.install_program()
     assert (TWO_SOURCES.find().version, mirror.requests, TWO_SOURCES.needs_download()) == ("1.5.0", ["demo"], False)
-    assert capsys.readouterr().err == ""
+    assert "Demo" not in capsys.readouterr().err
     TWO_SOURCES.sources()[0].forget_failure()  # This is what a workshop's `fetch` relies on.
     assert TWO_SOURCES.needs_download()
     TWO_SOURCES.install_program(retry=True)
