@@ -94,11 +94,12 @@ def worker_of(workers, pid):
 
 def test_a_variable_that_would_override_the_workers_servers_is_refused(workers, servers, monkeypatch):
     for name, server in {"CELERY_RESULT_BACKEND": "backend", "CELERY_BROKER_URL": "broker"}.items():
-        monkeypatch.setenv(name, servers[server].url)
-        workers.connect(celery.Celery(set_as_current=False))
         monkeypatch.setenv(name, "memory://")
         with pytest.raises(SetupError, match=name):
             workers.connect(celery.Celery(set_as_current=False))
+        monkeypatch.setenv(name, servers[server].url)
+        workers.connect(celery.Celery(set_as_current=False))
+    monkeypatch.setenv("CELERY_BROKER_URL", "memory://")
     with pytest.raises(SetupError, match="CELERY_BROKER_URL"):
         CeleryWorkers(**servers).start()
 
