@@ -63,7 +63,10 @@ class LockedFile(NamedTuple):
 
 @contextlib.contextmanager
 def without_retries(max_silence_s: float) -> Iterator[None]:
-    """Make the block's downloads fail at their first error or long silence, because the caller has an alternative."""
+    """Make the block's downloads fail at their first error or long silence, because the caller has an alternative.
+
+    `save` still tries each file twice, because one error among many files says little about their source.
+    """
     token = _max_silence_s.set(max_silence_s)
     try:
         yield
@@ -103,7 +106,7 @@ def save(repository: str, files: Sequence[LockedFile], folder: Path, line: Statu
     wanted = missing(files, folder)
     if not wanted:
         return
-    downloader = Downloader(uv_settings.proxies(repository))
+    downloader = Downloader(uv_settings.proxies(repository), min_attempts=2)
     waiting = collections.deque(wanted)
     finished: queue.SimpleQueue[tuple[LockedFile, bytes | Exception]] = queue.SimpleQueue()
 
@@ -153,15 +156,16 @@ class Downloader:
 
     Args:
         default_proxies: The proxy of each scheme for which `proxies` has none.
+        min_attempts: The number of attempts that a file gets even under `without_retries`.
 
     Raises:
         DownloadError: The settings are unusable.
     """
 
-    def __init__(self, default_proxies: Mapping[str, str] | None = None) -> None:
+    def __init__(self, default_proxies: Mapping[str, str] | None = None, *, min_attempts: int = 1) -> None:
         self.is_canceled = False
         self._max_silence_s = _max_silence_s.get()
-        self._attempts = 1 if self._max_silence_s else ATTEMPTS
+        self._attempts = min_attempts if self._max_silence_s else ATTEMPTS
         settings = pip_settings.read()
         try:
             self._timeout_s = float(settings.get("timeout") or settings.get("default-timeout") or TIMEOUT_S)

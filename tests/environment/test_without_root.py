@@ -183,7 +183,7 @@ def test_an_outdated_program_is_used_with_one_notice_until_a_download_succeeds(m
     DEMO.install_program()
     printed = capsys.readouterr().err
     assert printed.count("Using Demo 1.5.0 (PATH)") == 1 and "503" in printed and "labsupport fetch" in printed
-    assert (DEMO.find().version, mirror.requests) == ("1.5.0", ["demo"])
+    assert (DEMO.find().version, mirror.requests) == ("1.5.0", ["demo"] * 2)
     mirror.is_broken = False
     DEMO.install_program(retry=True)
     assert DEMO.find().version == "2.0.0"
@@ -332,7 +332,7 @@ def test_the_second_source_is_used_at_once_and_only_fetch_tries_the_first_again(
         mirror.on_request = may_respond.wait
     with monkeypatch.context() as patches:
         patches.setattr(optional_download, "MAX_SILENCE_S", 0.3)
-        patches.setattr(downloads, "FIRST_BACKOFF_S", 3600)
+        patches.setattr(downloads, "FIRST_BACKOFF_S", 3600)  # No retry arrives during the test.
         try:
             TWO_SOURCES.install_program()
         finally:
@@ -350,12 +350,19 @@ def test_the_second_source_is_used_at_once_and_only_fetch_tries_the_first_again(
 
 
 @needs_conda_forge
+def test_one_error_does_not_cost_the_better_version(mirror, distribution):
+    mirror.on_request = lambda: setattr(mirror, "is_broken", len(mirror.requests) == 1)
+    TWO_SOURCES.install_program()
+    assert (TWO_SOURCES.find().version, distribution.builds) == ("2.0.0", 0)
+
+
+@needs_conda_forge
 def test_the_first_source_gets_its_retries_if_the_second_fails_too(mirror, distribution):
     distribution.version = ""
     mirror.is_broken = True
     with pytest.raises(ProgramMissing, match=r"503.*apt-get failed") as caught:
         TWO_SOURCES.install_program()
-    assert len(mirror.requests) == 1 + downloads.ATTEMPTS and "LAB_CONDA_FORGE_URL" in caught.value.do
+    assert len(mirror.requests) == 2 + downloads.ATTEMPTS and "LAB_CONDA_FORGE_URL" in caught.value.do
     distribution.version = "1.5.0"
     mirror.is_broken = False
     TWO_SOURCES.install_program()
@@ -383,7 +390,7 @@ def test_a_tool_follows_the_same_rule_and_its_error_names_the_mirror(mirror, dis
         tools.find(tool)
     mirror.requests.clear()
     distribution.version = "1.5.0"
-    assert "demo-debian" in tools.find(tool) and len(mirror.requests) <= 1
+    assert "demo-debian" in tools.find(tool) and len(mirror.requests) <= 2
 
 
 @needs_apt
