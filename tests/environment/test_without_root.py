@@ -382,6 +382,20 @@ def test_a_package_that_cannot_help_is_not_downloaded(mirror, distribution, tmp_
 
 
 @needs_conda_forge
+def test_apt_is_asked_only_when_its_package_is_about_to_be_downloaded(mirror, distribution, monkeypatch):
+    monkeypatch.setattr(pins, "_candidate_of", lambda package: pytest.fail("apt-cache is slow"))
+    refused_wheel = pins.FoundProgram("demo-server", "0.9", "wheel demo")
+    with monkeypatch.context() as patches:
+        patches.setattr(pins, "_from_wheel", lambda pin: refused_wheel)
+        for source in TWO_SOURCES.sources():
+            source.record_failure("no network")
+        TWO_SOURCES.install_program()
+        assert not TWO_SOURCES.needs_download()
+    TWO_SOURCES.install_program()
+    assert TWO_SOURCES.find().source == "conda-forge"
+
+
+@needs_conda_forge
 def test_a_tool_follows_the_same_rule_and_its_error_names_the_mirror(mirror, distribution):
     tool = tools.Tool("Demo", commands=("demo-server",), apt="demo-server", conda="demo")
     mirror.is_broken = True

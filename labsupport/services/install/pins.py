@@ -234,7 +234,7 @@ class Pin(programs.SystemPackage):
             self._replace_wheel(retry=retry)
             return
         found = found or _fallback(self)
-        sources = self._better_than(found)
+        sources = [self._asking_apt_first(source) for source in self._better_than(found)]
         if not found:
             for source in sources:
                 source.forget_failure()  # The user may have repaired the network since.
@@ -256,9 +256,17 @@ class Pin(programs.SystemPackage):
         if found and not self.objection(found.version):
             is_outdated = numbers(found.version) < numbers(self.recommended)
             return [source for source in self.sources() if source.is_locked] if is_outdated else []
-        sources = self.sources()
-        offered = "" if all(source.is_locked for source in sources) else _candidate_of(self.apt)
-        return [source for source in sources if source.is_locked or not (offered and self.objection(offered))]
+        return self.sources()
+
+    def _asking_apt_first(self, source: Source) -> Source:
+        """Return `source`, changed to fail without a download if the distribution's version is known to be refused."""
+
+        def build(prefix: Path, scratch: Path, line: installing.StatusLine) -> None:
+            if (offered := _candidate_of(self.apt)) and (objection := self.objection(offered)):
+                raise InstallError(f"it {objection}")
+            source.build(prefix, scratch, line)
+
+        return source if source.is_locked else source._replace(build=build)
 
     def install_ahead(self, silence_s: float) -> None:
         """Try the sources that are better than the course's wheel, before that wheel itself has been installed."""
