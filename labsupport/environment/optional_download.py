@@ -79,12 +79,14 @@ def install_first(
         has_fallback: Whether the caller has an alternative even to the last source.
         is_patient: Whether to give no source up early.
     """
+    if private_network.is_active():
+        return [f"{source.title}: it cannot be reached from a private network" for source in sources]
     hurried = [] if is_patient else sources if has_fallback else sources[:-1]
     failures: dict[str, str] = {}
     for source in hurried:
         if install(source, title, verify):
             return list(failures.values())
-        reason = source.recent_failure(RETRY_AFTER_S) or "this process has no network or cannot write to the cache"
+        reason = source.recent_failure(RETRY_AFTER_S) or f"{program_cache.directory()} is not writable"
         failures[source.name] = f"{source.title}: {reason}"
     for source in [*sources[len(hurried) :], *([] if has_fallback else hurried)]:
         try:

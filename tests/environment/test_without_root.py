@@ -22,6 +22,7 @@ import pytest
 
 from labsupport.environment import ROOT, conda_forge, debian, downloads, optional_download, program_cache, programs
 from labsupport.environment.installing import StatusLine
+from labsupport.processes import private_network
 from labsupport.services import RabbitMQ, erlang, rabbitmq_management
 from labsupport.services.commands import prefetch
 from labsupport.services.install import pins, tools
@@ -393,6 +394,14 @@ def test_apt_is_asked_only_when_its_package_is_about_to_be_downloaded(mirror, di
         assert not TWO_SOURCES.needs_download()
     TWO_SOURCES.install_program()
     assert TWO_SOURCES.find().source == "conda-forge"
+
+
+@needs_conda_forge
+def test_a_kernel_in_a_private_network_tries_no_source_and_advises_fetch(mirror, distribution, monkeypatch):
+    monkeypatch.setenv(private_network.MARKER, "1")
+    with pytest.raises(ProgramMissing, match="fetch` in a terminal"):
+        TWO_SOURCES.install_program()
+    assert (mirror.requests, distribution.builds) == ([], 0)
 
 
 @needs_conda_forge
