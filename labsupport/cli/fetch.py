@@ -19,7 +19,7 @@ def main(arguments: argparse.Namespace) -> int:
     if not catalogue.is_workshop():
         return prefetch.main(arguments)
     prefetch.reconsider_sources()
-    if prefetch.bring(catalogue.TOUR_NAME):
+    if prefetch.bring(catalogue.TOUR_NAME, retry=True):
         return 1
     print("Everything that this edition needs is installed.")
     return 0

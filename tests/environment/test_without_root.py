@@ -344,9 +344,9 @@ def test_the_second_source_is_used_at_once_and_only_fetch_tries_the_first_again(
     TWO_SOURCES.install_program()
     assert (TWO_SOURCES.find().version, mirror.requests, TWO_SOURCES.needs_download()) == ("1.5.0", ["demo"], False)
     assert "Demo" not in capsys.readouterr().err
-    TWO_SOURCES.sources()[0].forget_failure()  # This is what a workshop's `fetch` relies on.
-    assert TWO_SOURCES.needs_download()
-    TWO_SOURCES.install_program(retry=True)
+    kind = types.SimpleNamespace(pin=dataclasses.replace(TWO_SOURCES, lessons=("tour",)), fetch=lambda: None)
+    monkeypatch.setattr(prefetch.services, "kinds", lambda: [kind])
+    assert prefetch.bring("tour", retry=True) == []
     assert (TWO_SOURCES.find().version, distribution.builds) == ("2.0.0", 1)
 
 

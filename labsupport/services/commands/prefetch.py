@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import functools
 import sys
 from collections.abc import Callable, Sequence
 
@@ -37,11 +38,12 @@ def packages(lesson: str = "") -> list[SystemPackage]:
     return [pin for pin in packaged if not has_better_source(pin) and (not lesson or lesson in pin.lessons)]
 
 
-def bring(lesson: str, *, tools: bool = False) -> list[ProgramMissing]:
+def bring(lesson: str, *, tools: bool = False, retry: bool = False) -> list[ProgramMissing]:
     """Install everything that a lesson needs, so that its checks can run without a network.
 
     A missing program is only reported and returned, because the lesson's other exercises can still be checked.
     With `tools`, also install the command-line tools that its demonstrations use.
+    With `retry`, give no source up early.
 
     Raises:
         SetupError: Python packages, Java or JAR files cannot be installed.
@@ -52,7 +54,8 @@ def bring(lesson: str, *, tools: bool = False) -> list[ProgramMissing]:
         program_cache.directory().mkdir(parents=True, exist_ok=True)
     if lesson in EXTRAS_WITHOUT_SERVER:
         environment.add(EXTRAS_WITHOUT_SERVER[lesson])
-    steps = [kind.fetch for kind in services.kinds() if lesson in kind.pin.lessons]
+    kinds = [kind for kind in services.kinds() if lesson in kind.pin.lessons]
+    steps = [functools.partial(_fetch_patiently, kind) if retry else kind.fetch for kind in kinds]
     if lesson in thrift.PIN.lessons:
         steps += [thrift.PIN.bring, thrift.PIN.install_program]
     missing = []
@@ -114,6 +117,13 @@ def bring_all(*more: str, also: Sequence[SystemPackage] = ()) -> list[str]:
     if grpcurl.sources() or programs.can_install(grpcurl):
         missing += _try_tool(grpcurl.title, lambda: native_tools.find(grpcurl))
     return missing
+
+
+def _fetch_patiently(kind: type[services.Service]) -> None:
+    if kind.pin.cached_from:
+        kind.pin.bring()
+        kind.pin.install_program(retry=True)
+    kind.fetch()
 
 
 def _bring_tool(kind: type[services.Service]) -> list[str]:
