@@ -8,13 +8,14 @@ import os
 import re
 import signal
 import sys
+import warnings
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from labsupport.errors import LearnerError, ServiceError, SetupError
+from labsupport.errors import LearnerError, ServiceError
 from labsupport.processes import platforms, reaper, user_packages
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services import fault_log
@@ -137,8 +138,8 @@ class CeleryWorkers(Service):
     def connect(self, app: celery.Celery) -> celery.Celery:
         """Configure the Celery application `app` to send its tasks to these workers, and return `app`."""
         self._must_run()
-        _refuse_overrides(BROKER_VARIABLES, self._broker_url)
-        _refuse_overrides(["CELERY_RESULT_BACKEND"], self._backend_url)
+        _warn_of_overrides(BROKER_VARIABLES, self._broker_url)
+        _warn_of_overrides(["CELERY_RESULT_BACKEND"], self._backend_url)
         app.conf.update(broker_url=self._broker_url, result_backend=self._backend_url)
         return app
 
@@ -188,7 +189,7 @@ class CeleryWorkers(Service):
         start_all(*self._own)
         self._broker_url = broker if isinstance(broker, str) else broker.url
         self._backend_url = backend if isinstance(backend, str) else backend.url
-        _refuse_overrides(BROKER_VARIABLES, self._broker_url)  # The pings would go to the other broker.
+        _warn_of_overrides(BROKER_VARIABLES, self._broker_url)  # The pings follow these variables too.
         super()._start_ours()
 
     def _locate_app(self) -> tuple[str, str]:
@@ -263,15 +264,15 @@ class CeleryWorkers(Service):
             raise NotYet(f"{node.name} has not responded to a ping")
 
 
-def _refuse_overrides(variables: Sequence[str], url: str) -> None:
-    """Raise `SetupError` if one of Celery's environment variables names another server than `url`."""
+def _warn_of_overrides(variables: Sequence[str], url: str) -> None:
+    """Warn if one of Celery's environment variables differs from `url`. It may still lead to the same server."""
     for name in variables:
         if os.environ.get(name) not in (None, "", url):
-            raise SetupError(
-                f"{name} names another server than the one that these workers use.",
-                cause="Celery prefers that environment variable to an application's own settings",
-                do=f'unset it, in Python with: del os.environ["{name}"]',
+            message = (
+                f"{name} differs from the address that these workers use, and Celery prefers it. "
+                f'If it names another server, unset it with: del os.environ["{name}"]'
             )
+            warnings.warn(message, RuntimeWarning, stacklevel=3)
 
 
 def _import_afresh(path: Path) -> ModuleType:

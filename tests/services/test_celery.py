@@ -10,7 +10,7 @@ import celery.app.control
 import pytest
 
 from labsupport import environment
-from labsupport.errors import LearnerError, ServiceError, SetupError
+from labsupport.errors import LearnerError, ServiceError
 from labsupport.notebook import outages
 from labsupport.processes import platforms
 from labsupport.services import CeleryWorkers, RabbitMQ, Redis, running_services, start_all
@@ -92,16 +92,13 @@ def worker_of(workers, pid):
     return next(node for node in workers.nodes if pid in node.pool)
 
 
-def test_a_variable_that_would_override_the_workers_servers_is_refused(workers, servers, monkeypatch):
-    for name, server in {"CELERY_RESULT_BACKEND": "backend", "CELERY_BROKER_URL": "broker"}.items():
-        monkeypatch.setenv(name, "memory://")
-        with pytest.raises(SetupError, match=name):
-            workers.connect(celery.Celery(set_as_current=False))
-        monkeypatch.setenv(name, servers[server].url)
+def test_a_variable_that_overrides_the_workers_servers_gives_a_warning_and_still_works(servers, monkeypatch):
+    monkeypatch.setenv("CELERY_BROKER_URL", f"py{servers['broker'].url}")  # pyamqp:// is another name for amqp://.
+    monkeypatch.setenv("CELERY_RESULT_BACKEND", "cache+memory://")
+    with pytest.warns(RuntimeWarning) as caught, CeleryWorkers(**servers, nodes=1) as workers:
         workers.connect(celery.Celery(set_as_current=False))
-    monkeypatch.setenv("CELERY_BROKER_URL", "memory://")
-    with pytest.raises(SetupError, match="CELERY_BROKER_URL"):
-        CeleryWorkers(**servers).start()
+    named = [str(each.message).split()[0] for each in caught if each.category is RuntimeWarning]
+    assert named == ["CELERY_BROKER_URL", "CELERY_BROKER_URL", "CELERY_RESULT_BACKEND"]
 
 
 def test_a_task_runs_and_returns_its_result(tasks):
