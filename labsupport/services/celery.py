@@ -8,7 +8,8 @@ import os
 import re
 import signal
 import sys
-from collections.abc import Mapping
+import warnings
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import ModuleType
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 
 # A spawned pool process first imports the application. Celery's default of 4 s is too short for that on a busy machine.
 POOL_START_TIMEOUT_S = 60
+BROKER_VARIABLES = ("CELERY_BROKER_URL", "CELERY_BROKER_READ_URL", "CELERY_BROKER_WRITE_URL")
 
 _task_finalizers: dict[Path, set[Any]] = {}  # The callbacks with which Celery registers each deployed file's tasks.
 
@@ -136,6 +138,8 @@ class CeleryWorkers(Service):
     def connect(self, app: celery.Celery) -> celery.Celery:
         """Configure the Celery application `app` to send its tasks to these workers, and return `app`."""
         self._must_run()
+        _warn_of_overrides(BROKER_VARIABLES, self._broker_url)
+        _warn_of_overrides(["CELERY_RESULT_BACKEND"], self._backend_url)
         app.conf.update(broker_url=self._broker_url, result_backend=self._backend_url)
         return app
 
@@ -185,6 +189,7 @@ class CeleryWorkers(Service):
         start_all(*self._own)
         self._broker_url = broker if isinstance(broker, str) else broker.url
         self._backend_url = backend if isinstance(backend, str) else backend.url
+        _warn_of_overrides(BROKER_VARIABLES, self._broker_url)  # The pings follow these variables too.
         super()._start_ours()
 
     def _locate_app(self) -> tuple[str, str]:
@@ -257,6 +262,17 @@ class CeleryWorkers(Service):
             ping = thread.submit(Control(self._app).ping, [self._name_of(node.name)], timeout=max(timeout_s, 0.2))
         if not ping.result():
             raise NotYet(f"{node.name} has not responded to a ping")
+
+
+def _warn_of_overrides(variables: Sequence[str], url: str) -> None:
+    """Warn if one of Celery's environment variables differs from `url`. It may still lead to the same server."""
+    for name in variables:
+        if os.environ.get(name) not in (None, "", url):
+            message = (
+                f"{name} differs from the address that these workers use, and Celery prefers it. "
+                f'If it names another server, unset it with: del os.environ["{name}"]'
+            )
+            warnings.warn(message, RuntimeWarning, stacklevel=3)
 
 
 def _import_afresh(path: Path) -> ModuleType:

@@ -92,6 +92,15 @@ def worker_of(workers, pid):
     return next(node for node in workers.nodes if pid in node.pool)
 
 
+def test_a_variable_that_overrides_the_workers_servers_gives_a_warning_and_still_works(servers, monkeypatch):
+    monkeypatch.setenv("CELERY_BROKER_URL", f"py{servers['broker'].url}")  # pyamqp:// is another name for amqp://.
+    monkeypatch.setenv("CELERY_RESULT_BACKEND", "cache+memory://")
+    with pytest.warns(RuntimeWarning) as caught, CeleryWorkers(**servers, nodes=1) as workers:
+        workers.connect(celery.Celery(set_as_current=False))
+    named = [str(each.message).split()[0] for each in caught if each.category is RuntimeWarning]
+    assert named == ["CELERY_BROKER_URL", "CELERY_BROKER_URL", "CELERY_RESULT_BACKEND"]
+
+
 def test_a_task_runs_and_returns_its_result(tasks):
     assert [tasks.add.delay(number, 2).get(timeout=WAIT_S) for number in range(3)] == [2, 3, 4]
 

@@ -29,7 +29,7 @@ from typing import NamedTuple
 
 from labsupport import environment, locations
 from labsupport.environment import frozen, installing, optional_download, packages, program_cache, programs
-from labsupport.environment.program_cache import InstallError, Source
+from labsupport.environment.program_cache import InstallError, Source, or_mirror
 from labsupport.errors import SetupError
 from labsupport.processes import private_network
 
@@ -198,15 +198,15 @@ class Pin(programs.SystemPackage):
 
     def needs_download(self) -> bool:
         """Return whether starting this service would first try to download its program."""
-        if _preferred(self):
-            return False
+        if found := _preferred(self):
+            return any(map(optional_download.is_worth_trying, self._better_than(found)))
         if self.comes_with_course:
             sources = self.sources()
             if _from_wheel(self):
                 sources = list(filter(optional_download.is_worth_trying, sources))
             return any(not self._unsuitable(source) for source in sources)
-        if _fallback(self):
-            return any(not source.recent_failure() for source in self.sources())
+        if found := _fallback(self):
+            return any(map(optional_download.is_worth_trying, self._better_than(found)))
         return self.installs_without_root() or self._suits_system_installer()
 
     def _suits_system_installer(self) -> bool:
@@ -222,33 +222,51 @@ class Pin(programs.SystemPackage):
         If only a fallback, such as an outdated version, is available afterward, print a notice.
 
         Args:
-            retry: Whether to try a source again that has failed recently, even though there is a fallback.
+            retry: Whether to try the better sources again, with all their retries, even though there is a fallback.
 
         Raises:
             ProgramMissing: Every source has failed, and there is no fallback.
         """
-        if _preferred(self):
+        found = _preferred(self)
+        if found and not any(retry or optional_download.is_worth_trying(each) for each in self._better_than(found)):
             return
         if self.comes_with_course and _from_wheel(self):
             self._replace_wheel(retry=retry)
             return
-        failures = []
-        for source in self.sources():
-            reason = source.recent_failure() if _fallback(self) and not retry else ""
-            try:
-                if not reason:
-                    program_cache.install(source, self.title, self._verify)
-                    return
-            except InstallError as error:
-                reason = str(error)
-            failures.append(f"{source.title}: {reason}")
-        self._install_fallback(failures)
-        if _preferred(self):  # The package from apt-get or brew turned out to be recent enough.
+        found = found or _fallback(self)
+        sources = [self._asking_apt_first(source) for source in self._better_than(found)]
+        if not found:
+            for source in sources:
+                source.forget_failure()  # The user may have repaired the network since.
+        failures = optional_download.install_first(
+            sources, self.title, self._verify, has_fallback=bool(found or self.fallback_extra), is_patient=retry
+        )
+        if not _preferred(self):
+            self._install_fallback(failures)
+        found = _preferred(self)
+        if found and not (failures and self._better_than(found)):
             return
-        if found := _fallback(self):
+        if found := found or _fallback(self):
             _announce_fallback(self, found, "; ".join(failures))
         elif failures:
             raise _not_installed(self, failures)
+
+    def _better_than(self, found: FoundProgram | None) -> list[Source]:
+        """Return the sources that may have a better program than `found`, or an accepted one if that is None."""
+        if found and not self.objection(found.version):
+            is_outdated = numbers(found.version) < numbers(self.recommended)
+            return [source for source in self.sources() if source.is_locked] if is_outdated else []
+        return self.sources()
+
+    def _asking_apt_first(self, source: Source) -> Source:
+        """Return `source`, changed to fail without a download if the distribution's version is known to be refused."""
+
+        def build(prefix: Path, scratch: Path, line: installing.StatusLine) -> None:
+            if (offered := _candidate_of(self.apt)) and (objection := self.objection(offered)):
+                raise InstallError(f"it {objection}")
+            source.build(prefix, scratch, line)
+
+        return source if source.is_locked else source._replace(build=build)
 
     def install_ahead(self, silence_s: float) -> None:
         """Try the sources that are better than the course's wheel, before that wheel itself has been installed."""
@@ -270,7 +288,8 @@ class Pin(programs.SystemPackage):
                     return
                 except InstallError as error:
                     notice = (
-                        f"{self.title} will run from the wheel {self.wheel}, because {source.title} failed: {error}"
+                        f"{self.title} will run from the wheel {self.wheel}, because {source.title} failed: {error}. "
+                        f"To try again, run `{FETCH}`{or_mirror([source])}."
                     )
                     installing.StatusLine(self.title).say(notice)
             elif optional_download.install(source, self.title, self._verify, limit_s=MAX_WAIT_WITH_WHEEL_S):
@@ -324,7 +343,7 @@ _add = functools.cache(environment.add)
 
 
 def _preferred(pin: Pin) -> FoundProgram | None:
-    """Return an installation of the program that `pin` describes, if one has a recommended version. Else None."""
+    """Return an installation of the program that has a recommended version or is in the cache."""
     for found in _on_path(pin):
         if not pin.objection(found.version) and numbers(found.version) >= numbers(pin.recommended):
             return found
@@ -374,7 +393,8 @@ def _not_installed(pin: Pin, failures: list[str] | None = None) -> SetupError:
         do = f"this kernel cannot download anything from its private network, so run `{FETCH}` in a terminal"
     elif failures:
         killed = installing.advice_if_killed(" ".join(failures))
-        do = f"{killed or 'check the network connection and the free disk space, and try again'}; or {do}"
+        again = f"check the network connection and the free disk space, and try again{or_mirror(pin.sources())}"
+        do = f"{killed or again}; or {do}"
     cause = "; ".join([*causes, *(failures or ())])
     return ProgramMissing(f"{pin.title} is not installed on this machine.", cause=cause, do=do)
 
@@ -408,7 +428,7 @@ def _announce_fallback(pin: Pin, found: FoundProgram, failures: str) -> None:
     reason = failures or "the course has none for this platform"
     installing.StatusLine(pin.title).say(
         f"Using {pin.title} {found.version} ({found.source}), because no better version could be installed "
-        f"({reason}). {drawback} To try again, run `{FETCH}`."
+        f"({reason}). {drawback} To try again, run `{FETCH}`{or_mirror(pin.sources())}."
     )
 
 
