@@ -51,7 +51,7 @@ def test_an_instructors_lesson_that_the_grader_lacks_is_not_taken_for_another(ce
     cells = [nbformat.v4.new_code_cell(f"def {name}(): pass", id=cell_id), nbformat.v4.new_code_cell(check)]
     files = {"61_own.ipynb": nbformat.writes(nbformat.v4.new_notebook(cells=cells))}
     notebooks, [refusal] = parsed(in_folder(files), NUMBERS)
-    assert notebooks == [] and "belongs to lesson 61" in refusal.why
+    assert notebooks == [] and "added lesson 61" in refusal.why
     assert "--extra" in advice.for_refusal(refusal.name, refusal.defect)
 
 

@@ -378,7 +378,7 @@ def _lesson_of(name: str, cells: Sequence[Cell], lessons: Sequence[Pristine]) ->
             raise refusal
         own = {exercise.partition(".")[0] for exercise in checked} & catalogue.INSTRUCTORS_NUMBERS
         if own := own - {pristine.lesson.number for pristine in lessons}:
-            raise Unreadable(f"the notebook belongs to lesson {min(own)}, which this course lacks", Defect.OTHER_COURSE)
+            raise Unreadable(f"the notebook belongs to the added lesson {min(own)}", Defect.OTHER_COURSE)
     scores = [(pristine.answered(cells), pristine.likeness(named, name)) for pristine, named in recognized]
     fitting = [one for one, score in zip(recognized, scores, strict=True) if score == max(scores)]
     if not any(map(any, scores)):
