@@ -48,8 +48,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     except LabError as error:
         raise pytest.Collector.CollectError(str(error)) from None
     plugins = metafunc.config.pluginmanager
-    if not plugins.has_plugin(name := "nothing started"):
-        plugins.register(_NothingStarted(folder), name)
+    if not plugins.has_plugin(name := "not started"):
+        plugins.register(_NotStarted(folder), name)
     if required and os.environ.get(STARTED_VARIABLE, "") in ("", "0"):
         if not plugins.has_plugin(name := f"left out of {folder}"):
             plugins.register(_LeftOut(folder, [lesson for lesson in lessons if lesson not in required]), name)
@@ -80,17 +80,19 @@ class _LeftOut:
 
 
 @dataclasses.dataclass(eq=False)
-class _NothingStarted:
-    """A plugin that explains a run in which every exercise was skipped."""
+class _NotStarted:
+    """A plugin that says why exercises were skipped."""
 
     folder: Path
 
-    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:
-        reasons = {report.longrepr[-1] for report in terminalreporter.stats.get("skipped", [])}
-        if exitstatus or "passed" in terminalreporter.stats or reasons != {f"Skipped: {SKIP_REASON}"}:
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        stats = terminalreporter.stats
+        count = sum(report.longrepr[-1] == f"Skipped: {SKIP_REASON}" for report in stats.get("skipped", []))
+        if not count:
             return
-        lines = ["Every test was skipped, because your saved notebooks have no answer to these exercises yet."]
-        if (self.folder.parent / "solutions" / "test_exercises.py").is_file():  # Only a clone has the solutions.
+        lines = [f"Exercises that were skipped because your saved notebooks have no answer to them yet: {count}."]
+        has_solutions = (self.folder.parent / "solutions" / "test_exercises.py").is_file()  # Only a clone has them.
+        if has_solutions and not stats.keys() & {"passed", "failed"}:
             lines.append(f"To test the reference solutions instead, run: {locations.PROGRAM} pytest solutions -k tour")
         terminalreporter.write_line("\n".join(lines), yellow=True)
 

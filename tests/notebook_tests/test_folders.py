@@ -48,7 +48,7 @@ def test_a_right_a_wrong_and_no_answer_give_a_pass_a_failure_and_a_skip(kind, re
     assert (done.returncode, outcomes(done.stdout)) == (1, RIGHT_WRONG_AND_NONE), done.stdout + done.stderr
     assert re.search(r"^FAILED .*\[04\.1\] - Failed: FAIL 04\.1", done.stdout, re.M), done.stdout
     assert snapshot(course / "lessons") == before
-    assert "Every test was skipped" not in done.stdout
+    assert "no answer to them yet: 1." in done.stdout and "pytest solutions" not in done.stdout
 
 
 @pytest.mark.parametrize("command", [("-m", "pytest"), PYTEST], ids=" ".join)
@@ -62,7 +62,7 @@ def test_a_run_of_only_skipped_answers_says_why_and_names_the_solutions(clone, c
 def test_missing_answers_are_not_blamed_for_another_skip_or_an_interrupted_run(clone, ending):
     (clone / "lessons" / "test_mine.py").write_text(f"import pytest\ndef test_mine():\n    {ending}\n")
     done = run(clone, "-m", "pytest", "lessons", "-k", "T.1 or mine")
-    assert " skipped" in done.stdout.splitlines()[-1] and "no answer" not in done.stdout, done.stdout
+    assert " skipped" in done.stdout.splitlines()[-1] and "no answer to them yet: 1." in done.stdout, done.stdout
 
 
 def test_the_command_also_works_in_the_folder_in_which_jupyterlab_opens_its_terminal(clone):
