@@ -24,6 +24,7 @@ from typing import Any
 import websocket
 from jupyter_client.session import Session
 
+from labsupport import free_port
 from labsupport.errors import LabBug
 from tests.bench.copies import export
 
@@ -63,7 +64,7 @@ def first_start_s(commit: str) -> tuple[float, float]:
         variables |= {"PATH": scratch, "UV_CACHE_DIR": f"{scratch}/uv", "PIP_CACHE_DIR": f"{scratch}/pip"}
         variables |= {"LAB_CACHE_DIR": f"{scratch}/cache", "LAB_PROGRAMS_DIR": f"{scratch}/programs"}
         # With -S, the base Python sees no installed packages and has to create .venv.
-        command = [sys._base_executable, "-S", "-m", "labsupport", "lab", "--no-browser"]
+        command = [sys._base_executable, "-S", "-m", "labsupport", "lab", "--no-browser", f"--port={free_port()}"]
         began = time.monotonic()
         with subprocess.Popen(command, cwd=course, env=variables, stdout=subprocess.PIPE, text=True) as process:
             try:
