@@ -32,6 +32,7 @@ TOTAL_POINTS = {
     "26eb0237": 306,
     "6d70f25b": 306,
     "e0ac5953": 306,
+    "b34085e9": 306,
 }
 NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
 PRIMERS = [path for release in TOTAL_POINTS for path in files_of(release).glob("primer.ipynb")]
@@ -80,7 +81,7 @@ def test_a_released_cell_keeps_its_id_unless_its_passage_was_cut(path):
 
 @pytest.mark.parametrize(
     "path",
-    [path for path in (*NOTEBOOKS, *TOURS) if release_of(path) in ("57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953")],
+    [path for path in (*NOTEBOOKS, *TOURS) if release_of(path) not in ("998f4f2", "aa70063", "090d672", "308d9e2d")],
     ids=label_of,
 )
 def test_an_update_keeps_what_a_learner_typed_into_a_cut_cell(path):
@@ -125,6 +126,7 @@ def test_a_released_notebook_of_the_tour_runs_and_passes_its_check(path, tmp_pat
 # In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones. So the
 # grader gets only one notebook of each release, and each lesson's oldest notebook, which differs most from today's.
 ONE_OF_EACH_RELEASE = (
+    "b34085e9/00",
     "e0ac5953/00",
     "6d70f25b/00",
     "26eb0237/00",
