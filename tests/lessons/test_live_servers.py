@@ -9,6 +9,7 @@ import nbformat
 import pytest
 
 from labsupport.lessons import catalogue
+from labsupport.view.panels.parts import LINES
 from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints
@@ -131,8 +132,11 @@ def play_09(thorough, panel, checker, ann, bob, tokens, **_):
         pattern = rf"{'wrote' if is_overtaken else 'elected'} with token (\d+)"
         until(lambda: any(int(each) > token for each in re.findall(pattern, rival.output)), "the rival")
         panel.order("resume", leader.name)
-        until(lambda: re.search("gave up|rejected|wrote", leader.last_line), "the end of the turn")
-        return re.findall("gave up|rejected|wrote", leader.output)[-1]
+        until(lambda: "on standby" in leader.output.partition(f"elected with token {token}\n")[2], "the turn's end")
+        # A box shows its process's last lines, and a reader would take an old outcome there for a new one.
+        turn = leader.output.partition(f"elected with token {token}\n")[2].partition("elected")[0]
+        assert not re.search("gave up|rejected|wrote", "".join(turn.splitlines()[-LINES:]))
+        return re.findall("gave up|rejected|wrote", turn)[0]
 
     def overwrite(is_overtaken=True):
         outcome_of_pause("about to write", is_overtaken)
