@@ -7,6 +7,7 @@ No other module takes over a kernel's exceptions.
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import site
 import sys
@@ -17,24 +18,37 @@ from types import FrameType, TracebackType
 from typing import Any
 
 NOTICE = "[Frames inside libraries are hidden. Run %tb to see them.]"
+RENDERER = "_render_traceback_"  # If an error has this method, IPython shows its result in place of the traceback.
 
 
-def fold_when(shell: Any, should_fold: Callable[[BaseException], bool]) -> None:
-    """Make an IPython shell fold the errors that `should_fold` selects, unless it has another exception handler."""
+def install(shell: Any) -> None:
+    """Make an IPython shell fold every traceback that passes through a library, unless it has another handler."""
+    plain_tb = shell.find_line_magic("tb")
 
-    def show(shell: Any, kind: type, error: Exception, trace: TracebackType, tb_offset: int | None = None) -> None:
+    def show(shell: Any, kind: type, error: BaseException, trace: TracebackType, tb_offset: int | None = None) -> None:
         # IPython also calls this handler for a cell that does not parse, whose traceback has only IPython's frames.
         has_run = any(frame.f_globals is shell.user_global_ns for frame, _ in traceback.walk_tb(trace))
         with contextlib.ExitStack() as undo:
             with contextlib.suppress(Exception):  # The error must be shown even if it cannot be folded.
-                if has_run and "_render_traceback_" not in vars(error) and should_fold(error):
+                if has_run and (hasattr(error, RENDERER) or _passes_through_library(error)):
                     lines = _folded(shell.InteractiveTB, error)
-                    vars(error)["_render_traceback_"] = lambda: lines  # IPython shows this method's result.
-                    undo.callback(vars(error).pop, "_render_traceback_")
+                    undo.enter_context(_rendered_by(error, lambda: lines))
             shell.showtraceback((kind, error, trace), tb_offset=tb_offset, running_compiled_code=has_run)
 
+    @functools.wraps(plain_tb)
+    def tb(line: str) -> None:
+        error = getattr(sys, "last_value", None)
+        if error is None or not hasattr(error, RENDERER):
+            plain_tb(line)
+            return
+        # An error that renders itself, as the course's do, would show only its message.
+        render = shell.InteractiveTB.structured_traceback
+        with _rendered_by(error, lambda: render(type(error), error, sys.last_traceback)):
+            plain_tb(line)
+
     if not shell.custom_exceptions:
-        shell.set_custom_exc((Exception,), show)
+        shell.set_custom_exc((BaseException,), show)  # The stop button, too, interrupts a cell inside a library.
+        shell.register_magic_function(tb)
 
 
 def chain(error: BaseException) -> Iterator[BaseException]:
@@ -57,6 +71,23 @@ def _earlier(error: BaseException) -> BaseException | None:
     return error.__cause__ if error.__suppress_context__ else error.__context__
 
 
+def _passes_through_library(error: BaseException) -> bool:
+    """Return whether a library has a frame in the traceback, apart from the one in which IPython runs the cell."""
+    frames = [frame for each in chain(error) for frame, _ in traceback.walk_tb(each.__traceback__)]
+    return any(map(_is_in_library, frames[1:]))
+
+
+@contextlib.contextmanager
+def _rendered_by(error: BaseException, render: Callable[[], list[str]]) -> Iterator[None]:
+    """Make IPython show the result of `render` for an error, unless that error object has a renderer of its own."""
+    is_ours = vars(error).setdefault(RENDERER, render) is render
+    try:
+        yield
+    finally:
+        if is_ours:
+            del vars(error)[RENDERER]
+
+
 def _folded(formatter: Any, error: BaseException) -> list[str]:
     """Return the traceback as IPython's `formatter` renders it, but with only the reader's frames."""
     errors = list(chain(error))
@@ -72,8 +103,8 @@ def _folded(formatter: Any, error: BaseException) -> list[str]:
             undo.callback(each.with_traceback, each.__traceback__)
             each.with_traceback(_own_frames(each.__traceback__))
         lines = formatter.structured_traceback(type(error), error, error.__traceback__, tb_offset=0)
-    if own_rendering := getattr(error, "_render_traceback_", None):
-        return [*lines[:-1], *own_rendering()]  # The last item is the message. %tb would show no frames either.
+    if own_rendering := getattr(error, RENDERER, None):
+        return [*lines[:-1], *own_rendering()]  # The last item is the message.
     return [NOTICE, *lines]
 
 
@@ -81,7 +112,8 @@ def _replaces_internal_error(error: BaseException) -> bool:
     """Return whether a library has raised `error` in place of errors that never reached the reader's code."""
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
     earlier = _earlier(error)
-    if earlier is None or not frames or not _is_in_library(frames[-1]):
+    # A process pool attaches the worker's traceback as the text of an error that was never raised.
+    if earlier is None or earlier.__traceback__ is None or not frames or not _is_in_library(frames[-1]):
         return False
     return not any(_own_frames(each.__traceback__) for each in chain(earlier))
 

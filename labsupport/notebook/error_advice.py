@@ -4,10 +4,9 @@ There is advice for three errors:
 
 - A `NameError` in a kernel that has not run the sitting's setup cell.
 - A call of `asyncio.run`, which fails because the kernel already runs an event loop.
-- A connection error or a timeout while one of the notebook's servers is down. A client library's frames would push this
-  advice off the screen, so they are folded.
+- A connection error or a timeout while one of the notebook's servers is down, or after `clean_up()` has stopped them.
 
-The course's own errors contain their advice. They too are shown with only the reader's frames.
+The course's own errors contain their advice.
 
 Every kernel of the course imports this module when it starts, so the analyses are imported only after an error.
 """
@@ -22,9 +21,8 @@ import traceback
 from types import FrameType
 from typing import Any
 
-from labsupport.errors import LabError
 from labsupport.kernel import hooks, tracebacks
-from labsupport.processes.notebook_kernel import running_cell_id
+from labsupport.processes.notebook_kernel import cells_run, running_cell_id
 
 NESTED_LOOP_MESSAGES = (
     "cannot be called from a running event loop",
@@ -41,11 +39,8 @@ def install(shell: Any) -> None:
         if error is not None and (text := advice(error, result.info.raw_cell, shell.user_global_ns)):
             print(text, file=sys.stderr, flush=True)
 
-    def should_fold(error: BaseException) -> bool:
-        return isinstance(error, LabError) or bool(_for_outage(error, shell.user_global_ns))
-
     hooks.add(shell, hooks.AfterCell.ERROR_ADVICE, advise)
-    tracebacks.fold_when(shell, should_fold)
+    tracebacks.install(shell)  # The frames of a library would push the advice off the screen.
 
 
 def advice(error: BaseException, source: str, namespace: dict[str, Any]) -> str:
@@ -58,7 +53,7 @@ def advice(error: BaseException, source: str, namespace: dict[str, Any]) -> str:
         return _for_missing_name(error.name, source, namespace)
     if type(error) is RuntimeError and any(message in str(error) for message in NESTED_LOOP_MESSAGES):
         return _for_nested_loop(*in_notebook[-1])
-    return _for_outage(error, namespace)
+    return _for_outage(error, namespace) or _for_clean_up(error, source, namespace)
 
 
 def _for_outage(error: BaseException, namespace: dict[str, Any]) -> str:
@@ -70,17 +65,43 @@ def _for_outage(error: BaseException, namespace: dict[str, Any]) -> str:
     return outages.advice(error, services.running_services(), namespace)
 
 
+def _for_clean_up(error: BaseException, source: str, namespace: dict[str, Any]) -> str:
+    """Return a note between `clean_up()` and the next run of the sitting's first cell, and "" at other times."""
+    cleanup = sys.modules.get("labsupport.workbench.cleanup")
+    if cleanup is None or not cleanup.done:
+        return ""
+    from labsupport.notebook import outages, sittings
+
+    if not outages.is_about_server(error, [service for each in cleanup.done for service in each.services]):
+        return ""
+    note = "Note: `clean_up()` has stopped this notebook's servers and processes.\nIf this cell needs them,"
+    choices = sittings.cells_above(source, running_cell_id(), namespace)
+    if not choices:  # This notebook is no lesson, so anything that it has started ends the note.
+        return "" if cleanup.has_work() else f"{note} run the cells that start them and connect to them again."
+    since = {text.strip() for text in cells_run()[cleanup.done[-1].cells_run :]}
+    if any(not cells or cells[0].source.strip() in since for cells in choices):
+        return ""
+    is_below = any("clean_up()" in cell.source for cells in choices for cell in cells)
+    starts = list(dict.fromkeys(cells[0].describe() for cells in choices))
+    return f"{note} {_run_from(starts, ', except for `clean_up()`' if is_below else '')}"
+
+
+def _run_from(cells: list[str], exception: str = "") -> str:
+    """Tell the reader to run the notebook from a cell, or from the nearest of several, down to the failed one."""
+    if len(cells) == 1:
+        return f"go to {cells[0]},\nand run the cells from there down to this one{exception}."
+    choices = "".join(f"\n  - {cell}" for cell in cells)
+    return f"run the cells from the nearest of these above, down to this one{exception}:{choices}"
+
+
 def _for_missing_name(name: str, source: str, namespace: dict[str, Any]) -> str:
     from labsupport import statements
     from labsupport.notebook import sittings
 
     cells = [cell.describe() for cell in sittings.cells_to_run(name, source, running_cell_id(), namespace)]
     cause = f"Likely cause: this kernel is new or was restarted, and has not run the cell that defines `{name}`."
-    if len(cells) == 1:
-        return f"{cause}\nWhat to do: go to {cells[0]},\nand run the cells from there down to this one."
     if cells:
-        choices = "".join(f"\n  - {cell}" for cell in cells)
-        return f"{cause}\nWhat to do: run the cells from the nearest of these above, down to this one:{choices}"
+        return f"{cause}\nWhat to do: {_run_from(cells)}"
     if any(call.function == name for each in statements.statements(source) for call in each.course_calls):
         return (
             f"Likely cause: this kernel has not imported `{name}`.\n"

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 
-from labsupport.errors import LabError
+from labsupport.errors import LabError, ServiceError
 from labsupport.kernel.tracebacks import chain
 from labsupport.services.lifecycle import client_errors
 from labsupport.services.lifecycle.node import Keeper
@@ -39,6 +39,11 @@ def advice(error: BaseException, services: Sequence[Keeper], names: Mapping[str,
     return "\n".join(sorted(notes))
 
 
+def is_about_server(error: BaseException, services: Sequence[Keeper]) -> bool:
+    """Return whether an error is a `ServiceError`, or a lost connection or a timeout of these services' clients."""
+    return isinstance(error, ServiceError) or bool(_failing_client(error, services))
+
+
 def _failing_client(error: BaseException, services: Sequence[Keeper]) -> str:
     """Return the package that has reported a connection error or a timeout, or "" for any other error."""
     if isinstance(error, LabError):  # It has its own advice.
@@ -46,7 +51,8 @@ def _failing_client(error: BaseException, services: Sequence[Keeper]) -> str:
     packages = {*RPC_CLIENTS, *(package for service in services for package in service.clients)}
     for each in chain(error):
         package = type(each).__module__.partition(".")[0]
-        if client_errors.is_connection_error(each, packages):
+        never_connected = package == "grpc" and type(each).__name__ == "FutureTimeoutError"
+        if never_connected or client_errors.is_connection_error(each, packages):
             return package
         # Python 3.10 has separate TimeoutError classes in builtins, asyncio and concurrent.futures.
         is_timeout = package in ("builtins", "asyncio", "concurrent") and type(each).__name__ == "TimeoutError"

@@ -63,6 +63,12 @@ def cells_to_run(name: str, source: str, cell_id: str, namespace: Mapping[str, o
         source, cell_id: The cell that failed. The ID is "" if the editor sent none.
         namespace: The kernel's variables.
     """
+    starts = filter(None, (_start(cells, name, namespace) for cells in cells_above(source, cell_id, namespace)))
+    return list({cell.describe(): cell for cell in starts}.values())
+
+
+def cells_above(source: str, cell_id: str, namespace: Mapping[str, object]) -> list[Sequence[Cell]]:
+    """Return the cells of its sitting above a failed cell, once for each position that the cell may have."""
     paths = notebook_paths(namespace)
     known = [path for path in paths if path.is_file()][:1]  # The path is outdated after the notebook was renamed.
     lessons = list(filter(None, map(read_lesson, known or sorted(Path().glob("*.ipynb")))))
@@ -70,8 +76,7 @@ def cells_to_run(name: str, source: str, cell_id: str, namespace: Mapping[str, o
     if not candidates and known and lessons:  # The failed cell has not been saved yet.
         sittings = list(_sittings(lessons[0]))
         candidates = [cells for cells in sittings if _has_begun(cells, namespace)] or sittings
-    starts = filter(None, (_start(cells, name, namespace) for cells in candidates))
-    return list({cell.describe(): cell for cell in starts}.values())
+    return candidates
 
 
 def read_lesson(path: Path) -> list[Cell]:

@@ -29,6 +29,12 @@ def running_cell_id() -> str:
         return ""
 
 
+def cells_run() -> list[str]:
+    """Return the source of every cell that this kernel has run or is running, in order. It is empty outside IPython."""
+    history = getattr(ipython_shell(), "history_manager", None)
+    return list(history.input_hist_raw) if history else []
+
+
 def this_run() -> tuple[str, int]:
     """Return the ID of the running notebook cell and its execution count, or ("", 0) if they are unknown."""
     cell = running_cell_id()

@@ -1,4 +1,4 @@
-"""While a server is down, an error keeps its exception and the reader's frames, and gets a note below it."""
+"""An error shows its exception and only the reader's frames, and gets a note below it while a server is down."""
 
 import nbformat
 import pytest
@@ -72,10 +72,37 @@ assert sys.last_value.__context__.__traceback__
         ("redis.Redis.from_url(Redis().start().url).execute_command('NOSUCHCOMMAND')", "ResponseError"),
     ],
 )
-def test_another_kind_of_error_is_left_alone(kernel, statement, name):
+def test_another_kind_of_error_gets_no_note(kernel, statement, name):
     output = kernel.run(f"def own_step():\n    {statement}\nown_step()")
     assert (output.error, output.stderr) == (name, "")
-    assert "in own_step" in output.traceback and NOTICE not in output.traceback
+    assert "in own_step" in output.traceback and "File " not in output.traceback
+    assert (NOTICE in output.traceback) == (name in ("OSError", "FileNotFoundError", "ResponseError"))
+
+
+@pytest.mark.parametrize(
+    ("statement", "name"),
+    [
+        ("import json; json.loads('not JSON')", "JSONDecodeError"),
+        ("with watch_messages(): redis.Redis.from_url(server.url, socket_timeout=0.1).blpop('no')", "TimeoutError"),
+        ("print('stop me', flush=True); redis.Redis.from_url(server.url).blpop('no')", "KeyboardInterrupt"),
+    ],
+)
+def test_a_librarys_frames_are_folded_while_every_server_runs(kernel, statement, name):
+    kernel.run("from labsupport import watch_messages\nserver.recover()")
+    output = kernel.run(f"def own_step():\n    {statement}\nown_step()")
+    assert (output.error, output.stderr) == (name, "")
+    assert NOTICE in output.traceback and "in own_step" in output.traceback and "File " not in output.traceback
+    assert "File " in kernel.run("%tb").traceback
+
+
+def test_the_readers_frames_in_a_process_pool_are_shown(kernel):
+    cell = """
+import concurrent.futures, multiprocessing, my_module
+with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+    pool.submit(my_module.ask, None).result()
+"""
+    output = kernel.run(cell)
+    assert output.error == "AttributeError" and "store.get('in my module')" in output.traceback
 
 
 @pytest.mark.parametrize(
@@ -151,19 +178,25 @@ def test_the_note_states_what_happened(kernel, fault, note):
     assert note in kernel.run(f"node = server.nodes[0]\nnode.restart()\n{fault}\nstore.ping()").stderr
 
 
-def test_the_advised_call_works_and_no_note_follows_clean_up(kernel):
+def test_the_advised_call_works(kernel):
     assert kernel.run("server.nodes[0].restart()\nstore.ping()").error == ""
-    output = kernel.run("server.nodes[0].kill()\nclean_up()\nstore.ping()")
-    assert (output.error, output.stderr) == ("ConnectionError", "")
-    assert "redis/connection.py" in output.traceback
+
+
+def test_outside_a_lesson_a_note_follows_clean_up_until_something_starts(kernel):
+    output = kernel.run("clean_up()\nclean_up()\nstore.ping()")
+    assert output.error == "ConnectionError" and output.stderr.startswith("Note: `clean_up()` has stopped")
+    assert kernel.run("1 / 0").stderr == ""
+    assert kernel.run("server.start()\nstore.ping()").stderr == ""
 
 
 def test_an_error_of_the_course_keeps_the_readers_frames_above_its_message(kernel):
-    output = kernel.run("def address():\n    return server.url\nserver.stop()\naddress()")
+    output = kernel.run("def address():\n    return server.url\nserver.stop()\nspawn(print)\naddress()")
     assert (output.error, output.stderr) == ("ServiceError", "")
     frames, message = output.traceback.split("Service error: ")
     assert "-> 2     return server.url" in frames and "labsupport" not in frames
     assert "has been stopped" in message and "has been stopped" not in frames
+    assert "lifecycle/base.py" in kernel.run("%tb").traceback
+    assert "lifecycle/base.py" not in kernel.run("raise sys.last_value").traceback
 
 
 NATS = """
