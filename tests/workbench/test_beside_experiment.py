@@ -9,6 +9,7 @@ import uuid
 import nbformat
 import pytest
 import redis
+from nbformat.v4 import new_code_cell, new_notebook
 
 from labsupport import Node, Panel, Sliders, World
 from labsupport.view import open_views
@@ -16,7 +17,7 @@ from labsupport.view.charts.readings import Readings
 from labsupport.view.panels.performance import GENERATED_CELL_ID
 from tests.kernels import lab_variables, started_kernel
 from tests.lessons.kernel import ROOT
-from tests.waiting import until
+from tests.waiting import LIMIT_S, until
 
 SETUP = """
 import time, redis, ipywidgets
@@ -79,6 +80,55 @@ def test_the_system_is_as_the_rule_says_after_any_sequence_of_cells(kernel, seed
             code = "pass"
         output = kernel.run(f"{code}\nreport()", cell)
         assert (output.error, output.stdout) == ("", f"{state} {names} {names}\n"), (step, cell, code)
+
+
+def from_vs_code(kernel, code, handle=None):
+    """Run a cell as VS Code does. Without a cell's handle, send the hidden request by which it asks for completions."""
+    metadata = {} if handle is None else {"cellId": f"vscode-notebook-cell:/tour.ipynb#W{handle}sZmlsZQ%3D%3D"}
+    content = {"code": code, "silent": False, "store_history": handle is not None, "stop_on_error": False}
+    kernel.client.shell_channel.send(kernel.client.session.msg("execute_request", content, metadata=metadata))
+
+
+def is_playing(kernel):
+    """Ask with a silent request, for which IPython runs no hook of a cell."""
+    question = {"answer": "not panel._closed"}
+    reply = kernel.client.execute("", silent=True, user_expressions=question, reply=True, timeout=LIMIT_S)
+    return reply["content"]["user_expressions"]["answer"]["data"]["text/plain"] == "True"
+
+
+@pytest.mark.parametrize(
+    ("file", "code", "handle", "goes_on"),
+    [
+        pytest.param("saved", "pass", None, True, id="typing"),
+        pytest.param("saved", "'new'", 1, True, id="an added cell"),
+        pytest.param("saved", "'mine'", 1, True, id="an added cell that was saved"),
+        pytest.param("saved", "a = 1\nb = 2\n", 1, False, id="a cell of the course"),
+        pytest.param("saved", "a = 1\nb = 3", 1, True, id="an edit that was not saved"),
+        pytest.param("saved", "'edited'", 0, False, id="the experiment's own cell"),
+        pytest.param("saved", "panel = panel", 1, False, id="a new panel"),
+        pytest.param("untitled", "'new'", 1, True, id="a notebook that was never saved"),
+        pytest.param("missing", "'new'", 1, False, id="a notebook that was moved"),
+        pytest.param("empty", "'new'", 1, False, id="a notebook that is being written"),
+    ],
+)
+def test_in_vs_code_the_saved_notebook_tells_which_cells_are_the_courses(kernel, tmp_path, file, code, handle, goes_on):
+    cells = [new_code_cell("a = 1\nb = 2", id="next"), new_code_cell("'mine'", id=ADDED[1])]
+    nbformat.write(new_notebook(cells=cells), tmp_path / "saved")
+    (tmp_path / "empty").touch()
+    path = "Untitled-1.ipynb" if file == "untitled" else str(tmp_path / file)
+    kernel.run(f"__vsc_ipynb_file__ = {path!r}", "setup")
+    from_vs_code(kernel, "panel = Panel(World(Node)); panel.play(keep_running=True)", 0)
+    assert is_playing(kernel)
+    from_vs_code(kernel, code, handle)
+    assert is_playing(kernel) == goes_on
+    kernel.run("del __vsc_ipynb_file__", "cleanup")
+
+
+def test_without_an_editor_even_a_cell_outside_the_history_ends_an_experiment(kernel):
+    kernel.run("panel = Panel(World(Node)); panel.play(keep_running=True)")
+    assert is_playing(kernel)
+    kernel.client.execute("pass", store_history=False)
+    assert not is_playing(kernel)
 
 
 def test_a_cell_waits_until_a_click_in_another_thread_has_repaired_the_servers(kernel):

@@ -9,10 +9,12 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import json
 import re
 import threading
 import time
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
 from labsupport import statements
@@ -100,7 +102,7 @@ class Performance:
     def _runs_beside(self, cell: str, source: str) -> bool:
         assigned = (name for statement in statements.statements(source) for name in statement.binds)
         is_own = cell == self._cell or any(ipython_shell().user_ns.get(name) is self.panel for name in assigned)
-        return self._keeps_running and not is_own and bool(GENERATED_CELL_ID.fullmatch(cell))
+        return self._keeps_running and not is_own and _is_added(cell, source)
 
     def _still(self) -> dict[str, str]:
         return {"text/html": self.panel.page(), "text/plain": self.panel.text()}
@@ -121,10 +123,30 @@ def keep_knobs_in_view() -> None:
         display_script("keep_in_view.js")
 
 
+def _is_added(cell: str, source: str) -> bool:
+    """Return whether the reader has added the cell that has this ID and source.
+
+    VS Code sends an address in place of the ID. There, a cell counts as added unless the saved notebook has a named
+    cell with the same source.
+    """
+    if not cell.startswith("vscode-notebook-cell:"):
+        return bool(GENERATED_CELL_ID.fullmatch(cell))
+    try:
+        path = Path(ipython_shell().user_ns["__vsc_ipynb_file__"])
+        # A notebook that has never been saved has only a name, such as Untitled-1.ipynb.
+        saved = json.loads(path.read_bytes())["cells"] if path.is_absolute() else []
+        named = [each for each in saved if "id" in each and not GENERATED_CELL_ID.fullmatch(each["id"])]
+        return all("".join(each["source"]).split() != source.split() for each in named)
+    except (OSError, ValueError, LookupError, TypeError):
+        return False  # The cell may be the course's, whose result the experiment would disturb.
+
+
 def _before_cell(cell: Any) -> None:
     """End the experiments that the running cell does not run beside, and wake the others."""
     with ending:
         for performance in _playing.copy():
+            if performance._cell and not running_cell_id() and not cell.store_history:
+                continue  # This is the editor's own request. VS Code sends one for completions while the reader types.
             if performance._runs_beside(running_cell_id(), cell.raw_cell):
                 performance._experiment.attend()
             else:
